@@ -13,7 +13,9 @@ unit_test = declare_dependency(
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=reallocarray', '-Wl,--wrap=strdup',
               '-Wl,--wrap=strndup', '-Wl,--wrap=free'] + cc.get_supported_link_arguments('-fuse-ld=lld'))
 
-# One folder per kind of test; a folder's tests are named in its own meson.build.
+# One folder per kind of test; a folder's tests are named in its own meson.build. Beside the suite of its kind, a test can have:
+#   slow    it takes more than some five seconds, or needs etcd, so only `scripts/test all` runs it
+#   twice   `scripts/test all` also runs it with gcc, as for a test that measures glibc's allocator, which the sanitizers replace
 foreach directory : ['fakes', 'sim', 'unit/base', 'unit/loop', 'unit/pki', 'unit/backup', 'unit/unit', 'unit/model', 'unit/store', 'unit/grpc', 'unit/etcd',
                      'unit/builtin', 'unit/fakes', 'unit/serve', 'unit/registry', 'unit/host', 'unit/http', 'unit/agent', 'unit/engine',
                      'unit/api', 'unit/fleetd', 'unit/fleetctl', 'unit/docs', 'unit/runner', 'contract', 'fuzz', 'lint']

@@ -22,7 +22,7 @@ store_contract = executable('store-contract',
   include_directories: root)
 
 foreach backend : ['memory-virtual', 'memory-real', 'sqlite', 'etcd', 'served', 'etcd-tls', 'etcd-auth']
-  test('store-contract-' + backend, store_contract, args: backend, suite: 'contract', timeout: 300,
+  test('store-contract-' + backend, store_contract, args: backend, suite: backend in ['memory-virtual', 'sqlite'] ? 'contract' : ['contract', 'slow'], timeout: 300,
     priority: 1, # most wait for up to a minute: beside others, not at the end
     depends: [tls, sqlite_module, sqlite_fault, store_server])
 endforeach
@@ -52,7 +52,7 @@ test('served-crash',
   args: '8', suite: 'contract', timeout: 120, depends: [sqlite_module, store_server])
 
 # Runs the same etcdctl commands on the built-in store and on etcd.
-test('etcdctl', find_program('etcdctl.py'), args: store_server, suite: 'contract', timeout: 300, depends: [sqlite_module])
+test('etcdctl', find_program('etcdctl.py'), args: store_server, suite: ['contract', 'slow'], timeout: 300, depends: [sqlite_module])
 
 executable('bench-store-load', '../bench/store-load.c', link_with: [etcd, store, loop, base], include_directories: root)
 executable('bench-builtin-store', '../bench/builtin-store.c', sqlite_file,

@@ -4,6 +4,7 @@
 import json
 import secrets
 
+import tiers
 from harness import DOCTOR_PAUSE_S, keep_journals_if_failed, service, wait_for
 from joined import JoinedTest
 
@@ -16,6 +17,7 @@ def generations(machine):
     return {line.split()[1]: line.split()[0] for line in lines}
 
 
+@tiers.twice
 class Backups(JoinedTest):
     n_machines = 4
     ttl_s = 15

@@ -3,6 +3,7 @@
 
 import unittest
 
+import tiers
 from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
 
 STORE = "/var/lib/fleet/store.db"
@@ -11,6 +12,7 @@ BACKUP = f"import sqlite3; sqlite3.connect('{STORE}').backup(sqlite3.connect('/r
 UNITS = {f"unit{number}.service": service() for number in range(5)}
 
 
+@tiers.twice
 class Builtin(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -6,6 +6,7 @@ import json
 import shutil
 import signal
 
+import tiers
 from harness import TOP, wait_for
 from joined import PKI, JoinedCluster
 from test_roles import FOR_ROOT, ROUTES
@@ -87,6 +88,7 @@ class Deployments(UpdateTest):
     def start(self, files):
         self.apply(files, "--var=V=1", "--healthy-for=0")
 
+    @tiers.smoke
     def test_only_the_variable_changes_and_an_apply_keeps_it(self):
         self.start(shop(**{"other.service": server(7)}))
         self.fleetctl("scale", "--healthy-for=0", "web@.service=3")
@@ -106,6 +108,7 @@ class Deployments(UpdateTest):
         self.fleetctl("rollback", "--set=site", "--healthy-for=0")
         self.assertIn("Variables: V=1\n", self.fleetctl("plan", FOLDER))
 
+    @tiers.smoke
     def test_a_failed_deployment_is_not_kept(self):
         self.start(shop('test "$$VERSION" != 2 || { echo out of cheese; exit 1; }'))
         self.assertIn("out of cheese", self.fleetctl("deploy", "--set=site", "V=2", code=1))

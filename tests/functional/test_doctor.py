@@ -4,11 +4,13 @@
 import json
 import time
 
+import tiers
 from harness import PREFIX, TTL_S, ClusterTest, service, wait_for
 
 CHECKS = ["store", "leader", "machines", "clocks", "versions", "access", "units", "records"]
 
 
+@tiers.twice
 class Doctor(ClusterTest):
     n_machines = 3
 

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import time
 
+import tiers
 from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate
 from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, wait_for
 from joined import JoinedTest
@@ -47,6 +48,7 @@ class EntryTest(ClusterTest):
 class Serving(JoinedTest, EntryTest):
     n_machines = 2
 
+    @tiers.smoke
     def test_two_domains_with_https_and_updates_that_lose_no_request(self):
         entry = self.begin()
         self.await_certificates()

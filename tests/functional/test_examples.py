@@ -17,6 +17,7 @@ ON_THE_HOST = {
     "sudo semodule -i /usr/share/selinux/packages/fleet.cil", "sudo restorecon -R /usr/lib/fleet",
     "sudo scripts/demo",
     "sudo scripts/test",
+    "sudo scripts/test all",
     "meson setup build --prefix /usr",
     "meson setup build -Ddaemon=false",
     "ninja -C build",

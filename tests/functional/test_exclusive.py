@@ -5,6 +5,7 @@ Each unit keeps writing the time to a file on its machine, and the machines of a
 the unit was last alive on one machine with when it started on the other. All processes are watched from outside, too.
 """
 
+import tiers
 from harness import ClusterTest, let_pass, service, wait_for
 from watch import Watch
 
@@ -19,6 +20,7 @@ def exclusive():
     return service(f'/bin/sh -c "{script}"', service_lines=["TimeoutStopSec=250ms"], fleet_lines=["Exclusive=true"])
 
 
+@tiers.twice
 class Exclusive(ClusterTest):
     n_machines = 2
     store_apart = True
@@ -57,6 +59,7 @@ class Exclusive(ClusterTest):
         self.assertEqual(self.cluster.record(f"hold/{NAME}"), {"machine": self.other.id, "name": self.other.name, "stop": STOP_S})
         self.assert_never_twice()
 
+    @tiers.trixie
     def test_a_machine_that_is_cut_off_stops_it_before_it_starts_elsewhere(self):
         self.first.cut()
         wait_for(lambda: not self.first.is_active(NAME), self.cluster.ttl_s + 1, f"{NAME} stops on {self.first}")
@@ -64,6 +67,7 @@ class Exclusive(ClusterTest):
         self.first.heal()
         self.wait_one_again()
 
+    @tiers.trixie
     def test_restarts_and_crashes_of_fleetd_touch_nothing(self):
         pid = self.first.main_pid(NAME)
         self.first.exec("systemctl", "restart", "fleet.service").ok()

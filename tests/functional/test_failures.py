@@ -3,12 +3,14 @@
 
 import time
 
+import tiers
 from harness import BUSY, TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 
 # Allowance for systemd, and for load on this host, in addition to the daemon's own deadline.
 START_S = 1.0
 
 
+@tiers.twice
 class PowerAndCables(ClusterTest):
     n_machines = 4
     n_etcd = 3
@@ -47,6 +49,7 @@ class PowerAndCables(ClusterTest):
         leader = wait_for(self.cluster.leader)
         self.lose_power(next(m for m in self.machines if m is not leader), TTL_S + 1 + START_S)
 
+    @tiers.smoke
     def test_power_cut_of_the_leader(self):
         self.lose_power(wait_for(self.cluster.leader), 2 * TTL_S + START_S)
 

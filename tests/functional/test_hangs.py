@@ -71,5 +71,5 @@ class Hangs(ClusterTest):
             os.kill(init, signal.SIGCONT)
         wait_for(lambda: not self.unhealthy(), what="it is healthy again")
         self.machine.exec("systemctl", "reload", "fleet.service").ok()
-        self.assertEqual(self.machine.show("fleet.service", "ActiveState", "MainPID"), ["active", str(self.daemon)])
+        wait_for(lambda: self.machine.show("fleet.service", "ActiveState", "MainPID") == ["active", str(self.daemon)], what="the reload has ended")
         self.assert_nothing_happened()

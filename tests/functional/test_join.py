@@ -9,6 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import tiers
 from harness import TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
 from joined import PKI, join_arguments, write_config
 
@@ -24,6 +25,7 @@ def config(machine):
     return (machine.root / "etc/fleet/fleet.conf").read_text()
 
 
+@tiers.twice
 class InitAndJoin(unittest.TestCase):
     def boot(self, n_machines, **how):
         self.cluster = Cluster(ClusterTest.install_root, n_machines, **how)

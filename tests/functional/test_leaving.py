@@ -4,6 +4,7 @@
 import json
 import time
 
+import tiers
 from harness import BUSY, ClusterTest, service, wait_for
 
 # Units record themselves when they start and stop, by the clock that all machines of a lab share.
@@ -41,6 +42,7 @@ class Leaving(ClusterTest):
         self.assertEqual(left, [], "what it has left in the store")
         self.assertEqual(machine.show("fleet.service", "Result"), "success")
 
+    @tiers.trixie
     def test_units_run_elsewhere_before_they_end_here(self):
         names = [f"u{i}.service" for i in range(6)]
         self.cluster.start({name: stamped(name[:2], start_s=i % 3, stop_s=i % 2) for i, name in enumerate(names)}).ok()

@@ -11,12 +11,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import tiers
 from harness import BUSY, TOP, TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 from watch import Watch
 
 RESTART_S = 0.2  # RestartSec of fleet.service
 
 
+@tiers.twice
 class PromiseTest(ClusterTest):
     n_etcd = 3
     store_apart = True

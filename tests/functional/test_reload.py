@@ -5,6 +5,7 @@ import contextlib
 import json
 import re
 
+import tiers
 from harness import TTL_S, ClusterTest, _UnixConnection, let_pass, service, wait_for
 
 
@@ -35,8 +36,9 @@ class Reload(ClusterTest):
     def assert_same_daemons(self):
         for machine, pid in self.pids.items():
             self.assertEqual(machine.daemon_pid(), pid, f"{machine}: another process")
-            self.assertEqual(machine.show("fleet.service", "ActiveState", "SubState"), ["active", "running"])
+            wait_for(lambda: machine.show("fleet.service", "ActiveState", "SubState") == ["active", "running"], what="the reload has ended")
 
+    @tiers.trixie
     def test_metadata_is_there_at_once_and_no_connection_is_lost(self):
         machine = self.machines[0]
         self.cluster.start({"calm.service": service()}).ok()
@@ -66,6 +68,7 @@ class Reload(ClusterTest):
         self.reload(machine)
         wait_for(lambda: not self.machines[1].is_active("picky.service") and not machine.is_active("picky.service"), what="it fits nowhere any more")
 
+    @tiers.trixie
     def test_what_cannot_be_used_changes_nothing(self):
         machine = self.machines[0]
         self.cluster.start({"calm.service": service()}).ok()

@@ -3,6 +3,7 @@
 
 import unittest
 
+import tiers
 from harness import ClusterTest, keep_journals_if_failed, service, wait_for
 from joined import PKI, JoinedCluster, store_arguments
 
@@ -14,6 +15,7 @@ def fleetd(machine, *arguments):
     return machine.exec("fleetd", *arguments, timeout_s=240)
 
 
+@tiers.twice
 class Replicated(unittest.TestCase):
     def assert_fails(self, result, status, pattern):
         self.assertEqual(result.rc, status, str(result))

@@ -3,6 +3,7 @@
 
 import re
 
+import tiers
 from harness import ClusterTest, service, wait_for
 
 BREAK = "/var/tmp/break"  # while this file exists, units of breakable() do not start
@@ -47,6 +48,7 @@ class RestartTest(ClusterTest):
 
 
 class Restart(RestartTest):
+    @tiers.trixie
     def test_restart_restarts_where_it_is(self):
         self.cluster.start({"one.service": service()}).ok()
         machine = self.assert_active_once("one.service")

@@ -3,12 +3,14 @@
 
 import re
 
+import tiers
 from harness import keep_journals_if_failed, service, wait_for
 from joined import JoinedTest
 
 WAIT_S = 30
 
 
+@tiers.twice
 class Restore(JoinedTest):
     ttl_s = 15
     options = {"m1": ["eviction_limit=1"]}  # then the restore gives m1 up, which spares the last seconds of the eviction pause
@@ -29,6 +31,7 @@ class Restore(JoinedTest):
     def reason(self, machine, unit):
         return " ".join(state.get("why", "") for state in machine.api("GET", "/fleet/v1/state?order=machine").body["states"] if state["name"] == unit)
 
+    @tiers.smoke
     def test_the_cluster_outlives_the_machine_with_its_store(self):
         first, second, third = self.machines
         self.start_on(first, "moved.service")

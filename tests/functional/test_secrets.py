@@ -8,6 +8,7 @@ from unittest import mock
 
 import harness
 import secret_search
+import tiers
 from harness import service, wait_for
 from locked import PEOPLE, LockedTest
 from test_remote import ENVIRONMENT, new_key, put, start_sshd
@@ -28,6 +29,7 @@ def report(value):
     return f"got {digest} {digest}"
 
 
+@tiers.twice
 class Secrets(LockedTest):
     ttl_s = 15
 

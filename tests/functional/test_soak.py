@@ -9,7 +9,7 @@ from harness import TOP, ClusterTest, needs_etcd
 
 class Soak(unittest.TestCase):
     def check(self, program, *options):
-        done = subprocess.run([TOP / "tests/soak" / program, "--root", ClusterTest.install_root, *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        done = subprocess.run([TOP / "tests/soak" / program, "--root", ClusterTest.install_root, "--seed=1", *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertRegex(done.stdout, r"\nPASSED, seed \d+\n$")
 

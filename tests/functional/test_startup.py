@@ -3,6 +3,7 @@
 
 import unittest
 
+import tiers
 from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, needs_etcd, service, wait_for
 
 
@@ -27,6 +28,7 @@ class EtcdAbsent(unittest.TestCase):
         cluster.start({"now.service": service()}).ok()
 
 
+@tiers.twice
 class SameMachineId(ClusterTest):
     n_machines = 3
 

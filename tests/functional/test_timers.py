@@ -3,6 +3,7 @@
 
 import re
 
+import tiers
 from harness import ClusterTest, let_pass, service, wait_for
 
 TIMERS = {
@@ -52,6 +53,7 @@ class Timers(ClusterTest):
         self.machine.put_unit(name, text)
         self.machine.fleetctl("start", "--replace", name).ok()
 
+    @tiers.trixie
     def test_a_change_of_another_unit_fires_no_timer(self):
         before = self.times()
         for seconds in 1001, 1002:

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Units on three machines: start, stop, unload, destroy."""
 
+import tiers
 from harness import ClusterTest, service, sha1, wait_for
 
 
 class Lifecycle(ClusterTest):
+    @tiers.smoke
     def test_start_runs_it_on_one_machine_and_says_which(self):
         done = self.cluster.start({"one.service": service()})
         done.ok()
@@ -20,6 +22,8 @@ class Lifecycle(ClusterTest):
         self.cluster.fleetctl("start", "one").ok()
         self.assertEqual(machine.main_pid("one.service"), pid)
 
+    @tiers.trixie
+    @tiers.smoke
     def test_submit_load_start_stop_unload_destroy(self):
         self.cluster.put_unit("step.service", service())
         expected = [
@@ -74,6 +78,7 @@ class Lifecycle(ClusterTest):
         done.ok()
         self.assert_active_once("slow.service")
 
+    @tiers.trixie
     def test_a_unit_that_fails_to_start_says_why(self):
         rc, _, err = self.cluster.start({"bad.service": service("/bin/false", service_lines=["Type=oneshot"])})
         self.assertEqual(rc, 1)
@@ -107,6 +112,7 @@ class Lifecycle(ClusterTest):
         self.assertEqual((machine.root / "run/fleet/units/disk.service").read_text(), expected)
         self.assertEqual(self.cluster.fleetctl("cat", "disk.service").ok(), expected)
 
+    @tiers.trixie
     def test_links_and_enablement(self):
         self.cluster.start({"plain.service": service(), "wanted.service": service(install=True)}).ok()
         for name, expected in (("plain.service", "linked-runtime"), ("wanted.service", "enabled-runtime")):
@@ -114,6 +120,7 @@ class Lifecycle(ClusterTest):
             self.assertEqual(machine.exec("systemctl", "is-enabled", name).out.strip(), expected)
             self.assertEqual((machine.root / "run/fleet/units" / name).stat().st_mode & 0o777, 0o644)
 
+    @tiers.trixie
     def test_systemd_asks_for_no_reload(self):
         """From version 257 on it would, for all units, after it has made or removed a link for fleet. No link stays behind, either."""
         machine = self.machines[0]
@@ -135,6 +142,7 @@ class Lifecycle(ClusterTest):
         wait_for(lambda: not machine.unit_files())
         self.assertEqual(state(), ("no", 0))
 
+    @tiers.trixie
     def test_an_alias_is_another_name_of_the_same_unit(self):
         """fleet makes the link of a plain service, and systemd those of an instance and of other types."""
         machine = self.machines[0]
@@ -166,6 +174,7 @@ class Lifecycle(ClusterTest):
         self.assertEqual(count("/bin/sleep 7..."), 0)
         self.assertEqual([alias for alias in aliases.values() if (machine.root / "run/systemd/system" / alias).is_symlink()], [])
 
+    @tiers.trixie
     def test_an_alias_cannot_take_the_name_of_another_unit(self):
         """Both would share one link, and the first unit would outlive its destruction."""
         machine = self.machines[0]
@@ -185,6 +194,7 @@ class Lifecycle(ClusterTest):
             self.assertEqual((owner, result.rc), (first, 1))
             self.assertIn("another unit has the name b.service", result.out + result.err)
 
+    @tiers.trixie
     def test_replace_swaps_the_content(self):
         self.cluster.start({"swap.service": service("/bin/sleep 1001")}).ok()
         self.cluster.put_unit("swap.service", service("/bin/sleep 1002"))

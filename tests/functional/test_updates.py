@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An update never takes a service down: each command meets a bad version, and the processes on the machines are counted."""
 
+import tiers
 from harness import service, wait_for
 from updates import (CUTS_ITS_MACHINE_OFF, EXITS_0, EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, replicas, server,
                      unit_file)
@@ -33,6 +34,7 @@ class BadVersions(UpdateTest):
         self.apply(web(3), "--healthy-for=1")
         self.assert_alive(replicas(3, 3, 3))
 
+    @tiers.smoke
     def test_apply_notices_the_death_of_a_replica_that_had_passed(self):
         """The first replica of the new version dies when the second one starts."""
         before = self.deploy_three()
@@ -152,6 +154,7 @@ class PaceAndHistory(UpdateTest):
         self.assert_alive(replicas(1, 1))
         self.assertEqual(self.started_with(3), ["web@1"])
 
+    @tiers.smoke
     def test_rollback_of_a_set_undoes_its_last_apply_and_runs_no_job(self):
         self.deploy({**web(1, n=2), "db.service": server(1), "gone.service": server(1), "migrate.service": job(1)})
         self.deploy({**web(1, n=2), "db.service": server(2), "gone.service": server(1), "migrate.service": job(1)})

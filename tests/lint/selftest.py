@@ -85,8 +85,6 @@ PLANTED = [
     ("mypy", "scripts/x-y", "#!/usr/bin/python3\ndef f(a):\n    return a\n", "no-untyped-def"),
     ("mypy", "docs/x.py", "X: int = 'a'\n", "Incompatible types"),
     ("eslint", "fleetctl/ui/x.js", "nowhere();\n", "fleetctl/ui/x.js:1: 'nowhere' is not defined"),
-    ("flaky", "tests/flaky", "test_b: a reason\n", "there is no test test_b"),
-    ("flaky", "tests/flaky", "test_a\n", "gives no reason"),
 ]
 
 # code that a check must accept
@@ -125,7 +123,6 @@ INNOCENT = [
     ("mypy", "tests/functional/x.py", "def f(a):\n    return a\n"),
     ("eslint", "fleetctl/ui/x.js", "document.title = `${1}`;\n"),
     ("eslint", "fleetctl/ui/page.js", "nowhere();\n"),
-    ("flaky", "tests/flaky", "# a comment\n\ntest_a: a reason\n"),
 ]
 
 

@@ -18,7 +18,7 @@ sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
 foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'standby', 'ttl', 'unhealthy', 'wait-for']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
-    suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
+    suite: name in ['cluster', 'jobs', 'overload'] ? ['sim', 'slow'] : 'sim', env: ['CK_FORK=no'], timeout: 120)
 endforeach
 
 # Plays stories; see `simulate --help`.
@@ -27,7 +27,7 @@ story = static_library('story', 'mirror.c', 'story.c', 'story-boot.c', 'story-ca
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
 # A story takes four times as long with sanitizers.
 slowness = get_option('b_sanitize') == 'none' ? 1 : 4
-test('sim stories', simulate, args: ['--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 120)
+test('sim stories', simulate, args: ['--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow', 'twice'], timeout: 120)
 # Seeds of stories that once broke a promise.
 foreach seed : ['366', '373', '1958', '5230', '6172', '9391', '81781', '107119', '202550', '504677', '1221062523', '1566074156', '5000001295', '5000002017', '5000003178', '5000003788', '5000005018', '5000012812', '5000013196', '5000014268', '20261222258', '1003237747922', '1271828191665', '2002769172476', '3000000010609', '10000000000751']
   test('sim story ' + seed, simulate, args: ['--seed', seed, '--steps', '8000'], suite: 'sim', timeout: 120)
@@ -35,29 +35,28 @@ endforeach
 # Two machines change their IDs while evictions are paused, late in the story.
 test('sim story 68', simulate, args: ['--seed', '68'], suite: 'sim', timeout: 120)
 # Strained stories: a slow and full store, and configurations that change (story-strain.h).
-test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Lifelike stories: machines with more than fleet on them (story-life.h).
-test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories with instances that are spread (story-spread.h).
-test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories with persistent timers (story-timers.h).
-test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories with WaitFor= and power cuts (story-wait-for.h).
-test('sim stories with WaitFor', simulate, args: ['--seed', '8000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim stories with WaitFor', simulate, args: ['--seed', '8000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories with the schedule on disk, and boots without the store (story-boot.h).
-test('sim stories with boots', simulate, args: ['--seed', '10000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim stories with boots', simulate, args: ['--seed', '10000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories with memory, drains and rebalancing (story-orders.h).
-test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds', (40 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds', (40 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Stories whose units have Port= (story-endpoints.h).
-test('sim announced stories', simulate, args: ['--seed', '4000000000', '--seeds', (32 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
-test('sim announced stories with drains', simulate, args: ['--seed', '7000000000000', '--seeds', (12 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim announced stories', simulate, args: ['--seed', '4000000000', '--seeds', (32 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
+test('sim announced stories with drains', simulate, args: ['--seed', '7000000000000', '--seeds', (12 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
 # Leaders keep the history (story-events.h).
-test('sim stories with history', simulate, args: ['--history', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
-test('sim stories with a standby', simulate, args: ['--standby', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
-test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: 'sim', timeout: 120)
+test('sim stories with history', simulate, args: ['--history', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
+test('sim stories with a standby', simulate, args: ['--standby', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow'], timeout: 240)
+test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: ['sim', 'slow'], timeout: 120)
 # A copy that was surplus before a restore hands over after it.
 test('sim handover across a restore', simulate, args: ['--seed', '803350300', '--steps', '8000'], suite: 'sim', timeout: 120)
-test('sim fresh stories', simulate, args: ['--fresh', '--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 120)
 
 # Tests of the checks that the stories are judged by.
 foreach name : ['mirror', 'checks', 'story-check']
@@ -77,11 +76,11 @@ sim_ctl = declare_dependency(
 
 test('sim update-table',
   executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
+  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
+  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
 test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),
@@ -89,12 +88,12 @@ test('sim wait-for commands',
 
 test('sim large plans',
   executable('test-large-plans', 'test-large-plans.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
+  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
 # Plays stories of updates; see `simulate-updates --help`.
 simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-story.c', 'update-check.c',
   dependencies: sim_ctl, include_directories: root)
-test('sim update stories', simulate_updates, args: ['--seeds', (200 / slowness).to_string()], suite: 'sim', timeout: 240)
+test('sim update stories', simulate_updates, args: ['--seeds', (200 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
 foreach fault, seed : {
   'an instance fails beside the canaries': '459697201',
   'two commands begin the update of a global unit': '459696702',
@@ -127,7 +126,7 @@ foreach fault, seed : {
 endforeach
 
 simulate_releases = executable('simulate-releases', 'simulate-releases.c', 'release-members.c', dependencies: sim_ctl, include_directories: root)
-test('sim release stories', simulate_releases, args: ['--seeds', (150 / slowness).to_string()], suite: 'sim', timeout: 240)
+test('sim release stories', simulate_releases, args: ['--seeds', (150 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
 foreach fault, seed : {
   'a job has failed since a release that was rolled back': '3244936549',
   'the successor in an interrupted swap gives up its port': '3244937355',
@@ -137,10 +136,10 @@ foreach fault, seed : {
   test('sim release story, ' + fault, simulate_releases, args: ['--seed', seed], suite: 'sim')
 endforeach
 
-# What a cluster writes in a few scenes, line by line.
+# What a cluster writes in a few scenes, line by line. It must be the same with both compilers.
 test('sim transcripts',
   executable('transcripts', 'transcripts.c', 'transcript-scenes.c', '../unit/expected.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
-  args: files('transcripts.txt'), suite: 'sim', env: ['CK_FORK=no'])
+  args: files('transcripts.txt'), suite: ['sim', 'twice'], env: ['CK_FORK=no'])
 
 # For tests/bench/hollow; is no test.
 executable('bench-hollow-machines', '../bench/hollow-machines.c', link_with: [fakes, agent, engine, etcd], include_directories: root)

@@ -83,13 +83,9 @@ static bool read_number(int argc, char **argv, int *i, const char *name, uint64_
         return true;
 }
 
-/* scripts/test sets SIM_COMMIT, so that each commit has new seeds, and the same ones in every run. */
 static uint32_t random_number(void) {
-        const char *commit = getenv("SIM_COMMIT");
         uint32_t number = 0;
 
-        if (commit && *commit)
-                return (uint32_t)strtoull(commit, NULL, 16);
         (void)getrandom(&number, sizeof(number), 0);
         return number;
 }

@@ -365,8 +365,6 @@ START_TEST(test_job_stories) {
         unsigned n_stories = 0, n_runs = 0, n_ends = 0, n_global_ends = 0;
 
         for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-                if (tests_skip_case(seed))
-                        continue;
                 play_seed(seed);
                 n_stories++;
                 n_runs += play.n_runs;

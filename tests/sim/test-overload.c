@@ -235,7 +235,7 @@ static uint64_t count_seeds(void) {
 
         if (text)
                 return strtoull(text, NULL, 10);
-        return tests_stride() > 1 ? 1 : N_SEEDS;
+        return N_SEEDS;
 }
 
 static void play_seeds(const Plot *plot) {

@@ -300,7 +300,7 @@ static unsigned play_writes(const Scene *scene, Victim victim, const Outcome *wh
                 char name[80];
 
                 (void)snprintf(name, sizeof(name), "%s/%s/%u", scene->name, victims[victim], n);
-                if (wanted ? !streq(name, wanted) : is_common && tests_skip_case(n))
+                if (wanted && !streq(name, wanted))
                         continue;
                 play(scene, victim, n, &before);
                 (*n_runs)++;

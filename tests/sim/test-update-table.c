@@ -363,7 +363,7 @@ START_TEST(test_table) {
 
                 (void)snprintf(name, sizeof(name), "%s/%s/%s/%s", verbs[row.verb], kinds[row.kind],
                                versions[row.flaw].name, downs[row.down]);
-                if (!has_meaning(row) || (wanted ? !strstr(name, wanted) : tests_skip_case(i)))
+                if (!has_meaning(row) || (wanted && !strstr(name, wanted)))
                         continue;
                 site_init(&site, i, wanted);
                 site_trace(&site, "row %s", name);

@@ -147,11 +147,3 @@ int tests_run(const char *name, const TTest *const *tests, size_t n_tests) {
         }
         return n_failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
-
-unsigned tests_stride(void) {
-        return (unsigned)strtoul(getenv("TEST_STRIDE") ?: "", NULL, 10) ?: 1;
-}
-
-bool tests_skip_case(uint64_t i) {
-        return (i + strtoul(getenv("SIM_COMMIT") ?: "", NULL, 16)) % tests_stride() != 0;
-}

@@ -31,13 +31,6 @@ size_t fault_sweep(int (*run)(void *context), void *context);
  * has not been freed. */
 int tests_run(const char *name, const TTest *const *tests, size_t n_tests);
 
-/* Should a test with hundreds of cases leave out number `i`? With TEST_STRIDE=N in the environment, it
- * plays every Nth case, and the commit (SIM_COMMIT) decides which ones. Otherwise it plays all. */
-bool tests_skip_case(uint64_t i);
-
-/* TEST_STRIDE, or 1. */
-unsigned tests_stride(void);
-
 /* Do not look for memory that has not been freed: for tests that kill child processes, whose memory is
  * freed when they have ended (lib/loop/child.h), maybe after the test. */
 void tests_ignore_leaks(void);

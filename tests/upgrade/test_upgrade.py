@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the previous release is upgraded in place, machine by machine, and downgraded again (docs/upgrading.md):
+"""A cluster of the oldest or the latest release is upgraded in place, machine by machine, and downgraded again (docs/upgrading.md):
 
     tests/upgrade/build-release && tests/functional/run --tests tests/upgrade
 
-FLEET_BEFORE=ROOT in the environment names another installation of the previous release.
+FLEET_BEFORE=ROOT in the environment names another installation to begin with.
 """
 
 import os
@@ -48,9 +48,10 @@ class Upgrade:
     """The story, for any store."""
 
     store = ""
+    release = "2.3.0"
 
     def setUp(self):
-        self.roots = {OLD: Path(os.environ.get("FLEET_BEFORE", TOP / "build/release/root")), NEW: ClusterTest.install_root}
+        self.roots = {OLD: Path(os.environ.get("FLEET_BEFORE", TOP / f"build/release-{self.release}/root")), NEW: ClusterTest.install_root}
         self.assertTrue(self.roots[OLD].is_dir(), f"{self.roots[OLD]} does not exist: run tests/upgrade/build-release")
         self.cluster = Cluster(self.roots[OLD], 3, ttl_s=TTL_S, store=self.store)
         self.addCleanup(self.cluster.down)
@@ -185,3 +186,11 @@ class Builtin(Upgrade, unittest.TestCase):
     """The first machine serves its store, and so is the first to be upgraded and to be downgraded."""
 
     store = "served"
+
+
+class OldestOnEtcd(Etcd):
+    release = "2.0.0"
+
+
+class OldestBuiltin(Builtin):
+    release = "2.0.0"

@@ -6,8 +6,8 @@ wire_stories = executable('stories',
   link_with: [virtual_env, serve, etcd, store, loop, base],
   link_args: '-Wl,--wrap=stream_connect_tcp',
   include_directories: root)
-test('wire stories', wire_stories, args: ['--seeds', '40'], suite: 'contract', timeout: 300, depends: [sqlite_module, sqlite_fault])
-test('wire stories replayed', wire_stories, args: ['--replay', '--seeds', '3'], suite: 'contract', timeout: 300,
+test('wire stories', wire_stories, args: ['--seeds', '40'], suite: ['contract', 'slow'], timeout: 300, depends: [sqlite_module, sqlite_fault])
+test('wire stories replayed', wire_stories, args: ['--replay', '--seeds', '3'], suite: ['contract', 'slow'], timeout: 300,
   depends: [sqlite_module, sqlite_fault])
 
 test('wire many clients',

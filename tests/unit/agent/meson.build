@@ -3,14 +3,14 @@ agent_fixture = static_library('agent_fixture', 'fixture.c', dependencies: check
 foreach name : ['agent', 'boot', 'boot-copy', 'doctor', 'check', 'claim', 'content', 'edges', 'global-job', 'handover', 'identity', 'interrupted', 'job', 'keeps', 'dependencies', 'pace', 'plan', 'membership', 'membership-plan', 'provisional', 'quadlet', 'reboot', 'refusal', 'rejoin', 'reload', 'reports', 'socket', 'identity-change', 'templates', 'timer', 'try-elsewhere', 'troubles']
   test('agent ' + name,
     executable('test-agent-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [agent_fixture, sim_cluster]),
-    suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
+    suite: name == 'global-job' ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'], timeout: 120)
 endforeach
 
 # Agents and engines together: a daemon that runs out of memory affects the others.
 test('agent cluster-memory',
   executable('test-cluster-memory', 'test-cluster-memory.c', dependencies: unit_test, link_with: sim_cluster),
-  suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
+  suite: ['unit', 'slow'], env: ['CK_FORK=no'], timeout: 120)
 
 test('agent usage',
   executable('test-agent-usage', 'test-usage.c', '../fleetctl/scratch-tree.c', dependencies: unit_test, link_with: [agent_fixture, sim_cluster]),
-  suite: 'unit', env: ['CK_FORK=no'])
+  suite: ['unit', 'twice'], env: ['CK_FORK=no'])

@@ -180,7 +180,7 @@ START_TEST(test_cluster_fails_each_allocation) {
         bool is_lasting = (size_t)_i >= ELEMENTSOF(deeds);
         size_t i = (size_t)_i % ELEMENTSOF(deeds), n = 0;
 
-        while (tests_skip_case(is_lasting ? n / 5 : n) || check(i, n, is_lasting))
+        while (check(i, n, is_lasting))
                 n += is_lasting ? 5 : 1;
         ck_assert_uint_gt(n, 10);
 }

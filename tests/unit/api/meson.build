@@ -5,5 +5,5 @@ foreach name : ['access', 'backup', 'doctor', 'doctor-run', 'doctor-store', 'doc
   test('api ' + name,
     executable('test-api-' + name, 'test-' + name + '.c', dependencies: unit_test,
       link_with: [api_fixture, api, http, virtual_env, fakes, registry, store, model, unit, loop, base]),
-    suite: 'unit', env: ['CK_FORK=no'], timeout: 300)
+    suite: name in ['memory', 'oom'] ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'], timeout: 300)
 endforeach

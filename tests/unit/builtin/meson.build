@@ -20,7 +20,7 @@ foreach name : ['command', 'file', 'maintenance']
       dependencies: [check, sqlite],
       link_with: [builtin, store, loop, base],
       include_directories: root),
-    suite: 'contract', timeout: 120, depends: [sqlite_module, sqlite_fault])
+    suite: name == 'file' ? ['contract', 'slow'] : 'contract', timeout: 120, depends: [sqlite_module, sqlite_fault])
 endforeach
 test('builtin oom',
   executable('test-builtin-oom', 'test-oom.c', sqlite_file, sqlite_sources,

@@ -4,7 +4,7 @@ foreach name : ['eviction-pause', 'candidates', 'commit', 'eviction-rule', 'lock
                 'placement-random', 'placement-reasons', 'placement-replaces', 'placement-requirements', 'placement-comparisons', 'placement-spread', 'operations', 'memory', 'start-first', 'updates', 'view-size']
   test('engine ' + name,
     executable('test-engine-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [view, rig, engine]),
-    suite: 'unit', env: ['CK_FORK=no'])
+    suite: ['unit', {'placement-random': 'slow', 'view-size': 'twice'}.get(name, [])], env: ['CK_FORK=no'])
 endforeach
 
 foreach name : ['engine', 'leadership', 'reread', 'scale']

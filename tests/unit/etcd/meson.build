@@ -8,7 +8,7 @@ foreach name : ['answers', 'bounds', 'busy', 'client', 'codec', 'denied', 'endpo
     executable('test-etcd-' + name, 'test-' + name + '.c', etcd_proto[1],
       dependencies: [unit_test, nghttp2, protobuf_c],
       link_with: [etcd_fixture, fake_server, etcd, store, loop, base]),
-    suite: 'unit', env: ['CK_FORK=no'])
+    suite: name == 'watches' ? ['unit', 'twice'] : 'unit', env: ['CK_FORK=no'])
 endforeach
 
 # What the client does if a call goes wrong, for each call and each way.

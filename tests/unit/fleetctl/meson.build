@@ -2,7 +2,7 @@ foreach name : ['alloc', 'ask', 'cli', 'endpoint', 'expand', 'filter', 'flags', 
   test('fleetctl ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: [unit_test, jansson, libcurl],
       link_with: [fleetctl_parts, model, unit, base]),
-    suite: 'unit', env: ['CK_FORK=no'])
+    suite: name == 'live' ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'])
 endforeach
 
 # What reads a folder, on real files.
@@ -18,7 +18,7 @@ endforeach
 python3 = import('python').find_installation('python3')
 foreach name : ['apply', 'commands', 'endpoint', 'events', 'export', 'facts', 'files', 'habits', 'hints', 'local', 'login', 'plans', 'ports', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'secret', 'trouble', 'versions', 'why']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
-    suite: 'unit', timeout: 120, priority: 1)
+    suite: name in ['commands', 'endpoint', 'hints', 'login', 'plans', 'reach', 'remote', 'requests', 'scripts', 'trouble', 'why'] ? ['unit', 'slow'] : 'unit', timeout: 120, priority: 1)
 endforeach
 
 # Plans and rollouts, with folders and clusters in memory.
@@ -32,14 +32,14 @@ endforeach
 # What the commands do if a request goes wrong, and at the edges of what they meet.
 foreach name : ['care', 'edges', 'mishaps']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
-    suite: 'unit', timeout: 120, priority: 1)
+    suite: ['unit', 'slow'], timeout: 120, priority: 1)
 endforeach
 
 # Predictions, against the engine. Of fleetctl, only what is tested: the rest has names that the daemon has, too.
 test('fleetctl predict',
   executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
     objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c', 'alloc/alloc.c'), link_with: [view, placement]),
-  suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
+  suite: ['unit', 'slow'], env: ['CK_FORK=no'], timeout: 120)
 
 test('fleetctl sets',
   executable('test-sets', 'test-sets.c', dependencies: [unit_test, jansson, libcurl], link_with: [fleetctl_parts, model, unit, base]),

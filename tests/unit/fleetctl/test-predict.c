@@ -560,7 +560,7 @@ static bool check_predecessors(World *world, Lists *lists, uint64_t seed, size_t
 START_TEST(test_predictions_agree_with_the_leader) {
         size_t n_reasons = 0, n_successors = 0;
 
-        for (uint64_t seed = 0; seed < N_SEEDS; seed += tests_stride()) {
+        for (uint64_t seed = 0; seed < N_SEEDS; seed++) {
                 _cleanup_(world_done) World world = { 0 };
                 _cleanup_(lists_done) Lists lists = { 0 };
 
@@ -574,8 +574,8 @@ START_TEST(test_predictions_agree_with_the_leader) {
                 if (seed % 2 == 0)
                         n_reasons += check_reasons(&world, seed);
         }
-        ck_assert_uint_gt(n_reasons, N_SEEDS / 4 / tests_stride());
-        ck_assert_uint_gt(n_successors, N_SEEDS / 20 / tests_stride());
+        ck_assert_uint_gt(n_reasons, N_SEEDS / 4);
+        ck_assert_uint_gt(n_successors, N_SEEDS / 20);
 }
 END_TEST
 

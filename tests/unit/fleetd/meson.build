@@ -28,7 +28,7 @@ test('fleetd health',
 
 test('fleetd output',
   executable('test-fleetd-output', 'test-output.c', dependencies: unit_test, link_with: [fleetd_parts, virtual_env, model, loop, base]),
-  suite: 'unit', env: ['CK_FORK=no'])
+  suite: ['unit', 'slow'], env: ['CK_FORK=no'])
 
 test('fleetd log-target',
   executable('test-fleetd-log-target', 'test-log-target.c', dependencies: unit_test, link_with: [fleetd_parts, loop, base]),
@@ -50,7 +50,7 @@ test('fleetd cpu-slice',
 
 # Tests the program itself, with a service manager in Python.
 test('fleetd program', import('python').find_installation('python3'),
-  args: [files('test_program.py'), fleetd], depends: fleetd, suite: 'unit', timeout: 120)
+  args: [files('test_program.py'), fleetd], depends: fleetd, suite: ['unit', 'slow'], timeout: 120)
 
 # The same program with the built-in store and TLS, whose modules are not installed.
 fleetd_with_modules = executable('fleetd-with-modules', 'built-modules.c', objects: fleetd.extract_all_objects(recursive: false),
@@ -59,12 +59,12 @@ fleetd_with_modules = executable('fleetd-with-modules', 'built-modules.c', objec
 test('fleetd settings', import('python').find_installation('python3'),
   args: [files('test_settings.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: 'unit', timeout: 120)
 test('fleetd bodies', import('python').find_installation('python3'),
-  args: [files('test_bodies.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: 'unit', timeout: 300)
+  args: [files('test_bodies.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: ['unit', 'slow', 'twice'], timeout: 300)
 test('fleetd api_listen', import('python').find_installation('python3'),
-  args: [files('test_api_listen.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: 'unit', timeout: 240)
+  args: [files('test_api_listen.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: ['unit', 'slow'], timeout: 240)
 
 test('fleetd guard', import('python').find_installation('python3'),
-  args: [files('test_guard.py'), guard], depends: guard, suite: 'unit')
+  args: [files('test_guard.py'), guard], depends: guard, suite: ['unit', 'slow'])
 
 test('fleetd dns-zone',
   executable('test-fleetd-dns-zone', 'test-dns-zone.c', dependencies: [unit_test, resolv], link_with: [dns_parts, base]),

@@ -18,12 +18,12 @@ test('host refused-start',
 # Plays stories; see story.h.
 stories = executable('stories', 'stories.c', 'story.c', 'story-hand.c', 'story-trouble.c', 'story-check.c', dependencies: [check, libsystemd],
   link_with: [host_harness, virtual_env, host, unit, loop, base], include_directories: root)
-test('host stories', stories, args: ['--seeds', '100'], suite: 'unit', timeout: 120)
+test('host stories', stories, args: ['--seeds', '100'], suite: ['unit', 'slow'], timeout: 120)
 
 # What fleet asks systemd for each request, and what it does if one of these calls goes wrong.
 foreach name : ['transcript', 'mishaps']
   test('host ' + name,
     executable(name, name + '.c', '../expected.c', dependencies: [unit_test, libsystemd],
       link_with: [host_harness, virtual_env, host, unit, loop, base], include_directories: root),
-    args: files(name + '.txt'), suite: 'unit', env: ['CK_FORK=no'])
+    args: files(name + '.txt'), suite: name == 'mishaps' ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'])
 endforeach

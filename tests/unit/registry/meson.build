@@ -2,5 +2,5 @@ watcher = static_library('registry_watcher', 'watcher.c', dependencies: check, i
 foreach name : ['migrate', 'key', 'registry', 'write', 'follow', 'follow-faults', 'restore-detect', 'lease', 'own-writes', 'scope']
   test('registry ' + name,
     executable('test-registry-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [watcher, rig]),
-    suite: 'unit', env: ['CK_FORK=no'])
+    suite: name == 'migrate' ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'])
 endforeach

@@ -1,44 +1,43 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which failed tests tests/functional/run repeats. No machine is booted."""
+"""Which tests tests/functional/run selects for a stage. No machine is booted."""
 
-import argparse
-import contextlib
-import importlib.machinery
-import io
+import subprocess
 import sys
 import tempfile
-import types
 import unittest
 from pathlib import Path
 
-FUNCTIONAL = Path(__file__).resolve().parents[2] / "functional"
-NAME = "test_file.Class.test_x"
+RUN = Path(__file__).resolve().parents[2] / "functional/run"
+MODULE = """
+import unittest, harness, tiers
 
-sys.path.insert(0, str(FUNCTIONAL))
-runner = types.ModuleType("runner")
-runner.__file__ = str(FUNCTIONAL / "run")
-importlib.machinery.SourceFileLoader("runner", runner.__file__).exec_module(runner)
+class Plain(unittest.TestCase):
+    test_plain = lambda self: None
+    test_both = tiers.smoke(tiers.trixie(lambda self: None))
+    test_etcd = harness.needs_etcd("a reason")(lambda self: None)
 
-
-def counts(listed, *passes):
-    """Return [passed, failed] of a run of one test, whose tries pass or fail in this order."""
-    tries = iter(([f"ok    {NAME}"], 1, 0) if is_ok else ([f"FAIL  {NAME}; the journals are in /x"], 0, 1) for is_ok in passes)
-    runner.run_apart = lambda _names, _arguments: next(tries)
-    with tempfile.NamedTemporaryFile("w") as flaky, contextlib.redirect_stdout(io.StringIO()):
-        print(listed, file=flaky, flush=True)
-        runner.FLAKY = Path(flaky.name)
-        return runner.run_in_parallel([types.SimpleNamespace(id=lambda: NAME)], argparse.Namespace(jobs=2))
+@tiers.twice
+class Marked(unittest.TestCase):
+    test_class = lambda self: None
+    test_story = tiers.smoke(lambda self: None)
+"""
 
 
-class SecondTry(unittest.TestCase):
-    def test_an_unlisted_test_gets_no_second_try(self):
-        self.assertEqual(counts("# test_x: a comment\ntest_x_too: a reason", False, True), [0, 1])
+def selected(*arguments):
+    with tempfile.TemporaryDirectory() as folder:
+        (Path(folder) / "test_sample.py").write_text(MODULE)
+        listed = subprocess.check_output([sys.executable, RUN, "--tests", folder, "--list", *arguments], text=True)
+    return {name.rpartition("_")[2] for name in listed.split()}
 
-    def test_a_listed_test_may_pass_at_the_second_try(self):
-        self.assertEqual(counts("test_x: a reason", False, True), [1, 0])
 
-    def test_a_listed_test_gets_no_third_try(self):
-        self.assertEqual(counts("test_x: a reason", False, False, True), [0, 1])
+class Stages(unittest.TestCase):
+    def test_a_stage_has_the_tests_that_declare_it(self):
+        self.assertEqual(selected(), {"plain", "both", "etcd", "class", "story"})
+        self.assertEqual(selected("--stage=smoke"), {"both", "story"})
+        self.assertEqual(selected("--stage=trixie"), {"both"})
+
+    def test_what_the_served_store_skips_runs_with_etcd(self):
+        self.assertEqual(selected("--stage=functional"), {"etcd", "class", "story"})
 
 
 if __name__ == "__main__":

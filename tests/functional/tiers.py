@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decorators that add a test, or a class, to further stages of scripts/test. `run --stage NAME` selects by them.
+
+Without one, a test runs once, in the stage "sanitized" of `scripts/test all`.
+"""
+
+
+def _adding_to(stage):
+    def mark(target):
+        target.stages = {stage, *getattr(target, "stages", ())}
+        return target
+
+    return mark
+
+
+smoke = _adding_to("smoke")  # the story of a main job, for plain scripts/test
+twice = _adding_to("functional")  # the kind of store matters, or the daemon's real sandbox
+trixie = _adding_to("trixie")  # the version of systemd matters
+
+
+def stages_of(test):
+    """Return the stages that the test's decorators, and those of its class, have added."""
+    return {*getattr(getattr(test, test._testMethodName), "stages", ()), *getattr(test, "stages", ())}
