@@ -18,7 +18,7 @@
 
 typedef struct Agent Agent;
 
-/* What has become of the schedule on disk (docs/boot.md). */
+/* What has become of the schedule on disk (docs/reference/boot.md). */
 typedef enum AgentCopyEvent {
         AGENT_COPY_USED,    /* it is valid, and units are about to start from it */
         AGENT_COPY_IGNORED, /* it was needed, but is missing, damaged, foreign or too old */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The rules of access.conf, and the role that they give a client (docs/access.md). Pure. */
+/* The rules of access.conf, and the role that they give a client (docs/guides/access.md). Pure. */
 
 #include "api/keys/table.h"
 #include "lib/base/diag.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The HTTP API of the cluster (docs/api.md): routes, validation, paging, waiting. Reads and writes
- * records; knows no store and no socket. */
+/* The HTTP API of the cluster (docs/reference/api.md): routes, validation, paging, waiting. Reads and
+ * writes records; knows no store and no socket. */
 
 #include <stdint.h>
 

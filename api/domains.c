@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET domains (docs/api.md): the domains for the entry proxies. As long as the answer's digest equals
- * the parameter `after`, the call waits, and lists the records again whenever one changes. */
+/* GET domains (docs/reference/api.md): the domains for the entry proxies. As long as the answer's
+ * digest equals the parameter `after`, the call waits, and lists the records again whenever one
+ * changes. */
 
 #include <inttypes.h>
 

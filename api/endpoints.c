@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET endpoints (docs/api.md). The answer has no pages, because Prometheus asks only once; the records
- * are read in pages of one revision. */
+/* GET endpoints (docs/reference/api.md). The answer has no pages, because Prometheus asks only once;
+ * the records are read in pages of one revision. */
 
 #include "api/api-private.h"
 #include "api/list.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the list routes share: the parameters that say which part of a list is wanted (docs/api.md), and
- * the answer. */
+/* What the list routes share: the parameters that say which part of a list is wanted
+ * (docs/reference/api.md), and the answer. */
 
 #include "api/api-private.h"
 #include "lib/model/entity/entity.h"

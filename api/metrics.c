@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET /metrics (section 9 of tests/compatibility.md; docs/metrics.md): the API's answers, the
+/* GET /metrics (section 9 of tests/compatibility.md; docs/reference/metrics.md): the API's answers, the
  * store's requests, and whatever the daemon adds.
  */
 

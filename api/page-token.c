@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Page tokens (section 4.4 of tests/compatibility.md; docs/api.md).
+/* Page tokens (section 4.4 of tests/compatibility.md; docs/reference/api.md).
  *
  * Fleet 1.0's token is base64 (RFC 4648 section 5, padded) of two little-endian uint16, limit and
  * page. The page counts entries from the start of a list that may change between requests. Our

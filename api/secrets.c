@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The requests that list, fetch, set, revert, encrypt again and remove secrets (docs/api.md). */
+/* The requests that list, fetch, set, revert, encrypt again and remove secrets
+ * (docs/reference/api.md). */
 
 #include "api/list.h"
 #include "lib/base/collections/array.h"

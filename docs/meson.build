@@ -1,1 +1,1 @@
-subdir('manual')
+subdir('man')

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The index of sets (docs/records.md), which spares `plan` and `apply` in a large cluster from reading
- * versions/ of all units. While engine/sets exists, the API writes in-set/ together with versions/.
- * Older daemons do not, and may have written under an earlier leader. So each leader checks the index
- * before it marks it complete, and deletes engine/sets while the cluster has such a daemon. */
+/* The index of sets (docs/internals/records.md), which spares `plan` and `apply` in a large cluster
+ * from reading versions/ of all units. While engine/sets exists, the API writes in-set/ together with
+ * versions/. Older daemons do not, and may have written under an earlier leader. So each leader checks
+ * the index before it marks it complete, and deletes engine/sets while the cluster has such a
+ * daemon. */
 
 #include "engine/term.h"
 #include "engine/view/long-list.h"

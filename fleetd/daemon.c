@@ -33,7 +33,7 @@ enum {
         DAEMON_END_US = 1800 * US_PER_MS,
         DAEMON_END_CUT_OFF_US = 300 * US_PER_MS,
 
-        /* Enough for several unit files; docs/api.md limits what one request may put in the
+        /* Enough for several unit files; docs/reference/api.md limits what one request may put in the
          * store. */
         HTTP_BODY_MAX_BYTES = 4 * 1024 * 1024,
         HTTP_HEADER_MAX_BYTES = 64 * 1024,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: booting from the schedule on disk (docs/boot.md). writer.h keeps it up to date.
+/* The agent: booting from the schedule on disk (docs/reference/boot.md). writer.h keeps it up to date.
  *
  *   WAITING --no store in time--> READING --the file is valid--> RUNNING
  *    |  ^                            |                              |

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The agent: moves. A unit that moves here from other machines is loaded and started once none of
- * them has a state of it (docs/records.md, ScheduleRecord.after). An agent deletes that state when
- * the unit has stopped and its file is gone; if the machine dies, the state goes with its lease.
+ * them has a state of it (docs/internals/records.md, ScheduleRecord.after). An agent deletes that state
+ * when the unit has stopped and its file is gone; if the machine dies, the state goes with its lease.
  *
  * Each waiting unit watches only those few keys (CopyWatch). While the store is unreachable, the
  * unit waits.

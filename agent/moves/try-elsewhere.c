@@ -2,7 +2,7 @@
 
 /* The agent: TryElsewhere=true. When systemd has given up on a unit, or restarts do not make it pass
  * its health check, this machine refuses the unit. The leader then finds it another machine, as for any
- * refused unit (docs/records.md).
+ * refused unit (docs/internals/records.md).
  *
  *   it stays failed --> read tries/<unit> --this machine is the last, or it is full--> report why;
  *                          ^         |                                     refuse, unless it is full

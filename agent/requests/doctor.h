@@ -2,8 +2,8 @@
 #pragma once
 
 /* This machine's part in a doctor run of the cluster: whenever checkup/ask is written, the daemon
- * writes a report about itself (docs/records.md). Without a doctor run, it writes none. A daemon that
- * is kept out of the cluster also answers if it holds a lease. */
+ * writes a report about itself (docs/internals/records.md). Without a doctor run, it writes none. A
+ * daemon that is kept out of the cluster also answers if it holds a lease. */
 
 #include <stdint.h>
 

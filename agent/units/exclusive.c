@@ -4,7 +4,7 @@
  *
  * Two mechanisms ensure that, and neither relies on another machine's clock:
  *
- *   The lock (docs/records.md). A machine may have an Exclusive unit only while hold/<unit> names
+ *   The lock (records.md). A machine may have an Exclusive unit only while hold/<unit> names
  *   that machine. The agent writes the lock before it loads the unit and deletes it once the unit
  *   is gone from the machine. For a lost machine, the leader deletes it once the unit must have
  *   stopped there (engine/failure/locks.c).

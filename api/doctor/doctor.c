@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET doctor: checks the whole cluster (docs/api.md).
+/* GET doctor: checks the whole cluster (docs/reference/api.md).
  *
  *   ask the store for its status --> ask the daemons (checkup/ask) --> read all records, at one
  *   revision, page by page --> wait until every machine has answered, or the time is up --> ask the

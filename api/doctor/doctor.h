@@ -105,7 +105,7 @@ typedef struct DoctorAssignment {
         bool has_endpoint;
 } DoctorAssignment;
 
-/* A lock; it is written and removed together with held/<machine>/<unit> (docs/records.md). */
+/* A lock; it is written and removed together with held/<machine>/<unit> (docs/internals/records.md). */
 typedef struct DoctorLock {
         HashNode node;       /* DoctorView.locks, by unit */
         const char *machine; /* owned; NULL when the record does not parse */
@@ -115,7 +115,7 @@ typedef struct DoctorLock {
 
 /* A record that is damaged or should not exist. */
 typedef struct DoctorStray {
-        char *key; /* owned: as in docs/records.md */
+        char *key; /* owned: as in docs/internals/records.md */
         char *why; /* owned */
         bool is_note;
 } DoctorStray;

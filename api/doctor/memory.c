@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET memory: what is reserved and used on each machine (docs/api.md).
+/* GET memory: what is reserved and used on each machine (docs/reference/api.md).
  *
  *   list the machines --> ask the daemons (checkup/ask) --> poll the keys of their reports until
  *   all are newer than the question, or the time is up --> read these reports

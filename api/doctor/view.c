@@ -104,7 +104,7 @@ int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool i
 const char doctor_why_lacking[] =
         "it runs, and the restored store lacks it or has it as inactive, or on other machines";
 
-/* Adds a stray record with its key as in docs/records.md. */
+/* Adds a stray record with its key as in docs/internals/records.md. */
 static int view_stray(DoctorView *view, const Record *record, const char *why, bool is_note) {
         const char *machine = record->key.machine, *unit = record->key.unit;
         _cleanup_(freep) char *key = NULL;

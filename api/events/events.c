@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET events (docs/api.md): the store's history as lines of JSON.
+/* GET events (docs/reference/api.md): the store's history as lines of JSON.
  *
  *       SEEKING -> [LISTING] -> PAUSED <-> WATCHING
  *                      \__________\___________\______-> ENDING

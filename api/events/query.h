@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The parameters of GET events and GET history (docs/api.md). Pure. */
+/* The parameters of GET events and GET history (docs/reference/api.md). Pure. */
 
 #include "lib/base/diag.h"
 #include "lib/model/entity/history.h"

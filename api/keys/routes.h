@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The routes for tokens and keys (docs/api.md), and what their files share. */
+/* The routes for tokens and keys (docs/reference/api.md), and what their files share. */
 
 #include "api/api-private.h"
 #include "lib/model/entity/access.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET cluster shows the record `cluster`. PUT cluster/REVISION replaces the record if it was last
- * changed at REVISION (docs/api.md). */
+ * changed at REVISION (docs/reference/api.md). */
 
 #include "api/api-private.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET evictions reports whether the eviction pause is on, and which machines keep their units. PUT
- * evictions/MACHINE gives up a missing machine, so that its units move (docs/api.md).
+ * evictions/MACHINE gives up a missing machine, so that its units move (docs/reference/api.md).
  *
  * A present machine is never given up: its units run. The transaction checks that, so a machine
  * that returns at that very moment keeps its units.

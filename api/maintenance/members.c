@@ -210,9 +210,9 @@ static int members_start(ApiCall *call) {
 
 const ApiHandler api_members = { members_start };
 
-/* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md).
- * The request only marks the member in the record `cluster`; fleet-members.service on the other
- * members does the rest. */
+/* DELETE members/MACHINE asks for a member to be taken out of the replicated store
+ * (docs/reference/api.md). The request only marks the member in the record `cluster`;
+ * fleet-members.service on the other members does the rest. */
 
 /* Marks a member as removed. After an interrupted `fleetd join --store` only etcd may know the member,
  * so it is first added to the record. */

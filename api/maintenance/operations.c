@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Drains, rebalancing and reboots (docs/api.md). A call about one such operation has these steps:
+/* Drains, rebalancing and reboots (docs/reference/api.md). A call about one such operation has these
+ * steps:
  *
  *   read the machine's record --> read the operation --> decide --> write, if it is unchanged
  *        ^---------------------------- conflict, or no answer --------'
@@ -228,8 +229,8 @@ static int rebalance_start(ApiCall *call) {
 const ApiHandler api_rebalance = { rebalance_start, sizeof(OperationCall), .attempt = read_machine,
                                    .done = operation_call_done, .audit = operation_call_audit };
 
-/* GET, PUT and DELETE of reboots/MACHINE (docs/api.md). The record names one boot until it is deleted,
- * so a repeated request can never end a later boot. */
+/* GET, PUT and DELETE of reboots/MACHINE (docs/reference/api.md). The record names one boot until it is
+ * deleted, so a repeated request can never end a later boot. */
 
 static RebootStage stage_of(const OperationCall *call, const Record *operation) {
         if (!operation || !operation->reboot.boot_id)
@@ -355,8 +356,8 @@ static int reboot_start(ApiCall *base) {
 const ApiHandler api_reboot = { reboot_start, sizeof(OperationCall), .attempt = read_machine,
                                 .done = operation_call_done, .audit = operation_call_audit };
 
-/* GET drains and GET reboots (docs/api.md): list the machines that have a drain or a reboot request,
- * whether or not they are in the cluster now. */
+/* GET drains and GET reboots (docs/reference/api.md): list the machines that have a drain or a reboot
+ * request, whether or not they are in the cluster now. */
 
 static int add_machine(Page *list, const char *id, const char *hostname) {
         Machine *machine = &list->machines[list->n_machines++];

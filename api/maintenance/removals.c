@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET removals/MACHINE says what the cluster would lose with a machine. DELETE removes what operators
- * have recorded about one that is gone, so that it would return as a new machine (docs/api.md).
+ * have recorded about one that is gone, so that it would return as a new machine
+ * (docs/reference/api.md).
  *
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 

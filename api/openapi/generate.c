@@ -154,7 +154,7 @@ static const char introduction[] =
         "The API of fleetd, on /run/fleet.sock and, with a client certificate, at api_listen. "
         "x-fleet-role is the least role that an operation needs; root means root on the socket. "
         "x-fleet-deploy marks those that also admit the role deploy, for its sets. "
-        "Empty members are left out, and later versions may add members. docs/api.md explains "
+        "Empty members are left out, and later versions may add members. docs/reference/api.md explains "
         "them.";
 
 static const char error_response[] =

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET local/units and GET local/memory (docs/api.md). They are answered at once and never ask the
- * store, so a store that hangs cannot delay them. */
+/* GET local/units and GET local/memory (docs/reference/api.md). They are answered at once and never ask
+ * the store, so a store that hangs cannot delay them. */
 
 #include "api/api-private.h"
 #include "api/list.h"

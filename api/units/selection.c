@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET selection (docs/api.md): some units of a large cluster, at a cost that does not grow with it.
+/* GET selection (docs/reference/api.md): some units of a large cluster, at a cost that does not grow
+ * with it.
  *
  *   engine/sets, engine/leader --> the ranges of unit/, in-set/ or schedule/ that the request names
  *   --> the records of the set's members --> read.c --> [all machines] --> states

@@ -190,7 +190,8 @@ const char *unit_write_action(const UnitWrite *change);
 /* Log the changes that were sent to the store. */
 void write_log(ApiCall *call);
 
-/* rollout.c: new content for a global unit, machine by machine (`former` and `upto` in docs/api.md) */
+/* rollout.c: new content for a global unit, machine by machine (`former` and `upto` in
+ * docs/reference/api.md) */
 
 /* Does the request say which machines have which content? */
 bool unit_rollout_is_asked(const Unit *asked);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Decides whether a unit has reached what a waiting client asked for (docs/api.md), from what is
- * known of it, without I/O.
+/* Decides whether a unit has reached what a waiting client asked for (docs/reference/api.md), from what
+ * is known of it, without I/O.
  *
  * A state answers the request once its generation has reached the one that the unit had when the
  * wait began. If somebody else makes a request in the meantime, that has a higher generation. If it

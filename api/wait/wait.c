@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* POST wait (docs/api.md): reports to a client how its request has turned out, one line per unit.
+/* POST wait (docs/reference/api.md): reports to a client how its request has turned out, one line per
+ * unit.
  *
  *       request -> [read the placements] -> watching -> all units reported, timeout, or client gone
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Shared by the files of POST wait (docs/api.md). Each calls only those above it:
+/* Shared by the files of POST wait (docs/reference/api.md). Each calls only those above it:
  *
  *   marks.c         marks units to be evaluated in the next turn
  *   read.c          reads what no watch delivers: machines and unit files
@@ -18,7 +18,7 @@
 
 typedef struct WaitCall WaitCall;
 
-enum { WAIT_HEARTBEAT_US = 15 * US_PER_S }; /* docs/api.md */
+enum { WAIT_HEARTBEAT_US = 15 * US_PER_S }; /* docs/reference/api.md */
 
 /* What can be reported about a unit. */
 typedef enum WaitOutcome {

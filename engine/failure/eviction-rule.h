@@ -2,7 +2,7 @@
 #pragma once
 
 /* Pure functions that decide whether lost machines have failed individually, or because something that
- * they share has failed (docs/design-notes.md). Times are env_now_us(). */
+ * they share has failed (docs/internals/design-notes.md). Times are env_now_us(). */
 
 #include <stdbool.h>
 #include <stddef.h>

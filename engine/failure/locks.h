@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The leader removes the locks of lost machines (docs/records.md), so that Exclusive units can
- * start elsewhere, once no process of such a unit can still run there. */
+/* The leader removes the locks of lost machines (docs/internals/records.md), so that Exclusive units
+ * can start elsewhere, once no process of such a unit can still run there. */
 
 #include "engine/failure/missing-machines.h"
 #include "engine/term.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Writes the history (docs/records.md) while this machine leads. It has a watch and transactions of its
- * own, and nothing waits for it. */
+/* Writes the history (docs/internals/records.md) while this machine leads. It has a watch and
+ * transactions of its own, and nothing waits for it. */
 
 #include "engine/term.h"
 

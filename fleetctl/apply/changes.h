@@ -110,6 +110,6 @@ typedef struct ShowOptions {
  * they are. Instances of a template that change alike share a line. */
 void show_changes(const Changes *changes, const ShowOptions *options, Buf *out);
 
-/* For programs (docs/api.md): append a JSON array with an object for each change, and a newline.
- * `before` and `after` have the directives that differ, with values only if `with_values`. */
+/* For programs (docs/reference/api.md): append a JSON array with an object for each change, and a
+ * newline. `before` and `after` have the directives that differ, with values only if `with_values`. */
 void plan_json(const Changes *changes, bool with_values, Buf *out);

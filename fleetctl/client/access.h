@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The API's routes for tokens, keys and removals (docs/api.md). Errors are as in client.h, except that
- * a refusal carries only the server's message. Calls also return -EOPNOTSUPP if the server is too old,
- * and -ENOENT if the named object does not exist. The caller frees the members of a result. */
+/* The API's routes for tokens, keys and removals (docs/reference/api.md). Errors are as in client.h,
+ * except that a refusal carries only the server's message. Calls also return -EOPNOTSUPP if the server
+ * is too old, and -ENOENT if the named object does not exist. The caller frees the members of a
+ * result. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/access.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The client for the HTTP API (docs/api.md, section 4 of tests/compatibility.md): paths, JSON
+/* The client for the HTTP API (docs/reference/api.md, section 4 of tests/compatibility.md): paths, JSON
  * bodies and the messages for refused requests.
  *
  * Reading or destroying many units takes one request per unit, sent in parallel. Changing many units
@@ -27,7 +27,7 @@
 #include "lib/unit/options/attached.h"
 
 enum {
-        BODY_MAX_BYTES = 4 * 1024 * 1024, /* of one request (docs/api.md) */
+        BODY_MAX_BYTES = 4 * 1024 * 1024, /* of one request (docs/reference/api.md) */
         RESUME_FACTOR = 10, /* times --request-timeout: a restart takes longer than a reply */
 };
 
@@ -109,7 +109,7 @@ int api_reply_check(const HttpRequest *request, Diag *diag) {
                         request->status, reply_text(request));
 }
 
-/* Does the reply leave it open whether the change was made (docs/api.md)? */
+/* Does the reply leave it open whether the change was made (docs/reference/api.md)? */
 static bool leaves_doubt(const HttpRequest *request) {
         return request->status == HTTP_STATUS_UNAVAILABLE && !request->was_turned_away;
 }

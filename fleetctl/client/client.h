@@ -2,7 +2,7 @@
 #pragma once
 
 /* The cluster as commands see it. client_new() creates the real client, which uses the HTTP API
- * (docs/api.md); tests supply their own vtable.
+ * (docs/reference/api.md); tests supply their own vtable.
  *
  * Every call blocks until the reply is complete. It returns 0, or a negative errno with a message
  * for the user in `diag`. A request that the server refuses returns -EREMOTEIO with the message of
@@ -216,7 +216,7 @@ int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 /* As client_announced(), for all domains (GET /fleet/v1/domains). Free with domains_record_done(). */
 int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag);
 
-/* Write the cluster's records to a file (docs/backups.md), as backup_commit() does. */
+/* Write the cluster's records to a file (docs/guides/backups.md), as backup_commit() does. */
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
                   Diag *diag);
 
@@ -293,8 +293,8 @@ int client_get_state_on(Client *client, const char *unit, const char *machine, P
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
 
 /* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services
- * (docs/api.md). These also return -EOPNOTSUPP if the server or other members are too old for such
- * records; the message says what to upgrade. */
+ * (docs/reference/api.md). These also return -EOPNOTSUPP if the server or other members are too old for
+ * such records; the message says what to upgrade. */
 
 /* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
  * -ENOENT if there is none. */

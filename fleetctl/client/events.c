@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads one reply of GET events (docs/api.md). */
+/* Reads one reply of GET events (docs/reference/api.md). */
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads lists page by page, with a query for each prefix of the scope (docs/api.md). The 2.0.0 preview
- * ignores prefixes and sends everything, so its first answer is enough. */
+/* Reads lists page by page, with a query for each prefix of the scope (docs/reference/api.md). The
+ * 2.0.0 preview ignores prefixes and sends everything, so its first answer is enough. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
@@ -266,7 +266,7 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
         return 0;
 }
 
-/* --- current states, for units that were listed with states=false (docs/api.md) --- */
+/* --- current states, for units that were listed with states=false (docs/reference/api.md) --- */
 
 static bool lacks_state(const Unit *unit) {
         return unit->machine_id && !unit->current_state;

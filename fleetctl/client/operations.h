@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The routes of drains, rebalancing and reboots (docs/api.md). Repeating these requests does no harm,
- * so each is repeated while the daemon or its store is unavailable. Errors as in client.h, and
+/* The routes of drains, rebalancing and reboots (docs/reference/api.md). Repeating these requests does
+ * no harm, so each is repeated while the daemon or its store is unavailable. Errors as in client.h, and
  * -EOPNOTSUPP if the server is the 2.0.0 preview. */
 
 #include "fleetctl/client/client.h"

@@ -6,7 +6,7 @@
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/secret.h"
 
-enum { SECRET_VALUE_MAX_BYTES = 64 * 1024 /* the server's limit (docs/api.md) */ };
+enum { SECRET_VALUE_MAX_BYTES = 64 * 1024 /* the server's limit (docs/reference/api.md) */ };
 
 /* Read the list, sorted by name. The caller calls secret_list_done(). */
 int secrets_list(Client *client, SecretList *ret_list, Diag *diag);

@@ -8,7 +8,7 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        TERMS_MAX = 256,                         /* prefixes or IDs per request (docs/api.md) */
+        TERMS_MAX = 256, /* prefixes or IDs per request (docs/reference/api.md) */
         QUERY_BYTES = PATH_MAX_BYTES - 2 * 1024, /* a query this long gets no more terms */
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Waits over the HTTP API: one request, whose reply has a line of JSON for each outcome (docs/api.md).
+/* Waits over the HTTP API: one request, whose reply has a line of JSON for each outcome
+ * (docs/reference/api.md).
  *
  * A wait may last for hours, longer than a connection or a daemon. Waiting changes nothing, so if the
  * reply breaks off, another request asks for the units without a final outcome. This is repeated for

@@ -145,7 +145,7 @@ const Command cmd_apply = {
                        "once the one before has been healthy for 2 seconds. If one fails, all\n"
                        "get their former content back; other services continue, and the exit code\n"
                        "is 1. A job that is new or has changed is run before the units that\n"
-                       "are After= it. See docs/updates.md.\n"
+                       "are After= it. See docs/guides/updates.md.\n"
                        "\n"
                        "If fleetctl is killed or cut off, the cluster finishes the update; Ctrl-C\n"
                        "pauses it. The same command again joins or finishes it, and otherwise\n"

@@ -74,10 +74,11 @@ const Command cmd_deploy = {
         .name = "deploy",
         .usage = "--set=NAME VARIABLE=VALUE...",
         .summary = "Roll out another version of a set, without its folder",
-        .description = "Gives new values to variables that the set's fleet.set names in\n"
-                       "Deploy=. The cluster rolls them out as apply would, and reverts a\n"
-                       "version that fails, even if this command is killed. The exit code is\n"
-                       "0 once the launched units run the new version. See docs/deploy.md.\n",
+        .description =
+                "Gives new values to variables that the set's fleet.set names in\n"
+                "Deploy=. The cluster rolls them out as apply would, and reverts a\n"
+                "version that fails, even if this command is killed. The exit code is\n"
+                "0 once the launched units run the new version. See docs/guides/deploy.md.\n",
         .examples = { { "Run the images with the tag 1.4 in the set shop", "--set=shop TAG=1.4" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE_OR_MORE(COMMAND_ARGS_NONE, "Give a value, such as TAG=1.4", EXIT_USAGE),

@@ -305,7 +305,7 @@ const Command cmd_rollback = {
                        "states and their secrets, and none is created or destroyed. With --exact,\n"
                        "the set gets the units, instances and desired states of the release. No\n"
                        "job is run. A folder that is applied again brings its own contents back.\n"
-                       "See docs/updates.md.\n",
+                       "See docs/guides/updates.md.\n",
         .examples = { { "Return the set shop to its previous release", "--set=shop" },
                       { "Also bring back what was pruned, and destroy what was added",
                         "--set=shop --exact" },

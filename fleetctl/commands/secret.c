@@ -281,7 +281,7 @@ const Command cmd_secret = {
                        "\n"
                        "'list' shows the units that use each secret. 'remove' refuses one that\n"
                        "is in use. 'reencrypt' encrypts all with the newest key, and touches\n"
-                       "no unit. No command shows a value. See docs/secrets.md.\n",
+                       "no unit. No command shows a value. See docs/guides/secrets.md.\n",
         .examples = { { "Store the content of a file as the secret db-password",
                         "set db-password password.txt" } },
         .flags = FLAG_TABLE(rows),

@@ -16,7 +16,7 @@
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"
 
-enum { REQUEST_MAX_UNITS = 4096 }; /* docs/api.md */
+enum { REQUEST_MAX_UNITS = 4096 }; /* docs/reference/api.md */
 
 /* How stop and unload differ. */
 typedef struct TakeDown {

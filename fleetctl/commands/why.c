@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* why: explains the state of a unit or a machine (docs/history.md). */
+/* why: explains the state of a unit or a machine (docs/guides/history.md). */
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A folder of unit files that says what a cluster is to run. Its rules are in docs/folder.md. */
+/* A folder of unit files that says what a cluster is to run. Its rules are in docs/guides/folder.md. */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
@@ -13,7 +13,8 @@ enum {
         _FOLDER_E_OK,
         FOLDER_E_FAULTS, /* something in the folder is wrong */
 
-        FOLDER_MAX_UNITS = 4096, /* as many as one request can create together (docs/api.md) */
+        FOLDER_MAX_UNITS =
+                4096, /* as many as one request can create together (docs/reference/api.md) */
 };
 
 /* One unit that the folder describes. */

@@ -8,7 +8,9 @@
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"
 
-enum { INSTANCES_MAX = 4096 }; /* of one template; as many as one request can hold (docs/api.md) */
+enum {
+        INSTANCES_MAX = 4096
+}; /* of one template; as many as one request can hold (docs/reference/api.md) */
 
 /* "Instances" */
 extern const char instances_option[];

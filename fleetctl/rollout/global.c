@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Updates a global unit machine by machine. Its record names the last machine that has the new content
- * (docs/api.md). Each turn advances that limit by `n_parallel` machines:
+ * (docs/reference/api.md). Each turn advances that limit by `n_parallel` machines:
  *
  *     new -> [taking back other content] -> begun -> advancing <-> ending -> ended
  *                   |            ^                    |     |

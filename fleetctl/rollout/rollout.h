@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The one rollout behind apply, rollback, scale, restart, start, load and submit (docs/updates.md): a
- * state machine without I/O, which run.h drives.
+/* The one rollout behind apply, rollback, scale, restart, start, load and submit
+ * (docs/guides/updates.md): a state machine without I/O, which run.h drives.
  *
  *     rollout_decide() -> send the requests, answer the steps' questions -> wait for their copies
  *            ^                                                                      |

@@ -57,8 +57,8 @@ int run_locate(Run *run, Step *step, Diag *diag);
 void run_make_room(Run *run, const Step *step);
 
 /* --- trace.c: exports a command as an OpenTelemetry trace: OTLP as JSON over HTTP
- * (docs/traces.md). The times are those of the cluster's history. A failure is only a warning, so
- * it changes no exit code. */
+ * (docs/guides/traces.md). The times are those of the cluster's history. A failure is only a warning,
+ * so it changes no exit code. */
 
 /* Call before the first request of a rollout. Does nothing without --trace. */
 void trace_begin(const Cli *cli);

@@ -17,7 +17,7 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        /* The most units per request for which the cluster keeps versions (docs/api.md). */
+        /* The most units per request for which the cluster keeps versions (docs/reference/api.md). */
         SEND_MAX_UNITS = 1024,
         /* How long to retry a revert: the lost machine may have been the store's leader. */
         REVERT_RETRY_MS = 10 * 1000,

@@ -328,7 +328,7 @@ static void check_attached_program(const UnitFile *file, StrList *ret_warnings) 
                 if (begins_with(option->value + strspn(option->value, "-@:+!\""),
                                 "/run/fleet/files/"))
                         add(ret_warnings, "%s",
-                            "ExecStart= cannot run an attached file: put its interpreter first, such as /bin/sh, or fetch a program as docs/deploy.md shows");
+                            "ExecStart= cannot run an attached file: put its interpreter first, such as /bin/sh, or fetch a program as docs/guides/deploy.md shows");
 }
 
 /* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */

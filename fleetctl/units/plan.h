@@ -15,7 +15,7 @@
 #include "lib/model/entity/entity.h"
 #include "lib/unit/unit-file.h"
 
-enum { PLAN_MAX_UNITS = 4096 }; /* per request, the server's limit (docs/api.md) */
+enum { PLAN_MAX_UNITS = 4096 }; /* per request, the server's limit (docs/reference/api.md) */
 
 /* What happens to a unit's content. */
 typedef enum PlanAction {

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Waits for units and reports their progress to the user (section 2.7 of tests/compatibility.md,
- * docs/api.md). */
+ * docs/reference/api.md). */
 
 #include "fleetctl/cli.h"
 #include "fleetctl/options/flags.h"
@@ -10,7 +10,8 @@
 #include "lib/base/diag.h"
 
 enum {
-        WAIT_MAX_UNITS = 4096,  /* per request (docs/api.md); more are waited for in turn */
+        WAIT_MAX_UNITS =
+                4096, /* per request (docs/reference/api.md); more are waited for in turn */
         WAIT_ATTEMPT_MS = 2000, /* time for each of --block-attempts (tests/compatibility.md 2.7) */
         WAIT_UNPLACED_MS = 2000, /* how long to keep waiting if no machine takes a unit */
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What `fleetctl why` says of a unit or a machine (docs/history.md), for that command, `top` and `ui`.
- * It reads only what concerns them, from the cluster as it is now and from the history. */
+/* What `fleetctl why` says of a unit or a machine (docs/guides/history.md), for that command, `top` and
+ * `ui`. It reads only what concerns them, from the cluster as it is now and from the history. */
 
 #include "fleetctl/cli.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The answers that outlive a boot, as part of the schedule on disk (docs/boot.md).
+/* The answers that outlive a boot, as part of the schedule on disk (docs/reference/boot.md).
  *
  * Beside each answer KEY, the file KEY.saved holds the last answer that had endpoints. The current
  * answer is not worth keeping: when machines lose power or shut down one after the other, the

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The entries of which a backup consists, in its file and in the pages of the API (docs/backups.md):
+/* The entries of which a backup consists, in its file and in the pages of the API
+ * (docs/guides/backups.md):
  *
  *     TYPE NAME_BYTES VALUE_BYTES \n NAME \n VALUE \n
  *

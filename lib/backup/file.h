@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The file of a backup (docs/backups.md): a line with the version of the format, entries, and a
+/* The file of a backup (docs/guides/backups.md): a line with the version of the format, entries, and a
  * checksum. Only one entry is in memory at a time. Functions block, and return 0 or a negative
  * errno with a message. */
 
@@ -13,7 +13,8 @@
 /* The metadata of a backup. */
 typedef struct BackupHead {
         uint64_t at_s; /* when it was made, in seconds since 1970 */
-        /* The store's revision plus `origin` (docs/records.md); no record has a higher generation. */
+        /* The store's revision plus `origin` (docs/internals/records.md); no record has a higher
+         * generation. */
         uint64_t revision;
         char prefix[257]; /* the prefix of the keys, including its slash */
         size_t n_records; /* these three are not stored, but counted from the entries */
@@ -68,8 +69,8 @@ int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, 
  * name is taken, unless `replaces` is set. */
 int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag);
 
-/* pages.c: makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-admin. It
- * blocks. */
+/* pages.c: makes a backup from the pages of GET backup (docs/reference/api.md), for fleetctl and
+ * fleet-admin. It blocks. */
 
 /* Where the pages come from. The callbacks return 0, or a negative errno with a message. */
 typedef struct BackupSource {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The general macros of this project. Adding one requires a note in docs/design-notes.md. */
+/* The general macros of this project. Adding one requires a note in docs/internals/design-notes.md. */
 
 #include <errno.h>
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 
 /* The built-in store: etcd's semantics over a SQLite file on the local disk. Whatever it has
  * acknowledged is on the disk. All requests of one turn of the loop are carried out in one
- * transaction of the file, with one fsync, which blocks the loop (docs/design-notes.md).
+ * transaction of the file, with one fsync, which blocks the loop (docs/internals/design-notes.md).
  *
  * Several clients can share one Builtin, as several daemons share one etcd. SQLite itself is loaded
  * when a file is first opened.

@@ -26,7 +26,7 @@
 typedef struct GrpcServer GrpcServer;
 typedef struct GrpcServerCall GrpcServerCall;
 
-/* Limits on the resources that peers can use (docs/limits.md). */
+/* Limits on the resources that peers can use (docs/reference/limits.md). */
 enum {
         GRPC_SERVER_CONNECTIONS_MAX = 256, /* further connections are closed at once */
         GRPC_SERVER_CALLS_MAX = 128, /* open calls per connection; sent in HTTP/2's SETTINGS */

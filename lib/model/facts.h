@@ -2,7 +2,7 @@
 #pragma once
 
 /* What a machine knows of a unit besides its state: since when it is in that state, how its last run
- * ended, how often it was restarted, and when a timer fires (docs/records.md). Pure. */
+ * ended, how often it was restarted, and when a timer fires (docs/internals/records.md). Pure. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -47,11 +47,8 @@ const char *feature_name(Feature feature) {
 
 const char *feature_release(Feature feature) {
         static const char *const releases[LEVEL_CURRENT + 1] = {
-                [LEVEL_2_0] = "2.0.0 (final)",
-                [LEVEL_2_1] = "2.1.0",
-                [LEVEL_2_2] = "2.2.0",
-                [LEVEL_2_3] = "2.3.0",
-                [LEVEL_2_4] = "2.4.0",
+                [LEVEL_2_0] = "2.0.0 (final)", [LEVEL_2_1] = "2.1.0", [LEVEL_2_2] = "2.2.0",
+                [LEVEL_2_3] = "2.3.0",         [LEVEL_2_4] = "2.4.0",
         };
 
         assert(feature != FEATURE_NONE);

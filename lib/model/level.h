@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Support for older releases (docs/upgrading.md).
+/* Support for older releases (docs/guides/upgrading.md).
  *
  * The feature level in each machine's record says which stored data its fleetd understands. A level
  * includes all lower ones. A release gets a new level if older daemons would misread or remove

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The members of the replicated store, as GET members shows them (docs/api.md), and the rule for when a
- * member may be restarted or removed. Pure. */
+/* The members of the replicated store, as GET members shows them (docs/reference/api.md), and the rule
+ * for when a member may be restarted or removed. Pure. */
 
 #include "lib/base/diag.h"
 #include "lib/model/json/schema.h"

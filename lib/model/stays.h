@@ -2,7 +2,7 @@
 #pragma once
 
 /* A stay is a time during which fleet had a unit on a machine, according to the history. It limits what
- * `journal --previous` reads there (docs/journals.md). Pure. */
+ * `journal --previous` reads there (docs/guides/journals.md). Pure. */
 
 #include "lib/model/entity/history.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The memory and CPU time of machines and units: in reports (docs/records.md) and in GET memory
- * (docs/api.md). */
+/* The memory and CPU time of machines and units: in reports (docs/internals/records.md) and in GET
+ * memory (docs/reference/api.md). */
 
 #include <stdint.h>
 

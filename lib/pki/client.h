@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The client of the certificate authority (docs/authority.md). Its calls block. */
+/* The client of the certificate authority (docs/guides/authority.md). Its calls block. */
 
 #include "lib/pki/message.h"
 #include "lib/pki/token.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Certificate revocation lists in a CA file; see "CA files" in docs/configuration.md. Does no I/O. */
+/* Certificate revocation lists in a CA file; see "CA files" in docs/reference/configuration.md. Does no
+ * I/O. */
 
 #include <stddef.h>
 #include <stdint.h>

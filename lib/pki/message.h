@@ -2,7 +2,7 @@
 #pragma once
 
 /* A request to the authority, or its reply: fields "NAME=VALUE", each ended by NUL, and then one more
- * NUL. A name may be repeated; unknown ones are ignored. docs/authority.md lists the fields. */
+ * NUL. A name may be repeated; unknown ones are ignored. docs/guides/authority.md lists the fields. */
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"

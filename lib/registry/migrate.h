@@ -2,8 +2,8 @@
 #pragma once
 
 /* Copies a cluster's records from one store to another. This is for a command: it has its own loop
- * and waits for each request. docs/records.md lists the records that are copied and explains closed
- * stores.
+ * and waits for each request. docs/internals/records.md lists the records that are copied and explains
+ * closed stores.
  */
 
 #include "lib/registry/blocking.h"

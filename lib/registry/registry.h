@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The cluster's records in a store (docs/records.md). Only this code knows their keys and encoding.
- * Reads return decoded records; writes are transactions of typed operations with comparisons.
+/* The cluster's records in a store (docs/internals/records.md). Only this code knows their keys and
+ * encoding. Reads return decoded records; writes are transactions of typed operations with comparisons.
  * Requests follow the contract of lib/loop/loop.h.
  */
 
@@ -39,7 +39,7 @@ enum {
         /* At least this long after the store has reconnected, short lists are read again, and the
          * watches of long ones start again (follow.c). A watch that
          * starts on a member of etcd 3.4 during an election may be confirmed and then never
-         * report anything (docs/design-notes.md). */
+         * report anything (docs/internals/design-notes.md). */
         REGISTRY_REFRESH_US = 5000 * US_PER_MS,
         REGISTRY_REFRESH_SPREAD_US = 2500 * US_PER_MS, /* maximum random extra delay */
 };
@@ -86,7 +86,7 @@ int64_t registry_base(const Registry *registry);
 /* Set the number that registry_base() returns, after reading the record `origin`. */
 void registry_set_base(Registry *registry, int64_t base);
 
-/* Epochs (docs/backups.md). A restore sets the epoch to the time in seconds, and registry_base()
+/* Epochs (docs/guides/backups.md). A restore sets the epoch to the time in seconds, and registry_base()
  * becomes epoch * REGISTRY_EPOCH_REVISIONS. So a generation shows which epoch it is from. */
 enum { REGISTRY_EPOCH_REVISIONS = 100000 };
 

@@ -3,8 +3,8 @@
 
 /* Serves this process's built-in store to others through etcd's v3 API over gRPC: KV, Watch, Lease, and
  * the parts of Maintenance and Cluster that clients use on their own. It answers as etcd 3.4 does, down
- * to the error texts; docs/configuration.md lists the differences. There are no user accounts: every
- * client that is admitted can read and write everything. */
+ * to the error texts; docs/reference/configuration.md lists the differences. There are no user
+ * accounts: every client that is admitted can read and write everything. */
 
 #include "lib/base/address.h"
 #include "lib/base/collections/strlist.h"
@@ -15,7 +15,7 @@
 
 typedef struct Serve Serve;
 
-/* Limits on the resources that clients can use (docs/limits.md). */
+/* Limits on the resources that clients can use (docs/reference/limits.md). */
 enum {
         SERVE_CONNECTIONS_MAX = GRPC_SERVER_CONNECTIONS_MAX,
         SERVE_WATCHES_MAX = 10000,       /* of all clients together; further ones are refused */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* fleet-admin: all work on a machine that blocks or needs keys. That is the administrative commands of
- * fleetd, the authority (docs/authority.md), and the jobs that fleetd runs (fleetd/jobs/). */
+ * fleetd, the authority (docs/guides/authority.md), and the jobs that fleetd runs (fleetd/jobs/). */
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Options are copied unless they are listed here, so a restriction that a later systemd adds applies
- * to the command, too. docs/health-checks.md has the reasons. */
+ * to the command, too. docs/guides/health-checks.md has the reasons. */
 
 #include "programs/health/companion.h"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/deploy.md, as it stands there: a registry with a password, and a runner that has only fleetctl and one line."""
+"""docs/guides/deploy.md, as it stands there: a registry with a password, and a runner that has only fleetctl and one line."""
 
 import re
 import shutil
@@ -10,7 +10,7 @@ from joined import JoinedCluster
 from podman import REGISTRY, PodmanTest, Registry, podman, write
 
 EXAMPLES = TOP / "units/examples/deploy"
-GITHUB, GITLAB = re.findall(r"(?m)^  (?:run|script): (.*)$", (TOP / "docs/deploy.md").read_text())
+GITHUB, GITLAB = re.findall(r"(?m)^  (?:run|script): (.*)$", (TOP / "docs/guides/deploy.md").read_text())
 # ci, with the password swordfish.
 USERS = "ci:$2b$04$lcbOYed2MfKS..eRoBzoweQVRNMi./nIi8FLHDhnUdsSuvpWvoLJi\n"
 

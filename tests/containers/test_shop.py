@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The shop of docs/containers.md (units/examples/shop), and that its data stays with it.
+"""The shop of docs/guides/containers.md (units/examples/shop), and that its data stays with it.
 
 The files are used as they are. The images are of busybox: the database is a web server on its volume.
 """
@@ -20,7 +20,7 @@ ORDERS = '#!/bin/sh\nprintf "\\r\\n"; wget -qO- http://$DATABASE_HOST/$POSTGRES_
 
 class Document(unittest.TestCase):
     def test_the_document_shows_the_five_files(self):
-        shown = "".join(example.text for example in examples.find("text") if example.path == "docs/containers.md")
+        shown = "".join(example.text for example in examples.find("text") if example.path == "docs/guides/containers.md")
         self.assertEqual([f"# {path.name}\n{path.read_text()}" in shown for path in SHOP.iterdir()], [True] * 5)
 
 

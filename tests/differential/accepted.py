@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The differences from plain systemd that are meant. docs/compatibility.md gives the reason for each.
+"""The differences from plain systemd that are meant. docs/reference/compatibility.md gives the reason for each.
 
 None of them concerns the exit code, the units that run in the end, or their versions."""
 

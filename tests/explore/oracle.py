@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The promises of docs/reliability.md and fleet.unit(5), as comparisons of the world with the witness.
+"""The promises of docs/reference/reliability.md and fleet.unit(5), as comparisons of the world with the witness.
 
 History holds those that no moment may break, and Scene those that must hold once fleet has had its time."""
 

@@ -20,7 +20,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent.parent
 KINDS = {"console", "sh", "ini", "ini-unit", "json", "c", "text", "fleetctl"}
-PAGES = ["README.md", "docs/*.md", "docs/reference/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
+PAGES = ["README.md", "docs/README.md", "docs/*/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 MANUALS = {"fleet.conf.5.in": "ini", "fleet.unit.5.in": "ini-unit", "fleetctl.1.in": "fleetctl"}
 
 # Text that differs between clusters.
@@ -64,7 +64,7 @@ def find(kind=None):
             line = text.count("\n", 0, match.start()) + 1
             found.append(Example(str(path.relative_to(TOP)), line, match[1], match[2]))
     for name, its_kind in MANUALS.items():
-        path = TOP / "docs/manual" / name
+        path = TOP / "docs/man" / name
         text = path.read_text(encoding="utf-8")
         for match in re.finditer(r"^\.SH EXAMPLES?\n\.nf\n(.*?)^\.fi$", text, re.MULTILINE | re.DOTALL):
             line = text.count("\n", 0, match.start()) + 1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters whose machines serve the API by TLS, set up as docs/access.md says, and a workstation outside the cluster."""
+"""Clusters whose machines serve the API by TLS, set up as docs/guides/access.md says, and a workstation outside the cluster."""
 
 import json
 import shutil

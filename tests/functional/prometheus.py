@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A strict parser for the text format of Prometheus, version 0.0.4, and for the families that docs/metrics.md describes."""
+"""A strict parser for the text format of Prometheus, version 0.0.4, and for the families that docs/reference/metrics.md describes."""
 
 import re
 from pathlib import Path
 
-DOCUMENT = Path(__file__).resolve().parent.parent.parent / "docs/metrics.md"
+DOCUMENT = Path(__file__).resolve().parent.parent.parent / "docs/reference/metrics.md"
 NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\[\\"n])*"'
 SAMPLE = re.compile(rf"({NAME})(?:\{{({LABEL}(?:,{LABEL})*)\}})? (\S+)")
@@ -75,7 +75,7 @@ def parse(text):
 
 
 def documented():
-    """Return the families in docs/metrics.md: name -> (type, names of the labels)."""
+    """Return the families in docs/reference/metrics.md: name -> (type, names of the labels)."""
     rows = re.findall(r"^\| `(\w+)` \| (\w+) \|([^|]*)\|", DOCUMENT.read_text(encoding="utf-8"), re.MULTILINE)
     return {name: (kind, frozenset(re.findall(r"`(\w+)`", labels))) for name, kind, labels in rows}
 

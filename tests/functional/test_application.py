@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The application of docs/application.md: units/examples/app, with Debian's PostgreSQL and HAProxy. Then docs/staging.md."""
+"""The application of docs/guides/application.md: units/examples/app, with Debian's PostgreSQL and HAProxy. Then docs/guides/staging.md."""
 
 import shutil
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/entry.md: Domain=, the entry with Debian's HAProxy and uacme, and UpdateOrder=start-first. tests/soak/entry sends 200 requests a second."""
+"""docs/guides/entry.md: Domain=, the entry with Debian's HAProxy and uacme, and UpdateOrder=start-first. tests/soak/entry sends 200 requests a second."""
 
 import json
 import shutil

@@ -44,12 +44,12 @@ class Flags(unittest.TestCase):
 
 def command_of(page, beginning):
     """Return the page's first command that begins so."""
-    return next(line for path, line in command_lines() if path == f"docs/{page}.md" and line.startswith(beginning))
+    return next(line for path, line in command_lines() if path == f"docs/guides/{page}.md" and line.startswith(beginning))
 
 
 def block_of(page, part):
     """Return the page's first block that has this text."""
-    return next(example.text for example in examples.find("text") if example.path == f"docs/{page}.md" and part in example.text)
+    return next(example.text for example in examples.find("text") if example.path == f"docs/guides/{page}.md" and part in example.text)
 
 
 class GuideTest(unittest.TestCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of docs/recovery.md, as they are written there, each after the accident that it is for."""
+"""The commands of docs/guides/recovery.md, as they are written there, each after the accident that it is for."""
 
 import re
 import subprocess
@@ -20,7 +20,7 @@ REFUSED = 3
 def blocks():
     """Return (heading, number) -> the commands of that block, as (machine, command)."""
     found = {}
-    for section in re.split(r"^## ", (TOP / "docs/recovery.md").read_text(), flags=re.M)[1:]:
+    for section in re.split(r"^## ", (TOP / "docs/guides/recovery.md").read_text(), flags=re.M)[1:]:
         for number, block in enumerate(re.findall(r"^```text\n(.*?)^```", section, re.M | re.S)):
             found[section.split("\n")[0], number] = re.findall(r"^(m\d)# (.*)", block, re.M)
     return found

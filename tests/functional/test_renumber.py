@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Machines get new addresses, as in docs/recovery.md. The members of a replicated store take minutes: see tests/soak/test_renumber_members.py."""
+"""Machines get new addresses, as in docs/guides/recovery.md. The members of a replicated store take minutes: see tests/soak/test_renumber_members.py."""
 
 import itertools
 import json

@@ -21,7 +21,7 @@ class Servers(ClusterTest):
 
 class Recipes(unittest.TestCase):
     def test_the_documented_lines_are_the_tested_ones(self):
-        section = (TOP / "docs/health-checks.md").read_text().partition("\n## Recipes\n")[2]
+        section = (TOP / "docs/guides/health-checks.md").read_text().partition("\n## Recipes\n")[2]
         rows = {row[0]: re.findall("`(.*?)`", row[1]) for row in re.findall(r"^\| (\S+) (\| `.*)", section, re.M)}
         self.assertEqual(rows, {server.title: [server.unit.format(cluster="17-main"), " ".join(server.ports), *reversed(server.checks)]
                                 for server in SERVERS})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every row of the tables in tests/compatibility.md, docs/limits.md and tests/reliability.md names tests that exist."""
+"""Checks that every row of the tables in tests/compatibility.md, docs/reference/limits.md and tests/reliability.md names tests that exist."""
 
 import re
 from pathlib import Path
@@ -9,7 +9,7 @@ from source import Violation
 
 DOCUMENTS = {  # the headings that its tables may have; the last cell of a row names the tests
     "tests/compatibility.md": [("rule", "here", "test")],
-    "docs/limits.md": [("what", "limit", "what happens there", "test")],
+    "docs/reference/limits.md": [("what", "limit", "what happens there", "test")],
     "tests/reliability.md": [("fault", "what the user sees", "how long", "what is guaranteed", "test"), ("promise", "test")],
 }
 EMPTY = {"what the user sees", "how long"}  # cells that may be empty

@@ -48,7 +48,7 @@ class Deb(FreshTest):
         if before := os.environ.get("FLEET_BEFORE"):
             sh(machine, "dpkg --purge fleet fleet-client")
             self.cluster.lab.call("install", before, machine.name).ok()
-            sh(machine, "rm /usr/share/man/man?/fleet*")  # as docs/install.md says
+            sh(machine, "rm /usr/share/man/man?/fleet*")  # as docs/guides/install.md says
 
     def upgrade(self):
         before = self.processes()

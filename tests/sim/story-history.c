@@ -163,7 +163,7 @@ size_t story_count_open(const Story *story) {
 
 /* Is the unit scheduled nowhere, and reported by no machine of the cluster? Reports of a lost machine
  * may outlive its record if they are on an earlier lease, because agent_ttl has changed. For a global
- * unit only reports count (docs/api.md): it keeps its rows on lost machines. */
+ * unit only reports count (docs/reference/api.md): it keeps its rows on lost machines. */
 static bool is_out_of_sight(const Story *story, const StoryUnit *unit, const MirrorUnit *record) {
         for (size_t i = 0; i < story->options.n_machines; i++)
                 if ((record->rows[i].exists && unit->kind != STORY_GLOBAL) ||

@@ -58,7 +58,7 @@ static bool is_provisional(const Story *story, const MirrorUnit *record, size_t 
 
 /* Is the unit scheduled to a machine that does not run it, for example because it failed there, or
  * because the machine has another ID or is lost; or is it in its healthy period there? Then leftover
- * copies keep running (docs/records.md, "Surplus copies"). */
+ * copies keep running (docs/internals/records.md, "Surplus copies"). */
 static bool is_awaited(const Story *story, const StoryUnit *unit) {
         const MirrorUnit *record = &story->mirror.units[unit - story->units];
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The members of a replicated store get new addresses, as in docs/recovery.md. One cluster goes through all cases, since each needs the store
+"""The members of a replicated store get new addresses, as in docs/guides/recovery.md. One cluster goes through all cases, since each needs the store
 of the one before. Run it with `tests/functional/run --tests tests/soak`."""
 
 from harness import wait_for

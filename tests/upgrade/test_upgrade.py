@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the oldest or the latest release is upgraded in place, machine by machine, and downgraded again (docs/upgrading.md):
+"""A cluster of the oldest or the latest release is upgraded in place, machine by machine, and downgraded again (docs/guides/upgrading.md):
 
     tests/upgrade/build-release && tests/functional/run --tests tests/upgrade
 

@@ -17,7 +17,7 @@ enum {
         HTTP_CHANGE_S = 40, /* longest silence after asking for a change: more than the daemon's own
                                deadlines, after which it reports the outcome */
         HTTP_SILENCE_S = 45, /* longest silence in a stream: three of its keep-alive intervals
-                                (docs/api.md) */
+                                (docs/reference/api.md) */
         HTTP_TICK_MS = 100,  /* how often on_tick() is called while a stream is silent */
 };
 

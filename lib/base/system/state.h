@@ -2,8 +2,8 @@
 #pragma once
 
 /* The state directory: everything that a machine keeps across reboots. It is the first entry of
- * $STATE_DIRECTORY, or /var/lib/fleet. No other code knows the names of its files; docs/recovery.md
- * says what they hold.
+ * $STATE_DIRECTORY, or /var/lib/fleet. No other code knows the names of its files;
+ * docs/guides/recovery.md says what they hold.
  *
  * Changes are durable (durable.c). Functions that take a Diag return 0, or a negative errno with a
  * message. */

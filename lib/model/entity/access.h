@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Bodies of the routes for tokens and keys (docs/api.md). Strings are owned, and NULL if absent. Times
- * are seconds since the epoch. */
+/* Bodies of the routes for tokens and keys (docs/reference/api.md). Strings are owned, and NULL if
+ * absent. Times are seconds since the epoch. */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/model/record/access.h"

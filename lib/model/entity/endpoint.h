@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The answer to GET endpoints (docs/api.md). */
+/* The answer to GET endpoints (docs/reference/api.md). */
 
 #include "lib/model/record/record.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The fields of the API's entities (sections 4.1 and 4.3 of tests/compatibility.md; docs/api.md).
- * Entities with much code of their own are in the files beside this one.
+/* The fields of the API's entities (sections 4.1 and 4.3 of tests/compatibility.md;
+ * docs/reference/api.md). Entities with much code of their own are in the files beside this one.
  *
  * Decoding accepts what other clients of fleet 1.0 may send: any order, unknown members, null. The API
  * checks whether names and states are valid, because it has a status and a message for each case. Only

@@ -2,8 +2,8 @@
 #pragma once
 
 /* The entities of the HTTP API (section 4.3 of tests/compatibility.md), for server and client. "Our
- * addition" marks what fleet 1.0 did not have (docs/api.md). lib/model/json/schema.h describes the
- * encoders and decoders. */
+ * addition" marks what fleet 1.0 did not have (docs/reference/api.md). lib/model/json/schema.h
+ * describes the encoders and decoders. */
 
 #include <stdint.h>
 
@@ -30,21 +30,21 @@ typedef struct Unit {
         bool restart;              /* our addition ("restart"), in requests: restart the unit */
         const char *why; /* our addition ("why"): why it is not in its desired state, or NULL */
 
-        /* Our additions, for requests that change content; `set` is in replies, too (docs/api.md).
-         * Each may be NULL. */
+        /* Our additions, for requests that change content; `set` is in replies, too
+         * (docs/reference/api.md). Each may be NULL. */
         const char *set;      /* the set that the unit belongs to; in a request, empty = no set */
         const char *replaces; /* hash of the content that is replaced, or "none" */
         const char *by;       /* who submits the content */
 
         /* Our additions ("former", "upto"), set only while a global unit is updated machine by machine
-         * (docs/api.md): machines whose ID is at most `upto` have `options`; the others have the
-         * content with the hash `former`. */
+         * (docs/reference/api.md): machines whose ID is at most `upto` have `options`; the others have
+         * the content with the hash `former`. */
         const char *former;
         const char *upto;
         /* "replacesUpto", in requests: the `upto` that must be stored now, or NULL for any. */
         const char *replaces_upto;
 
-        /* Our additions for updates (docs/api.md). */
+        /* Our additions for updates (docs/reference/api.md). */
         /* "healthyMs": the healthy period; in replies, only until the update has ended. */
         uint32_t healthy_ms;
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
@@ -172,7 +172,7 @@ int metadata_changes_decode(const char *json, size_t n_bytes, MetadataChange **r
                             size_t *ret_n, Diag *diag);
 void metadata_changes_free(MetadataChange *changes, size_t n_changes);
 
-/* The body of POST /fleet/v1/wait (docs/api.md):
+/* The body of POST /fleet/v1/wait (docs/reference/api.md):
  * {"state":"launched","timeoutMs":2000,"units":[{"name":..,"machineID":..},..]}, with
  * "healthyMs":2000 and "machines":true if asked for. */
 typedef struct WaitRequest {
@@ -188,7 +188,7 @@ typedef struct WaitRequest {
 } WaitRequest;
 DECLARE_ENTITY(WaitRequest, wait_request)
 
-/* One line of the reply to a wait (docs/api.md). Strings are owned. */
+/* One line of the reply to a wait (docs/reference/api.md). Strings are owned. */
 typedef struct WaitResult {
         const char *name;
         const char *outcome; /* "reached", "failed", "timeout", "unknown-unit"; or not final, so the
@@ -202,7 +202,7 @@ typedef struct WaitResult {
 } WaitResult;
 DECLARE_ENTITY(WaitResult, wait_result)
 
-/* A finding of a doctor run, from GET /fleet/v1/doctor (docs/api.md). Strings are owned. */
+/* A finding of a doctor run, from GET /fleet/v1/doctor (docs/reference/api.md). Strings are owned. */
 typedef struct Finding {
         const char *check;   /* name of the check that found it */
         const char *subject; /* unit, machine or record concerned, or NULL */
@@ -233,7 +233,7 @@ DECLARE_ENTITY(DoctorOutcome, doctor_outcome)
 /* Append a copy of the finding. Returns 0 or -ENOMEM. */
 int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding);
 
-/* Limits of the answer to GET removals/MACHINE (docs/api.md). */
+/* Limits of the answer to GET removals/MACHINE (docs/reference/api.md). */
 
 enum { REMOVAL_UNITS_MAX = 16 /* most units named in Removal.data */ };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A line of the reply to GET events (docs/api.md). */
+/* A line of the reply to GET events (docs/reference/api.md). */
 
 #include <stdint.h>
 

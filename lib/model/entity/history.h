@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The query of GET history, and its reply (docs/api.md). */
+/* The query of GET history, and its reply (docs/reference/api.md). */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/model/entity/event.h"

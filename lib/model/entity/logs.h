@@ -2,7 +2,8 @@
 #pragma once
 
 /* A logs request asks for the output of journalctl or systemctl for units on one machine (GET journal
- * and GET status in docs/api.md). Its command line is the same whether fleetd runs it or SSH does. */
+ * and GET status in docs/reference/api.md). Its command line is the same whether fleetd runs it or SSH
+ * does. */
 
 #include <stdint.h>
 

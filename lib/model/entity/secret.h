@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the API says about secrets (docs/api.md). None of it is derived from a secret's value. */
+/* What the API says about secrets (docs/reference/api.md). None of it is derived from a secret's
+ * value. */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"

@@ -2,7 +2,8 @@
 #pragma once
 
 /* A service is a template with its instances, or a single or global unit. This file decides which units
- * belong to a service and how its copies are counted, for GET services (docs/api.md), top and ui. */
+ * belong to a service and how its copies are counted, for GET services (docs/reference/api.md), top and
+ * ui. */
 
 #include "lib/model/health.h"
 #include "lib/unit/unit-name.h"

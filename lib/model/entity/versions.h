@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The answer of GET versions/NAME (docs/api.md): the latest contents of a unit. */
+/* The answer of GET versions/NAME (docs/reference/api.md): the latest contents of a unit. */
 
 #include <stdint.h>
 

@@ -24,7 +24,8 @@ int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret
 
 /* Like json_in_parse() for the body of a request, in little memory whatever its shape. The tree borrows
  * the text, and no other tree may exist meanwhile. In a large body, the arrays are stubs that only the
- * functions below can read. Also returns -E2BIG, with a message, beyond the budget in docs/limits.md.
+ * functions below can read. Also returns -E2BIG, with a message, beyond the budget in
+ * docs/reference/limits.md.
  */
 int json_in_parse_body(const char *json, size_t n_bytes, json_type type, json_t **ret_root,
                        Diag *diag);
@@ -39,9 +40,9 @@ size_t json_in_count(const json_t *array);
 int json_in_get_item(json_t *array, size_t i, json_t **ret_item);
 
 /* A fast parser that bypasses jansson's lexer, for the JSON that fleet mostly writes
- * (docs/design-notes.md). A text is plain if it is an object without blanks, escapes or bytes beyond
- * printable ASCII, whose values are strings, booleans, small unsigned integers, and a few levels of
- * such objects and arrays. Returns the same tree as json_loadb(), which the caller releases. Returns
+ * (docs/internals/design-notes.md). A text is plain if it is an object without blanks, escapes or bytes
+ * beyond printable ASCII, whose values are strings, booleans, small unsigned integers, and a few levels
+ * of such objects and arrays. Returns the same tree as json_loadb(), which the caller releases. Returns
  * NULL if out of memory or if the text is not plain, though it may be valid. */
 json_t *json_plain_parse(const char *json, size_t n_bytes);
 

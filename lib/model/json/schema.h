@@ -41,7 +41,8 @@ int schema_encode(const Schema *schema, const void *value, char **ret_json);
 int schema_decode(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
                   Diag *diag);
 
-/* Like schema_decode() for a request's body. Also -E2BIG beyond the budget in docs/limits.md. */
+/* Like schema_decode() for a request's body. Also -E2BIG beyond the budget in
+ * docs/reference/limits.md. */
 int schema_decode_body(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
                        Diag *diag);
 

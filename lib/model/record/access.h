@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The records that say who may enter the cluster: token/ and key/ (docs/records.md). */
+/* The records that say who may enter the cluster: token/ and key/ (docs/internals/records.md). */
 
 #include <stdint.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The record `cluster`: what all machines must know about the store itself (docs/records.md). Each
- * writer changes its own part, by compare-and-swap. A machine that joined by token keeps a copy on
+/* The record `cluster`: what all machines must know about the store itself (docs/internals/records.md).
+ * Each writer changes its own part, by compare-and-swap. A machine that joined by token keeps a copy on
  * disk. */
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* history/: the stored events (docs/records.md). Written by the leading engine.
+/* history/: the stored events (docs/internals/records.md). Written by the leading engine.
  *
  * A batch is lines of JSON, each an Event; the index with the same number says what it holds. A reader
  * lists the indexes, and reads the batches that may concern it at the revision of that list. Events are

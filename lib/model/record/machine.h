@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* machine/<id>: a machine of the cluster (docs/records.md). On the machine's lease; written by that
- * machine's agent. */
+/* machine/<id>: a machine of the cluster (docs/internals/records.md). On the machine's lease; written
+ * by that machine's agent. */
 
 #include <stdint.h>
 

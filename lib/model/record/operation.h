@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Operations, which an operator asks the leader to carry out, and their progress (docs/records.md). */
+/* Operations, which an operator asks the leader to carry out, and their progress
+ * (docs/internals/records.md). */
 
 #include <stdint.h>
 

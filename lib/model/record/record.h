@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The cluster's records (docs/records.md): their values, and at the end their kinds and keys.
+/* The cluster's records (docs/internals/records.md): their values, and at the end their kinds and keys.
  * lib/model/json/schema.h describes the functions that DECLARE_RECORD() gives each. lib/registry reads
  * and writes them. CONTRIBUTING.md says how to add a kind. */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The numbered releases of a set (docs/updates.md), and queries on their list. Does no I/O. */
+/* The numbered releases of a set (docs/guides/updates.md), and queries on their list. Does no I/O. */
 
 #include "lib/model/record/variables.h"
 #include "lib/model/record/versions.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* unit/<name>: what the user wants for a unit (docs/records.md). Written by the API. */
+/* unit/<name>: what the user wants for a unit (docs/internals/records.md). Written by the API. */
 
 #include <stdint.h>
 

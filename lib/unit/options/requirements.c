@@ -170,7 +170,7 @@ static int check_health(const UnitFile *file, Diag *diag) {
 #define MEMBER(name) .member = offsetof(Requirements, name)
 
 /* To add an option, add a line here and a member to Requirements, and describe it in
- * docs/manual/fleet.unit.5.in. A member that owns memory is also freed in requirements_free(). */
+ * docs/man/fleet.unit.5.in. A member that owns memory is also freed in requirements_free(). */
 static const Key keys[] = {
         { "MachineID", KEY_SINGLE, read_machine_id, .rank = 0 },
         { "X-ConditionMachineID", KEY_SINGLE, read_machine_id, .rank = 1 },

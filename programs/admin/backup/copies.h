@@ -2,7 +2,7 @@
 #pragma once
 
 /* Copies of the automatic backups, which the chosen machines fetch from the authority's port
- * (docs/authority.md). Both sides block, and return 0 or a negative errno with a message. */
+ * (docs/guides/authority.md). Both sides block, and return 0 or a negative errno with a message. */
 
 #include "lib/model/record/cluster.h"
 #include "lib/pki/message.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The replicated store in `fleetd init` and `join` (docs/replicated.md). Errors as in setup.h. */
+/* The replicated store in `fleetd init` and `join` (docs/guides/replicated.md). Errors as in
+ * setup.h. */
 
 #include "lib/model/record/cluster.h"
 #include "programs/admin/join/setup.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* fleet-members.service, which runs beside each member of the replicated store (docs/replicated.md).
+/* fleet-members.service, which runs beside each member of the replicated store
+ * (docs/guides/replicated.md).
  *
  * It keeps no list of pending work. Whenever fleetd has saved the record `cluster` or the revoked keys,
  * and from time to time, it runs a round of these checks:

@@ -58,7 +58,7 @@ int authority_apply_lifetime(const char *machine_id, const char *address,
 /* Like authority_certify_self(), but with a new key. The machine must have a certificate. */
 int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag);
 
-/* ---- a member of the replicated store (peers.c; docs/replicated.md) */
+/* ---- a member of the replicated store (peers.c; docs/guides/replicated.md) */
 
 enum { PEER_VERSION_BYTES = 8 }; /* MAJOR.MINOR, and NUL */
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd replace-authorities (docs/authority.md) has two steps; either may be repeated. After the
- * first, the store admits machines of both the old and the new authority, and its own certificate is
- * valid under both. A machine that joins again trusts only the new authorities, so the second step
+/* fleetd replace-authorities (docs/guides/authority.md) has two steps; either may be repeated. After
+ * the first, the store admits machines of both the old and the new authority, and its own certificate
+ * is valid under both. A machine that joins again trusts only the new authorities, so the second step
  * (--finish) changes nothing on other machines. */
 
 #include <stdio.h>

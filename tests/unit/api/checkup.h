@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A healthy cluster, and doctor runs on it (GET doctor, docs/api.md). */
+/* A healthy cluster, and doctor runs on it (GET doctor, docs/reference/api.md). */
 
 #include "tests/unit/api/fixture.h"
 

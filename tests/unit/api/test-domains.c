@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET domains, and requests for units with Domain= (docs/api.md). */
+/* GET domains, and requests for units with Domain= (docs/reference/api.md). */
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET endpoints, and requests for units with Port= (docs/api.md). */
+/* GET endpoints, and requests for units with Port= (docs/reference/api.md). */
 
 #include <stdio.h>
 

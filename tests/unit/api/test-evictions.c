@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Evictions over the API (docs/api.md). */
+/* Evictions over the API (docs/reference/api.md). */
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Parts of lists, large pages, and what they cost (docs/api.md). */
+/* Parts of lists, large pages, and what they cost (docs/reference/api.md). */
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Drains, rebalancing and reboots over the API (docs/api.md). */
+/* Drains, rebalancing and reboots over the API (docs/reference/api.md). */
 
 #include <inttypes.h>
 #include <stdio.h>

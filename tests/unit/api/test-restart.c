@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Restarts over the API (docs/api.md): what they write, and which are refused. */
+/* Restarts over the API (docs/reference/api.md): what they write, and which are refused. */
 
 #include <stdio.h>
 

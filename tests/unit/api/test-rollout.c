@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* New content for a global unit, machine by machine (docs/api.md): what requests write, and which are
+/* New content for a global unit, machine by machine (docs/reference/api.md): what requests write, and which are
  * refused. */
 
 #include <stdio.h>

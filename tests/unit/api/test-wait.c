@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* POST wait (docs/api.md): the outcomes for records in various orders. */
+/* POST wait (docs/reference/api.md): the outcomes for records in various orders. */
 
 #include <stdio.h>
 

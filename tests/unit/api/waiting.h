@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Clients that wait (POST wait, docs/api.md), and the records that they wait for. */
+/* Clients that wait (POST wait, docs/reference/api.md), and the records that they wait for. */
 
 #include "tests/unit/api/fixture.h"
 

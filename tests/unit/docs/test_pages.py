@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
-PAGES = ["*.md", "docs/*.md", "docs/reference/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
+PAGES = ["*.md", "docs/README.md", "docs/*/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 PRODUCT = ["agent", "api", "engine", "fleetctl", "fleetd", "lib", "machine", "programs"]
 
 
@@ -29,7 +29,7 @@ def product_strings():
 
 class Pages(unittest.TestCase):
     def test_the_reference_is_current(self):
-        done = subprocess.run([sys.executable, TOP / "docs/manual/to-markdown", "--check"], capture_output=True, text=True, check=False)
+        done = subprocess.run([sys.executable, TOP / "docs/man/to-markdown", "--check"], capture_output=True, text=True, check=False)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 
     def test_every_link_leads_somewhere(self):
@@ -43,8 +43,12 @@ class Pages(unittest.TestCase):
 
     def test_the_index_lists_every_page(self):
         index = prose(TOP / "docs/README.md")
-        names = [str(page.relative_to(TOP / "docs")) for page in (TOP / "docs").rglob("*.md")]
+        names = [str(page.relative_to(TOP / "docs")) for page in (TOP / "docs").rglob("*.md") if not page.is_symlink()]
         self.assertEqual([name for name in names if f"({name})" not in index], ["README.md"])
+
+    def test_the_paths_that_former_releases_name_still_lead_to_their_pages(self):
+        names = "api application containers deploy entry health-checks maintenance metrics secrets staging updates upgrading".split()
+        self.assertEqual([name for name in names if not (TOP / f"docs/{name}.md").is_file()], [])
 
     def test_the_packages_install_every_page(self):
         pages = set((TOP / "docs").rglob("*.md"))
@@ -58,7 +62,7 @@ class Pages(unittest.TestCase):
                 self.assertEqual({page for page in pages if page not in listed and page.parent not in listed}, set())
 
     def test_the_product_has_every_message_of_troubleshooting(self):
-        tables = re.findall(r"^\| message \|.*?\n\n", prose(TOP / "docs/troubleshooting.md"), re.MULTILINE | re.DOTALL)
+        tables = re.findall(r"^\| message \|.*?\n\n", prose(TOP / "docs/guides/troubleshooting.md"), re.MULTILINE | re.DOTALL)
         messages = re.findall(r"`(.+?)`", " ".join(re.findall(r"^\| (.*?) \|", "".join(tables), re.MULTILINE)))
         strings = product_strings()
         self.assertGreater(len(messages), 20)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A fleet API in memory, for tests of the real fleetctl.
 
-It stores units, places each on the first machine at once, and serves the API of docs/api.md over a unix socket or TCP. To simulate what a real
+It stores units, places each on the first machine at once, and serves the API of docs/reference/api.md over a unix socket or TCP. To simulate what a real
 cluster does slowly or badly, a unit file sets it in a section that fleetctl ignores:
 
     [Stub]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""test_bodies.py FLEETD: what the body of a request costs a real daemon. It prints the figures of docs/limits.md."""
+"""test_bodies.py FLEETD: what the body of a request costs a real daemon. It prints the figures of docs/reference/limits.md."""
 
 import contextlib
 import http.client

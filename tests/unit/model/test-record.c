@@ -83,7 +83,7 @@ static const Row rows[] = {
           "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx\"}",
           NULL, "\"by\" is longer than 128 bytes" },
 
-        /* The examples of docs/records.md. */
+        /* The examples of docs/internals/records.md. */
         { RECORD_UNIT,
           "{\"desired\":\"launched\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
           "\"generation\":3}",

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/metrics.md describes the series.
+# Alert rules for Prometheus. docs/reference/metrics.md describes the series.
 groups:
   - name: fleet
     rules:
