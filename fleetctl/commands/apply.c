@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
+#include "fleetctl/plan/changes.h"
+#include "fleetctl/update/update.h"
 
 /* --- plan --- */
 

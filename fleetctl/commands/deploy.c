@@ -4,10 +4,10 @@
  * goes. The server makes all checks. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 

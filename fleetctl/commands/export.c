@@ -8,13 +8,13 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/export/disk.h"
 #include "fleetctl/export/set.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/instances.h"
+#include "fleetctl/plan/changes.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/options/secret.h"

@@ -3,7 +3,7 @@
 /* resume-update: continues an update that the leader has taken over (engine/failure/takeover.h). */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
+#include "fleetctl/update/update.h"
 #include "lib/unit/options/secret.h"
 
 /* Wraps stdout or stderr, and copies each line into the log in a deployment's record. */

@@ -6,13 +6,13 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/rollback.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/release/rollback.h"
 #include "fleetctl/rollout/newer.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"

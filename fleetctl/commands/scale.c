@@ -6,12 +6,12 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"
+#include "fleetctl/update/update.h"
 #include "lib/unit/options/secret.h"
 
 enum { LINE_MAX_BYTES = 4095 }; /* a terminal drops the rest of a line (termios(3)) */

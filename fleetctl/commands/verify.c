@@ -6,10 +6,10 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
+#include "fleetctl/plan/intent.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"

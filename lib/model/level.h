@@ -26,7 +26,7 @@
  * For early builds of 2.1.0:
  *   health_why_differs        they recognize a differing unit only by this text
  * For 2.1.0:
- *   fleetctl/apply/set-log.c  it records no releases, and rolls back by the record set/
+ *   fleetctl/release/set-log.c  it records no releases, and rolls back by the record set/
  * For 2.2.0:
  *   release_log_stop_other()  in fleetctl: its updates have no owner, and stop only at a heartbeat
  *   run_check_ties()          in fleetctl: its agent cannot update dependent units at the same time

@@ -5,10 +5,10 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 
 /* Appends "732c82e", or for several versions also their numbers of copies: "732c82e(2),ed34813(1)". */

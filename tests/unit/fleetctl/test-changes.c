@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/plan/changes.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/plan/changes.h"
 #include "fleetctl/rollout/step.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/world.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/difference.h"
+#include "fleetctl/plan/changes.h"
+#include "fleetctl/plan/difference.h"
 
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/world.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A folder and a cluster in memory, made from tables, for the tests of fleetctl/apply and
+/* A folder and a cluster in memory, made from tables, for the tests of fleetctl/plan and
  * fleetctl/rollout. */
 
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/plan/changes.h"
 
 /* A unit of the folder. A content that does not begin with '[' is the version of a program. */
 typedef struct Wanted {

@@ -8,7 +8,7 @@
  * A separate section lists the paths of attached files. Their hashes are in the units, so fleetctl
  * notices a file that has changed since, and recognises one that has moved with its checkout. */
 
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/intent.h"
 
 #include <fcntl.h>
 #include <limits.h>

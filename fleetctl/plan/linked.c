@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/intent.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/secret.h"

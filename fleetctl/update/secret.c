@@ -10,10 +10,10 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"

@@ -3,7 +3,7 @@
 /* Folder and units are sorted by name, so one walk compares their contents. Once each unit's health is
  * known, a second pass decides what to do with the units whose content is up to date. */
 
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/plan/changes.h"
 
 #include <assert.h>
 #include <stdarg.h>

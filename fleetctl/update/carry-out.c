@@ -7,7 +7,7 @@
  * them. It only records the outcome of its own release. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 
 static bool is_pausing(const Update *update) {

@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/plan/changes.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/service.h"

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/plan/contents.h"
+
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/release.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-/* `desired` is NULL if it is not known. */
-static void add(Folder *contents, const char *name, const UnitFile *file, const char *desired) {
+void contents_add(Folder *contents, const char *name, const UnitFile *file, const char *desired) {
         const JobState state = job_state_from_string(desired ?: "");
 
         folder_add(contents, name, name, file, state < 0 ? JOB_STATE_INACTIVE : state);
@@ -39,8 +39,8 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 
                 is_whole = content->options;
                 for (size_t k = 0; is_whole && k < content->units.n_items; k++)
-                        add(ret_contents, content->units.items[k], content->options,
-                            content->desired);
+                        contents_add(ret_contents, content->units.items[k], content->options,
+                                     content->desired);
         }
         folder_sort(ret_contents);
         if (r < 0 || is_whole)
@@ -54,7 +54,7 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (unit->options && streq_optional(unit->set, set))
-                        add(ret_contents, unit->name, unit->options, NULL);
+                        contents_add(ret_contents, unit->name, unit->options, NULL);
 }
 
 /* Also adds the set's units that the folder lacks: a saved plan has only the units that change. */
@@ -62,31 +62,13 @@ void contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, intent->folder.units, intent->folder.n_units)
-                add(ret_contents, unit->name, unit->file, job_state_to_string(unit->desired));
+                contents_add(ret_contents, unit->name, unit->file,
+                             job_state_to_string(unit->desired));
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && !changes_get(&intent->changes, unit->name) &&
                     (streq_optional(unit->set, intent->set) || is_scaled(&intent->folder, unit)))
-                        add(ret_contents, unit->name, unit->options, unit->desired_state);
+                        contents_add(ret_contents, unit->name, unit->options, unit->desired_state);
         folder_sort(ret_contents);
-}
-
-int contents_before(Client *client, const Intent *intent, const SetRecord *last,
-                    Folder *ret_contents, Diag *diag) {
-        _cleanup_(folder_done) Folder formers = { 0 };
-        const Page *units = &intent->cluster.units;
-        int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
-
-        if (r < 0)
-                return r;
-        FOREACH_IN_ARRAY (const FolderUnit, unit, formers.units, formers.n_units)
-                add(ret_contents, unit->name, unit->file, NULL);
-        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
-                if (unit->options && !folder_find(&formers, unit->name) &&
-                    (streq_optional(unit->set, intent->set) ||
-                     changes_get(&intent->changes, unit->name)))
-                        add(ret_contents, unit->name, unit->options, NULL);
-        folder_sort(ret_contents);
-        return r;
 }
 
 /* Is the unit a numbered instance without a set, which differs from its template in `set`? */

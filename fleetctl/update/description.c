@@ -6,9 +6,9 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/update.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/ssh/argv.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/attached.h"
 

@@ -2,7 +2,7 @@
 
 /* Reads a folder and the units that it depends on. Prints all problems with the folder at once. */
 
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/intent.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/release.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
+#include "fleetctl/plan/changes.h"
+#include "fleetctl/plan/contents.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/check.h"

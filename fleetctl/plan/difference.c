@@ -3,7 +3,7 @@
 /* Sorts the lines of both files and walks through them side by side. Unit files are short lists of
  * directives, so the order of lines rarely says anything, and a sorted list is easy to read. */
 
-#include "fleetctl/apply/difference.h"
+#include "fleetctl/plan/difference.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"

@@ -2,7 +2,7 @@
 
 #include "lib/model/record/domains.h"
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/plan/changes.h"
 #include "lib/base/collections/foreach.h"
 
 void domains_find_rivals(const Folder *folder, const DomainClaims *cluster, const Changes *changes,

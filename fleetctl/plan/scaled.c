@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/instances.h"
+#include "fleetctl/plan/changes.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 

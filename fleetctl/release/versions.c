@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/versions.h"
+#include "fleetctl/release/versions.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"

@@ -7,12 +7,12 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/release.h"
-#include "fleetctl/apply/rollback.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/folder/instances.h"
+#include "fleetctl/plan/changes.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/release/release.h"
+#include "fleetctl/release/rollback.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

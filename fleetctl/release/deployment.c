@@ -4,7 +4,7 @@
  * release has deployable variables. So it changes nothing else, even after an apply that has failed. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/release.h"
+#include "fleetctl/release/release.h"
 #include "fleetctl/rollout/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

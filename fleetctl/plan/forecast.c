@@ -11,7 +11,7 @@
  * The first sample does not even need the list of all machines. Machine IDs are random, so the
  * machines whose IDs have the same first digit are a fair sample. */
 
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/intent.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"

@@ -9,7 +9,7 @@
  * If the cluster is too old, the user is not an admin or the update is too large, the update is not
  * stored in the cluster. The same functions then run it in this process alone. */
 
-#include "fleetctl/apply/release.h"
+#include "fleetctl/release/release.h"
 #include "fleetctl/units/found.h"
 
 /* In place of an exit code: another update was changing the units while they were read. It has stopped
@@ -84,7 +84,7 @@ void update_stop_all(Client *client, const char *service, const char *command);
  * after its client was gone. `set` and `services` may be NULL. */
 void update_note_all(Client *client, const char *set, const StrList *services);
 
-/* --- update-description.c: what is stored of a command. Unless noted, these return 0, or a negative
+/* --- description.c: what is stored of a command. Unless noted, these return 0, or a negative
  * errno with a message. */
 
 /* Set `command`, `request` and `set` in the record: for an apply; for a rollback to `release`, or of
@@ -107,7 +107,7 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
  * description. Otherwise returns -ENOENT. */
 int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
 
-/* --- carry-out.c and secret-update.c: the rollout with its records. These print what happens, and
+/* --- carry-out.c and secret.c: the rollout with its records. These print what happens, and
  * return the exit code. */
 
 /* Carry out an apply or a rollback. These two may also return UPDATE_PLANS_AGAIN. */

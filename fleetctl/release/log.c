@@ -7,10 +7,10 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/release.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/release/release.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/data.h"

@@ -3,8 +3,8 @@
 
 /* What a folder or a saved plan asks for, and the changes needed to get there. For plan and apply. */
 
-#include "fleetctl/apply/changes.h"
 #include "fleetctl/cli.h"
+#include "fleetctl/plan/changes.h"
 
 /* A zeroed Intent is empty. */
 typedef struct Intent {
@@ -88,13 +88,6 @@ int scope_read(Client *client, const Folder *folder, const StrList *gone, const 
  * in the changes. `cluster` is from scope_read(). If the prediction fails, this only warns, since
  * the engine decides in any case. */
 void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster);
-
-/* --- deployment.c */
-
-/* Fill in the intent and its changes for a deployment that gives the set's deployable variables these
- * values. Returns 0, or a negative errno with a message. */
-int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
-                    Diag *diag);
 
 /* --- linked.c */
 

@@ -5,7 +5,7 @@
  * `intent->cluster`, and `intent->folder` with existing units, which keep their desired states. The
  * caller pins their secrets. Each returns 0, or a negative errno with a message. */
 
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/intent.h"
 #include "fleetctl/units/found.h"
 
 /* Find the destination for the units in `found`, from their versions and --to. */

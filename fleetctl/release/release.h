@@ -5,48 +5,13 @@
  *
  *     in progress ─┬─> complete ──> rolled back
  *          ^       ├─> failed
- *          └───────┴── canary, interrupted: an apply of the same contents continues these
- *
- * The contents of a release are a sorted Folder whose files pin no secrets. Its units have
- * `is_state_given` unless an older version of fleet has recorded the release. */
+ *          └───────┴── canary, interrupted: an apply of the same contents continues these */
 
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/plan/contents.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/model/record/record.h"
 
-/* --- release-contents.c. These return 0, or a negative errno with a message. The caller calls
- * folder_done(), even after an error. */
-
-/* Read the contents of a release. Also returns -ENOENT if the cluster has lost any of its files. */
-int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
-                  Diag *diag);
-
-/* List the set's units with the contents that they have in the cluster now. */
-void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
-
-/* List the set's units with the contents and desired states that they will have after the apply.
- * Includes the instances that `scale` has added. */
-void contents_after(const Intent *intent, Folder *ret_contents);
-
-/* List the set's units with their contents before this apply or, if the apply in `last` is unfinished,
- * before that one. Includes the units that this apply takes into the set. */
-int contents_before(Client *client, const Intent *intent, const SetRecord *last,
-                    Folder *ret_contents, Diag *diag);
-
-/* List the instances that `scale` has made, and that an unfinished update has left with the content
- * of another release. Such instances belong to no set, and follow their template unless they were
- * given their own content. */
-int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
-                         StrList *ret_names, Diag *diag);
-
-/* The release's content for a unit, or else for its template. Borrowed; NULL if it has neither. */
-const UnitFile *contents_get(const Folder *release, const char *name);
-
-/* Does each of `units` have the content that the release has for it? A unit that the release lacks is a
- * mismatch only if `is_strict`. */
-bool contents_match(const Folder *release, const Folder *units, bool is_strict);
-
-/* --- release-log.c. A failure to record something is only a warning, and the update continues. */
+/* --- log.c. A failure to record something is only a warning, and the update continues. */
 
 /* Records one update in the releases of its set. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {
@@ -141,5 +106,17 @@ void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete);
 int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
                     Folder *ret_formers, Diag *diag);
 
+/* List the set's units with their contents before this apply or, if the apply in `last` is unfinished,
+ * before that one. Includes the units that it takes into the set. Returns as set_log_formers(). */
+int contents_before(Client *client, const Intent *intent, const SetRecord *last,
+                    Folder *ret_contents, Diag *diag);
+
 /* Free everything. */
 void set_log_done(SetLog *log);
+
+/* --- deployment.c */
+
+/* Fill in the intent and its changes for a deployment that gives the set's deployable variables these
+ * values. Returns 0, or a negative errno with a message. */
+int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
+                    Diag *diag);

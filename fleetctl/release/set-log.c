@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/release.h"
+#include "fleetctl/release/release.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
@@ -156,5 +156,24 @@ int set_log_formers(Client *client, const SetRecord *record, const Snapshot *clu
                         r = add_former(client, unit, record->changed[i].former, ret_formers, diag);
         }
         folder_sort(ret_formers);
+        return r;
+}
+
+int contents_before(Client *client, const Intent *intent, const SetRecord *last,
+                    Folder *ret_contents, Diag *diag) {
+        _cleanup_(folder_done) Folder formers = { 0 };
+        const Page *units = &intent->cluster.units;
+        int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
+
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (const FolderUnit, unit, formers.units, formers.n_units)
+                contents_add(ret_contents, unit->name, unit->file, NULL);
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
+                if (unit->options && !folder_find(&formers, unit->name) &&
+                    (streq_optional(unit->set, intent->set) ||
+                     changes_get(&intent->changes, unit->name)))
+                        contents_add(ret_contents, unit->name, unit->options, NULL);
+        folder_sort(ret_contents);
         return r;
 }

@@ -6,8 +6,8 @@
  * on the same machine, so that machine's units are read. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
 #include "fleetctl/client/client.h"
+#include "fleetctl/plan/intent.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

@@ -2,8 +2,8 @@
 
 #include "lib/unit/options/wait-for.h"
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/plan/changes.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"

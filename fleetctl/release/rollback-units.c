@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/release.h"
-#include "fleetctl/apply/rollback.h"
-#include "fleetctl/apply/versions.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/release/release.h"
+#include "fleetctl/release/rollback.h"
+#include "fleetctl/release/versions.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

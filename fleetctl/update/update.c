@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/update.h"
+#include "fleetctl/update/update.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"

@@ -4,8 +4,8 @@
  * row of an earlier one that changes in the same way. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/difference.h"
+#include "fleetctl/plan/changes.h"
+#include "fleetctl/plan/difference.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/expand.h"
