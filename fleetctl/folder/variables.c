@@ -4,6 +4,7 @@
  * deployable variables. The second substitutes those, once their values in the cluster are known. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/folder/env-file.h"
 #include "fleetctl/folder/folder.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/config-text.h"
@@ -13,37 +14,6 @@
 enum { FILE_MAX_BYTES = 64 * 1024 };
 
 /* --- declarations and values --- */
-
-/* Turns a line of a .env file into "NAME=VALUE", in place. A value without quotes may be empty. */
-static int parse_line(char **line, bool *ret_is_quoted, Diag *diag) {
-        char *rest = *line + (begins_with(*line, "export ") ? strlen("export ") : 0);
-        char *name = text_trim(strsep(&rest, "=")), *out = name + strlen(name);
-        char quote;
-
-        if (!rest)
-                return diag_set(diag, -EINVAL, "write NAME=VALUE");
-        if (strstr(rest, " #") && !strchr("\"'", rest[strspn(rest, " \t")]))
-                *strstr(rest, " #") = '\0';
-        rest = text_trim(rest);
-        quote = *rest == '"' || *rest == '\'' ? *rest++ : '\0';
-        for (*out++ = '='; *rest && *rest != quote; rest++) {
-                if (quote == '"' && rest[0] == '\\' && rest[1] == 'n')
-                        break;
-                rest += quote == '"' && rest[0] == '\\' && rest[1] && strchr("\"\\$", rest[1]);
-                *out++ = *rest;
-        }
-        if (*rest != quote)
-                return diag_set(
-                        diag, -EINVAL,
-                        "a value cannot have a newline, so its quotes must end on its line");
-        rest += quote ? 1 + strspn(rest + 1, " \t") : 0;
-        if (*rest && *rest != '#')
-                return diag_set(diag, -EINVAL, "there is text after the closing quote");
-        *out = '\0';
-        *line = name;
-        *ret_is_quoted = quote;
-        return 0;
-}
 
 /* Returns -ENOENT if the variable is not declared. */
 static int assign(Variables *variables, const char *assignment, Diag *diag) {
@@ -67,61 +37,109 @@ static int assign(Variables *variables, const char *assignment, Diag *diag) {
         return 0;
 }
 
+static int assign_value(Variables *variables, const char *name, const char *value, Diag *diag) {
+        _cleanup_(freep) char *assignment = xformat("%s=%s", name, value);
+
+        return assign(variables, assignment, diag);
+}
+
+static bool is_name(const char *text) {
+        return *text && !text[variable_name_bytes(text)];
+}
+
 /* Parses a line of fleet.set. The line without '=' is the name of the set, and is skipped. */
 static int on_declaration(char *line, unsigned number, void *userdata, Diag *diag) {
+        _cleanup_(env_entry_done) EnvEntry entry = { 0 };
         Variables *variables = userdata;
-        bool is_quoted = false;
-        size_t n_name;
-        int r = strchr(line, '=') ? parse_line(&line, &is_quoted, diag) : 1;
 
         (void)number;
-        if (r != 0)
-                return r < 0 ? r : 0;
-        if (begins_with(line, "Deploy=")) {
-                for (char *rest = strchr(line, '=') + 1, *name; (name = strsep(&rest, " \t,"));)
+        if (!strchr(line, '='))
+                return 0;
+        if (env_entry_parse_line(line, &entry, diag) < 0)
+                return -EINVAL;
+        if (!entry.value)
+                return diag_set(diag, -EINVAL, "write NAME=VALUE");
+        if (streq(entry.name, "Deploy")) {
+                for (char *rest = entry.value, *name; (name = strsep(&rest, " \t,"));)
                         if (*name)
                                 xstrlist_add_once(&variables->deployable, name);
                 return 0;
         }
-        n_name = variable_name_bytes(line);
-        if (n_name == 0 || line[n_name] != '=')
+        if (!is_name(entry.name))
                 return diag_set(
                         diag, -EINVAL,
                         "the name of a variable has capitals, digits and \"_\", and begins with a capital");
-        if (variables_find(&variables->values, line))
-                return diag_set(diag, -EINVAL, "%.*s is declared twice", (int)n_name, line);
-        xstrlist_add_bytes(&variables->values, line, n_name);
-        return line[n_name + 1] || is_quoted ? assign(variables, line, diag) : 0;
+        if (variables_find(&variables->values, entry.name))
+                return diag_set(diag, -EINVAL, "%s is declared twice", entry.name);
+        xstrlist_add(&variables->values, entry.name);
+        if (!*entry.value && !entry.is_quoted)
+                return 0;
+        return assign_value(variables, entry.name, entry.value, diag);
 }
 
-/* Parses a line of a --var-file. An undeclared name only warns: other programs may share the file. */
-static int on_value(char *line, unsigned number, void *userdata, Diag *diag) {
-        Folder *folder = userdata;
-        bool is_quoted;
-        int r = parse_line(&line, &is_quoted, diag) ?: assign(&folder->variables, line, diag);
-
-        if (r == -ENOENT)
-                faults_add(&folder->warnings, "--var-file", "line %u is ignored: %s", number,
-                           diag->message);
-        if (r == 0)
-                xstrlist_add(&folder->given, line);
-        return r == -ENOENT ? 0 : r;
-}
-
-static int read_lines(const char *path, ConfigLineFn fn, void *userdata, Diag *diag) {
-        _cleanup_(freep) char *text = NULL;
-        size_t n_bytes;
-        const int r = file_read(path, FILE_MAX_BYTES, &text, &n_bytes);
+static int read_text(const char *path, char **ret_text, size_t *ret_n_bytes, Diag *diag) {
+        const int r = file_read(path, FILE_MAX_BYTES, ret_text, ret_n_bytes);
 
         if (r < 0)
-                return diag_set(diag, r, "%s: %s", path, strerror(-r));
-        return config_text_lines(path, text, n_bytes, fn, userdata, diag);
+                (void)diag_set(diag, r, "%s: %s", path, strerror(-r));
+        return r;
+}
+
+static int read_declarations(const char *path, Variables *variables, Diag *diag) {
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+
+        return read_text(path, &text, &n_bytes, diag)
+                       ?: config_text_lines(path, text, n_bytes, on_declaration, variables, diag);
+}
+
+/* An undeclared name only warns, since other programs may share the file. As in Compose, a bare name
+ * has the value of that environment variable. */
+static int take_entry(Folder *folder, const char *path, const EnvEntry *entry, Diag *diag) {
+        _cleanup_(freep) char *reference = env_entry_find_reference(entry);
+        const char *value = entry->value ?: getenv(entry->name);
+
+        if (!is_name(entry->name) || !variables_find(&folder->variables.values, entry->name)) {
+                faults_add(&folder->warnings, path,
+                           "line %u is ignored: fleet.set does not declare %s", entry->line,
+                           entry->name);
+                return 0;
+        }
+        if (!value) {
+                faults_add(&folder->warnings, path,
+                           "line %u is ignored: %s has no value there, and none in the environment",
+                           entry->line, entry->name);
+                return 0;
+        }
+        if (reference)
+                faults_add(
+                        &folder->warnings, path,
+                        "line %u: %s in the value of %s is not expanded. Write the value out, or put it in single quotes if it is meant as it is",
+                        entry->line, reference, entry->name);
+        if (assign_value(&folder->variables, entry->name, value, diag) < 0)
+                return diag_wrap(diag, -EINVAL, "%s:%u", path, entry->line);
+        xstrlist_addf(&folder->given, "%s=%s", entry->name, value);
+        return 0;
+}
+
+static int read_values(const char *path, Folder *folder, Diag *diag) {
+        _cleanup_(env_file_done) EnvFile file = { 0 };
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+        int r = read_text(path, &text, &n_bytes, diag)
+                        ?: env_file_parse(path, text, n_bytes, &file, diag);
+
+        if (r == 0 && file.n_entries == 0)
+                faults_add(&folder->warnings, path, "the file sets no variable");
+        for (size_t i = 0; r == 0 && i < file.n_entries; i++)
+                r = take_entry(folder, path, &file.entries[i], diag);
+        return r;
 }
 
 int variables_read(const char *path, const StrList *files, const StrList *assignments,
                    Folder *folder, Diag *diag) {
         Variables *variables = &folder->variables;
-        int r = path ? read_lines(path, on_declaration, variables, diag) : 0;
+        int r = path ? read_declarations(path, variables, diag) : 0;
 
         for (size_t i = 0; r == 0 && i < variables->deployable.n_items; i++)
                 if (!variables_find(&variables->values, variables->deployable.items[i]))
@@ -129,7 +147,7 @@ int variables_read(const char *path, const StrList *files, const StrList *assign
                                      "%s: Deploy= names %s, which no line NAME=VALUE declares",
                                      path, variables->deployable.items[i]);
         for (size_t i = 0; r == 0 && i < files->n_items; i++)
-                r = read_lines(files->items[i], on_value, folder, diag);
+                r = read_values(files->items[i], folder, diag);
         for (size_t i = 0; r == 0 && i < assignments->n_items; i++) {
                 xstrlist_add(&folder->given, assignments->items[i]);
                 if (assign(variables, assignments->items[i], diag) < 0)

@@ -40,6 +40,20 @@ class Variables(UpdateTest):
         self.assertIn("/bin/echo one two ${A} %i {{.Id}} last\n", self.fleetctl("cat", "a"))
         self.assertIn("A=one two B=last", self.fleetctl("history", "--set=site"))
 
+    def test_the_env_file_of_a_compose_project(self):
+        self.put_folder({"fleet.set": "site\nURL=none\n", "a.service": "[Service]\nExecStart=/bin/echo {{URL}}\n"})
+        for text, value, warning in [
+            ('KEY="one line\nURL=another"\nDEBUG\nURL=pg://db\n', "pg://db", "line 3 is ignored: fleet.set does not declare DEBUG"),
+            ("URL=pg://${HOST}/shop\n", "pg://${HOST}/shop", "line 1: ${HOST} in the value of URL is not expanded"),
+            ("# nothing\n", "none", "the file sets no variable"),
+            ("URL\n", "none", "line 1 is ignored: URL has no value there"),
+        ]:
+            (self.desk.root / "tmp/values.env").write_text(text)
+            said = self.fleetctl("plan", "--var-file=/tmp/values.env", FOLDER)
+            self.assertIn(f"Variables: URL={value}\n", said)
+            self.assertIn(f"/tmp/values.env: {warning}", said)
+        self.assertIn("URL=inherited\n", self.desk.exec("env", "URL=inherited", "fleetctl", "plan", "--var-file=/tmp/values.env", FOLDER).ok())
+
     def test_a_value_reaches_the_environment_as_it_is(self):
         value = """{"k": 'v'}\tC:\\new caf%C3%A9 $HOME ${HOME} ü"""
         unit = """[Service]\nExecStart=/bin/sleep infinity\nEnvironment=A={{A}} "B={{A}}" 'C={{A}}'\n"""
@@ -54,7 +68,7 @@ class Variables(UpdateTest):
             ("A=", "ExecStart=/bin/echo {{A}}", [], "a.service: line 2: A has no value"),
             ("A=1", "ExecStart=/bin/true", ["--var=B=1"], "--var: fleet.set does not declare B"),
             ("A=1", "ExecStart=/bin/true", ["--var=A=1\n2"], "the value of A has a newline"),
-            ("A=1", "ExecStart=/bin/true", ["--var-file=/tmp/values.env"], "values.env:2: a value cannot have a newline"),
+            ("A=1", "ExecStart=/bin/true", ["--var-file=/tmp/values.env"], "values.env:2: the value of A has a newline"),
             ("A=1\nB=1", "ExecStart=/bin/true", ["--var=B={{A}}"], "the value of B cannot use a variable"),
             ("a=1", "ExecStart=/bin/true", [], "fleet.set:2: the name of a variable"),
             ("Deploy=A", "ExecStart=/bin/true", [], "Deploy= names A"),
