@@ -41,10 +41,17 @@ static FakeRole role_of(const char *name) {
         return streq(suffix, ".pod") ? FAKE_ROLE_POD : FAKE_ROLE_NONE;
 }
 
+static unsigned program_of(const UnitFile *file) {
+        const char *image = unit_file_get(file, "Container", "Image") ?: "";
+        const char *tag = begins_with(image, "builds.example/") ? strchr(image, ':') + 1 : "0";
+
+        return (unsigned)(strtoul(unit_file_get(file, "X-Fake", "Program") ?: "0", NULL, 10) +
+                          strtoul(tag, NULL, 10));
+}
+
 static FakeHabits habits_of(const UnitFile *file, const char *name) {
         return (FakeHabits){
-                .program = (unsigned)strtoul(unit_file_get(file, "X-Fake", "Program") ?: "0", NULL,
-                                             10),
+                .program = program_of(file),
                 .secret = secret_pinned(file, "key"),
                 .role = role_of(name),
                 .queue_us = unit_file_get(file, "X-Fake", "QueueMs")

@@ -112,6 +112,10 @@ void fake_machine_unit_spoil(FakeMachine *machine, const char *name) {
         fake_machine_publish(machine, unit);
 }
 
+void fake_machine_lose_image(FakeMachine *machine, const char *image) {
+        machine->lost_image = image;
+}
+
 void fake_machine_set_check(FakeMachine *machine, const char *name, HostCheck check) {
         FakeUnit *unit = fake_machine_find(machine, name);
 

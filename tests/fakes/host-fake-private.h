@@ -99,6 +99,7 @@ struct FakeMachine {
         void *run_observer_userdata;
         FakeProcessObserver process_observer;
         void *process_observer_userdata;
+        const char *lost_image;      /* static, or NULL */
         const FakeProgram *programs; /* borrowed */
         size_t n_programs;
 };

@@ -33,7 +33,9 @@ bool host_fake_unit_is_dead(const FakeUnit *unit) {
 static HostCheck unit_check(const FakeUnit *unit) {
         if (unit->check != HOST_CHECK_NONE || !unit->habits.has_check)
                 return unit->check;
-        return host_fake_unit_is_active(unit) ? HOST_CHECK_PASSING : HOST_CHECK_UNKNOWN;
+        if (!host_fake_unit_is_active(unit))
+                return HOST_CHECK_UNKNOWN;
+        return unit->program.course == FAKE_FAILS_CHECK ? HOST_CHECK_FAILING : HOST_CHECK_PASSING;
 }
 
 void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {

@@ -227,7 +227,7 @@ static void do_prepare(FakeOp *op) {
                 return;
         }
         origin->has_service = true;
-        if (sources_have(op, "Image=missing\n"))
+        if (sources_have(op, op_machine(op)->lost_image ?: "Image=missing\n"))
                 host_op_end(&op->base, HOST_E_LACK, "cannot pull missing");
         else if (!sources_have(op, "Image=endless\n"))
                 host_op_end(&op->base, 0, NULL);

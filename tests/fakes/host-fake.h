@@ -19,7 +19,7 @@
  * Its address is 10.88.0.2 after its first start, 10.88.0.3 after the second, and so on.
  *
  * Program=N makes a unit run one of the machine's programs (FakeProgram). In a pod it is the program of
- * the containers. A socket does not start while its service runs.
+ * the containers. Image=builds.example/NAME:TAG adds the number TAG to N. A socket does not start while its service runs.
  */
 
 #include "lib/host/host.h"
@@ -34,6 +34,7 @@ typedef enum FakeCourse {
         FAKE_EXITS_1,     /* the same */
         FAKE_NEVER_READY, /* as Hang=yes */
         FAKE_CUTS_OFF,    /* as FAKE_RUNS, with FAKE_CUT after `after_ms` */
+        FAKE_FAILS_CHECK, /* as FAKE_RUNS, but its health check never passes */
 } FakeCourse;
 
 /* A program. A process keeps the one that it was started with. */
@@ -92,6 +93,9 @@ void fake_machine_set_full(FakeMachine *machine, bool is_full);
 
 /* Let every start on this machine fail, or no longer. */
 void fake_machine_fail_starts(FakeMachine *machine, bool fails);
+
+/* Let the pull of each image fail whose name contains this text (static); NULL = of none. */
+void fake_machine_lose_image(FakeMachine *machine, const char *image);
 
 /* How many files units have brought along so far. */
 unsigned fake_machine_n_attached(const FakeMachine *machine);

@@ -149,10 +149,13 @@ static void ctl_resume(Ctl *ctl) {
         while (!log_is_shown(priority))
                 priority--;
         log_set_max_priority(LOG_INFO);
-        stdout = stderr = ctl->stream;
+        stdout = ctl->out ?: ctl->stream;
+        stderr = ctl->err ?: ctl->stream;
         current = ctl;
         has_returned = fiber_resume(ctl->fiber);
         current = NULL;
+        ctl->out = has_returned ? NULL : stdout;
+        ctl->err = has_returned ? NULL : stderr;
         stdout = out;
         stderr = err;
         log_set_sink(NULL);

@@ -31,6 +31,7 @@ struct Ctl {
         StrList words;
         Fiber *fiber; /* NULL once it has ended */
         FILE *stream;
+        FILE *out, *err; /* its stdout and stderr during a pause; it may have replaced them */
         LoopTimer wake;
         uint64_t wake_us; /* when that is due */
         bool is_killed;

@@ -69,7 +69,7 @@ endforeach
 fleetctl_main = static_library('fleetctl_main', '../../fleetctl/main.c',
   c_args: ['-Dmain=fleetctl_main', '-Wno-missing-prototypes'], include_directories: root)
 sim_ctl = declare_dependency(
-  link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'seeds.c', 'site.c', dependencies: check, include_directories: root),
+  link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'seeds.c', 'shop.c', 'site.c', dependencies: check, include_directories: root),
   link_with: [sim_cluster, fleetctl_main, fleetctl_parts],
   link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure'],
   dependencies: check)
@@ -81,6 +81,8 @@ test('sim update-table',
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
+
+after_failure = executable('test-after-failure', 'test-after-failure.c', dependencies: [unit_test, sim_ctl], include_directories: root)
 
 test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),

@@ -56,16 +56,17 @@ void site_cut(Site *site, size_t machine, bool is_cut) {
                 sim_cut(&site->sim, machine, is_cut);
 }
 
+const char *const site_event_words[] = {
+        [FAKE_BEGAN] = "begins",
+        [FAKE_READY] = "is active",
+        [FAKE_FINISHED] = "exits with 0",
+        [FAKE_FAILED] = "fails",
+        [FAKE_STOPPED] = "is stopped",
+        [FAKE_LOST] = "is lost",
+        [FAKE_CUT] = "cuts the machine off",
+};
+
 static void on_process(const char *name, FakeEvent event, unsigned program, void *userdata) {
-        static const char *const words[] = {
-                [FAKE_BEGAN] = "begins",
-                [FAKE_READY] = "is active",
-                [FAKE_FINISHED] = "exits with 0",
-                [FAKE_FAILED] = "fails",
-                [FAKE_STOPPED] = "is stopped",
-                [FAKE_LOST] = "is lost",
-                [FAKE_CUT] = "cuts the machine off",
-        };
         SimMachine *machine = userdata;
         Site *site = container_of(machine->sim, Site, sim);
         const Copy copy = { (size_t)(name[0] - 'a'), name[1] == '@' ? (size_t)(name[2] - '1') : 0,
@@ -73,7 +74,7 @@ static void on_process(const char *name, FakeEvent event, unsigned program, void
         Process *process, before;
 
         site_trace(site, "  machine %zu: %s (program %u) %s", copy.machine, name, program,
-                   words[event]);
+                   site_event_words[event]);
         if (program == 0 || strstr(name, "-pod"))
                 return;
 
@@ -138,7 +139,7 @@ void site_append_units(const Site *site, size_t service, const char *prefix, Buf
                         0);
 }
 
-static FILE *open_file(const Site *site, const char *name) {
+FILE *site_open_file(const Site *site, const char *name) {
         char path[sizeof(site->folder) + sizeof(UnitName)];
         FILE *file;
 
@@ -148,12 +149,19 @@ static FILE *open_file(const Site *site, const char *name) {
         return file;
 }
 
+void site_write_file(const Site *site, const char *name, const char *text) {
+        FILE *file = site_open_file(site, name);
+
+        (void)fputs(text, file);
+        ck_assert_int_eq(fclose(file), 0);
+}
+
 static FILE *open_unit(const Site *site, size_t service, const char *suffix) {
         UnitName name;
 
         (void)snprintf(name.text, sizeof(name.text), "%c%s.%s", (char)('a' + service),
                        service_is_template(&site->services[service]) ? "@" : "", suffix);
-        return open_file(site, name.text);
+        return site_open_file(site, name.text);
 }
 
 /* The socket, the timer or the container. */
@@ -228,12 +236,8 @@ static void empty_folder(const Site *site) {
 }
 
 void site_write_folder(const Site *site) {
-        FILE *file;
-
         empty_folder(site);
-        file = open_file(site, "fleet.set");
-        (void)fputs("site\n", file);
-        ck_assert_int_eq(fclose(file), 0);
+        site_write_file(site, "fleet.set", "site\n");
         for (size_t i = 0; i < SITE_SERVICES_MAX; i++)
                 if (site->services[i].program > 0)
                         write_service(site, i);

@@ -91,6 +91,13 @@ uint64_t site_now_us(const Site *site);
 /* Print a line if the site is traced. */
 void site_trace(const Site *site, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* What a trace says of each FakeEvent. */
+extern const char *const site_event_words[];
+
+/* Open a file of the folder for writing, or write a whole one. */
+FILE *site_open_file(const Site *site, const char *name);
+void site_write_file(const Site *site, const char *name, const char *text);
+
 /* Make the folder say what `services` says. */
 void site_write_folder(const Site *site);
 
