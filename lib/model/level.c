@@ -34,6 +34,7 @@ static const struct {
         [FEATURE_DEPLOY] = { LEVEL_2_3, "deployments and registry logins" },
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
         [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },
+        [FEATURE_DATA] = { LEVEL_2_4, "DataPath= or the records of data" },
 };
 
 FeatureLevel feature_level(Feature feature) {
@@ -65,6 +66,8 @@ static bool has_service_options(const UnitFile *file) {
 }
 
 Feature feature_of_content(const UnitFile *file) {
+        if (unit_file_get_last(file, "X-Fleet", "DataPath"))
+                return FEATURE_DATA;
         if (domain_is_used(file) || unit_file_get_last(file, "X-Fleet", "UpdateOrder"))
                 return FEATURE_DOMAINS;
         if (secret_is_used(file))

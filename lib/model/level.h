@@ -74,6 +74,7 @@ typedef enum Feature {
         FEATURE_DEPLOY,
         FEATURE_UPDATES,
         FEATURE_DOMAINS,
+        FEATURE_DATA,
 } Feature;
 
 /* The lowest level that has the feature. */

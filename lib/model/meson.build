@@ -35,7 +35,7 @@ model = static_library('model', [
     'record/operation.c',
     'record/record.c',
     'record/release.c',
-    'record/domains.c', 'record/update.c', 'record/variables.c',
+    'record/data.c', 'record/domains.c', 'record/update.c', 'record/variables.c',
     'record/unit.c',
     'record/versions.c',
   ],

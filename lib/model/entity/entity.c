@@ -73,6 +73,7 @@ const FieldOps unit_options_ops = { options_read, options_write, options_done, o
 static const Field unit_fields[] = {
         { "by", MEMBER(Unit, by) },
         { "currentState", MEMBER(Unit, current_state) },
+        { "dataOf", MEMBER(Unit, data_of) },
         { "desiredState", MEMBER(Unit, desired_state) },
         { "failed", MEMBER(Unit, has_failed) },
         { "former", MEMBER(Unit, former) },

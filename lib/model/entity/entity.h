@@ -62,6 +62,7 @@ typedef struct Unit {
         uint32_t update;  /* in replies, with `generation`: the update that made that request */
         bool has_run;     /* "hasRun", in requests: record the job as run, without starting it */
         const char *home; /* in requests that create it: the machine with its local data, or NULL */
+        StrList data_of;  /* in requests: the units whose local data it takes over */
 } Unit;
 DECLARE_ENTITY(Unit, unit)
 

@@ -65,6 +65,8 @@ static int schedule_finish(void *value, Diag *diag) {
 static const Field schedule_fields[] = {
         { "after", MEMBER(ScheduleRecord, after) },
         { "afterNames", MEMBER(ScheduleRecord, after_names) },
+        { "data", MEMBER(ScheduleRecord, data_id) },
+        { "dataUse", MEMBER_WORD(ScheduleRecord, data_use) },
         { "desired", MEMBER(ScheduleRecord, desired) },
         { "exclusive", MEMBER(ScheduleRecord, exclusive_s) },
         { "file", MEMBER(ScheduleRecord, file), FIELD_REQUIRED },
@@ -86,7 +88,8 @@ static const Field schedule_fields[] = {
         { "waitFor", MEMBER(ScheduleRecord, has_wait_for) },
 };
 const Schema schedule_record_schema = { SCHEMA(ScheduleRecord, schedule_fields),
-                                        .finish = schedule_finish };
+                                        .finish = schedule_finish,
+                                        LINKS({ "dataUse", .words = &data_use_words }) };
 
 /* placement/ */
 
@@ -496,6 +499,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_CLOSED] = { "closed", RECORD_IS_LOCAL, NULL, &closed_record_schema },
         [RECORD_CLUSTER] = { "cluster", 0, NULL, &cluster_record_schema },
         [RECORD_CURRENT] = { "current/", 0, secret_name_is_valid, &current_record_schema },
+        [RECORD_DATA] = { "data/", 0, unit_name_is_valid, &data_record_schema },
         [RECORD_DOMAINS] = { "domains/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                              &domains_record_schema },
         [RECORD_ENDPOINT] = { "endpoint/", RECORD_HAS_DNS_NAME | RECORD_HAS_MACHINE,

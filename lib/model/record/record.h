@@ -14,6 +14,7 @@
 #include "lib/model/metadata.h"
 #include "lib/model/record/access.h"
 #include "lib/model/record/cluster.h"
+#include "lib/model/record/data.h"
 #include "lib/model/record/domains.h"
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
@@ -67,6 +68,9 @@ typedef struct ScheduleRecord {
         uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
         uint64_t keeps;      /* as in UnitRecord */
         uint64_t memory_mib; /* memory reserved for the unit on this machine */
+        /* From the unit's DataRecord; 0 without local data. They change without a new generation. */
+        uint32_t data_id;
+        DataUse data_use;
 } ScheduleRecord;
 DECLARE_RECORD(ScheduleRecord, schedule_record)
 
@@ -353,6 +357,7 @@ typedef enum RecordKind {
         RECORD_CLOSED,    /* closed */
         RECORD_CLUSTER,   /* cluster */
         RECORD_CURRENT,   /* current/<name of a secret> */
+        RECORD_DATA,      /* data/<unit> */
         RECORD_DOMAINS,   /* domains/<unit> */
         RECORD_ENDPOINT,  /* endpoint/<name>/<machine>/<unit> */
         RECORD_PAUSE,     /* engine/brake */
@@ -460,6 +465,7 @@ typedef struct Record {
                 PlacementRecord placement;
                 StateRecord state;
                 EndpointRecord endpoint;
+                DataRecord data;
                 DomainsRecord domains;
                 LeaderRecord leader;
                 DoctorRecord doctor;

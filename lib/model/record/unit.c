@@ -320,6 +320,7 @@ static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
         { "by", MEMBER(UnitRecord, by), FIELD_OWN_JSON },
         { "change" },
+        { "dataOf", MEMBER(UnitRecord, data_of) },
         { "desired", MEMBER(UnitRecord, desired) },
         { "domains", MEMBER(UnitRecord, has_domains) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },
@@ -336,6 +337,7 @@ static const Field unit_fields[] = {
         { "restarts", offsetof(UnitRecord, restarts) },
         { "startFirst", MEMBER(UnitRecord, starts_first) },
         { "startOnce", MEMBER(UnitRecord, starts_once) },
+        { "takenBack", MEMBER(UnitRecord, is_taken_back) },
         { "update", MEMBER(UnitRecord, update) },
         { "upto", offsetof(UnitRecord, rollout) },
 };

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/model/job-state.h"
 #include "lib/model/json/schema.h"
 #include "lib/unit/unit-file.h"
@@ -86,6 +87,7 @@ typedef struct UnitRecord {
         bool starts_once; /* start the unit once, although it is only `loaded`; until the verdict */
         bool starts_first;   /* the last request starts the new copy before the old one stops */
         bool is_judged;      /* the last write was a verdict, not a request */
+        bool is_taken_back;  /* the content is from the revert of a failed update */
         JobState desired;    /* what the user asked for */
         uint32_t healthy_ms; /* time the unit must stay up after the last request; 0 = no wait */
         uint32_t at_s;       /* time of the last request, since the epoch; 0 = not known */
@@ -100,6 +102,7 @@ typedef struct UnitRecord {
         UnitRollout *rollout; /* owned; NULL = all machines have `file` */
         const char *home; /* owned: machine with the local data, used if the leader knows of none */
         const char *by;   /* owned: who made the last request; NULL = not known */
+        StrList data_of;  /* after a rename: the units whose local data this one takes over */
 } UnitRecord;
 DECLARE_RECORD(UnitRecord, unit_record)
 

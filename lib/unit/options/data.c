@@ -6,6 +6,11 @@
 #include "lib/unit/options/data.h"
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
+#include "lib/unit/quadlet.h"
+
+#define VOLUME_PREFIX "volume:"
+#define STATE_PREFIX  "state:"
 
 static const char word_ends[] = " \t\n\\\"'";
 
@@ -54,9 +59,13 @@ static bool volume_holds_data(const char *value) {
         return colon && source_holds_data(value, colon + 1);
 }
 
-/* type=TYPE,source=SOURCE,... */
+/* type=TYPE,source=SOURCE,... Returns what follows the word "source", or NULL. */
+static const char *mount_source(const char *value) {
+        return find_flag(value, "source", "=") ?: find_flag(value, "src", "=");
+}
+
 static bool mount_holds_data(const char *value) {
-        const char *source = find_flag(value, "source", "=") ?: find_flag(value, "src", "=");
+        const char *source = mount_source(value);
 
         return source && *source && !find_flag(value, "type=image", ",") &&
                source_holds_data(source + 1, value);
@@ -93,12 +102,21 @@ static bool any_holds_data(const UnitFile *file, const char *name,
         return is_found;
 }
 
-bool unit_data_is_local(const UnitFile *file) {
+bool unit_data_is_waived(const UnitFile *file) {
         const char *data = unit_file_get_last(file, "X-Fleet", "Data");
 
-        if (STREQ_ANY(data, "shared", "disposable"))
+        return STREQ_ANY(data, "shared", "disposable");
+}
+
+bool unit_data_is_declared(const UnitFile *file) {
+        return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "local") ||
+               (unit_file_get_last(file, "X-Fleet", "DataPath") && !unit_data_is_waived(file));
+}
+
+bool unit_data_is_local(const UnitFile *file) {
+        if (unit_data_is_waived(file))
                 return false;
-        return streq_optional(data, "local") || any_holds_data(file, "Volume", volume_holds_data) ||
+        return unit_data_is_declared(file) || any_holds_data(file, "Volume", volume_holds_data) ||
                any_holds_data(file, "Mount", mount_holds_data) ||
                any_holds_data(file, "Rootfs", rootfs_holds_data) ||
                any_holds_data(file, "PodmanArgs", flags_hold_data);
@@ -110,4 +128,234 @@ int unit_data_check(const UnitFile *file, Diag *diag) {
         if (!data || STREQ_ANY(data, "local", "shared", "disposable"))
                 return 0;
         return diag_set(diag, -EINVAL, "Data= must be local, shared or disposable");
+}
+
+int unit_data_check_paths(const UnitFile *file, Diag *diag) {
+        size_t n_paths = 0;
+
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "DataPath") {
+                const char *path = option->value;
+
+                if (++n_paths > DATA_NAMES_MAX || strlen(path) > DATA_NAME_MAX_BYTES)
+                        return diag_set(diag, -EINVAL,
+                                        "DataPath= takes at most %d paths of %d bytes",
+                                        DATA_NAMES_MAX, DATA_NAME_MAX_BYTES);
+                if ((*path != '/' && !begins_with(path, "%S/")) || strstr(path, " /") ||
+                    strchr(path, '\n'))
+                        return diag_set(
+                                diag, -EINVAL,
+                                "DataPath= must be one absolute path, without quotes; repeat the option for more");
+                if (!source_holds_data(path, ""))
+                        return diag_set(
+                                diag, -EINVAL,
+                                "DataPath= must survive a reboot: choose a path outside /dev, /proc, /run, /sys and /tmp");
+        }
+        return 0;
+}
+
+/* Names */
+
+/* Removes repeated slashes and the last one, so that one folder has one name. */
+static void simplify(char *name) {
+        char *end = name;
+
+        for (const char *c = name; *c; c++)
+                if (*c != '/' || (c[1] != '/' && (c[1] != '\0' || end == name)))
+                        *end++ = *c;
+        *end = '\0';
+}
+
+/* Adds `text` up to the first of `ends`. */
+static int add_name(StrList *names, const char *prefix, const char *text, const char *ends) {
+        const size_t n_bytes = strcspn(text, ends);
+        _cleanup_(freep) char *name = NULL;
+
+        if (n_bytes == 0 || n_bytes > DATA_NAME_MAX_BYTES || names->n_items == DATA_NAMES_MAX)
+                return 0;
+        name = text_format("%s%.*s", prefix, (int)n_bytes, text);
+        if (!name)
+                return -ENOMEM;
+        simplify(name);
+        return unit_data_has(names, name) ? 0 : strlist_add(names, name);
+}
+
+static int add_source(StrList *names, const char *source, const char *ends) {
+        const bool is_path = memchr(source, '/', strcspn(source, ends));
+
+        if (begins_with(source, "%S/"))
+                return add_name(names, STATE_PREFIX, source + strlen("%S/"), ends);
+        return add_name(names, is_path ? "" : VOLUME_PREFIX, source, ends);
+}
+
+static int add_path(StrList *names, const char *value) {
+        return source_holds_data(value, "") ? add_source(names, value, "") : 0;
+}
+
+static int add_volume(StrList *names, const char *value) {
+        return volume_holds_data(value) ? add_source(names, value, ":") : 0;
+}
+
+static int add_mount(StrList *names, const char *value) {
+        return mount_holds_data(value) ? add_source(names, mount_source(value) + 1, ",") : 0;
+}
+
+static int add_rootfs(StrList *names, const char *value) {
+        return rootfs_holds_data(value) ? add_source(names, value, ":") : 0;
+}
+
+/* Splits at blanks outside quotes, and removes the quotes. A backslash continues the line. */
+static int split_words(const char *value, StrList *words) {
+        _cleanup_(freep) char *word = malloc(strlen(value) + 1);
+        size_t n_bytes = 0;
+        char quote = '\0';
+        int r = word ? 0 : -ENOMEM;
+
+        for (const char *c = value; r == 0 && *c; c++) {
+                if (*c == quote)
+                        quote = '\0';
+                else if (!quote && strchr("\"'", *c))
+                        quote = *c;
+                else if (quote || !strchr(word_ends, *c))
+                        word[n_bytes++] = *c;
+                else if (n_bytes > 0) {
+                        r = strlist_add_bytes(words, word, n_bytes);
+                        n_bytes = 0;
+                }
+        }
+        return r == 0 && n_bytes > 0 ? strlist_add_bytes(words, word, n_bytes) : r;
+}
+
+/* NAME[:LINK[:FLAGS]] ... */
+static int add_state_directories(StrList *names, const char *value) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = split_words(value, &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = add_name(names, STATE_PREFIX, words.items[i], ":");
+        return r;
+}
+
+/* [-]SOURCE[:TARGET[:FLAGS]] ... */
+static int add_bind_paths(StrList *names, const char *value) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = split_words(value, &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = add_rootfs(names, words.items[i] + (words.items[i][0] == '-'));
+        return r;
+}
+
+/* The argument of the flag at words[i], as in "--flag=A" or "--flag A"; empty for any other word. */
+static const char *argument_of(const StrList *words, size_t i, const char *flag) {
+        if (streq(words->items[i], flag))
+                return i + 1 < words->n_items ? words->items[i + 1] : "";
+        return begins_with_word(words->items[i], flag, "=") ? words->items[i] + strlen(flag) + 1
+                                                            : "";
+}
+
+static int add_flags(StrList *names, const char *value) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = split_words(value, &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = add_volume(names, argument_of(&words, i, "-v"))
+                        ?: add_volume(names, argument_of(&words, i, "--volume"))
+                        ?: add_mount(names, argument_of(&words, i, "--mount"));
+        return r;
+}
+
+static int add_option(StrList *names, const UnitFile *file, const char *section, const char *name,
+                      int (*add)(StrList *names, const char *value)) {
+        int r = 0;
+
+        FOREACH_OPTION_IN_FORCE (option, file, section, name)
+                r = r ?: add(names, option->value);
+        return r;
+}
+
+static int add_podman_options(StrList *names, const UnitFile *file, const char *section) {
+        return add_option(names, file, section, "Volume", add_volume)
+                ?: add_option(names, file, section, "Mount", add_mount)
+                ?: add_option(names, file, section, "Rootfs", add_rootfs)
+                ?: add_option(names, file, section, "PodmanArgs", add_flags);
+}
+
+int unit_data_expand(const StrList *names, const char *unit, StrList *ret_names) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+                _cleanup_(freep) char *name = NULL;
+
+                r = specifier_expand(names->items[i], unit, &name)
+                            ?: add_name(ret_names, "", name, "");
+        }
+        strlist_sort(ret_names);
+        return r;
+}
+
+int unit_data_list(const UnitFile *file, const char *unit, StrList *ret_names) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = add_option(&names, file, "Service", "StateDirectory", add_state_directories);
+
+        r = r ?: add_option(&names, file, "X-Fleet", "DataPath", add_path);
+        r = r ?: add_option(&names, file, "Service", "BindPaths", add_bind_paths);
+        r = r ?: add_podman_options(&names, file, "Container");
+        r = r ?: add_podman_options(&names, file, "Pod");
+        return r ?: unit_data_expand(&names, unit, ret_names);
+}
+
+DataKind unit_data_kind(const char *name, const char **ret_rest) {
+        if (begins_with(name, VOLUME_PREFIX)) {
+                *ret_rest = name + strlen(VOLUME_PREFIX);
+                return DATA_VOLUME;
+        }
+        if (begins_with(name, STATE_PREFIX)) {
+                *ret_rest = name + strlen(STATE_PREFIX);
+                return DATA_STATE;
+        }
+        *ret_rest = name;
+        return DATA_PATH;
+}
+
+int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume) {
+        _cleanup_(freep) char *given = NULL;
+
+        return quadlet_get(file, "Volume", "VolumeName", &given)
+                       ?: specifier_expand(given ?: "systemd-%N", unit, ret_volume);
+}
+
+/* The part of the name below /var/lib, or NULL. */
+static const char *below_state(const char *name) {
+        if (begins_with(name, STATE_PREFIX))
+                return name + strlen(STATE_PREFIX);
+        return begins_with(name, "/var/lib/") ? name + strlen("/var/lib/") : NULL;
+}
+
+bool unit_data_has(const StrList *names, const char *name) {
+        const char *state = below_state(name);
+
+        for (size_t i = 0; state && i < names->n_items; i++)
+                if (streq_optional(below_state(names->items[i]), state))
+                        return true;
+        return strlist_has(names, name);
+}
+
+size_t unit_data_count_common(const StrList *names, const StrList *others) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < names->n_items; i++)
+                n += unit_data_has(others, names->items[i]);
+        return n;
+}
+
+bool unit_data_may_be_renamed(const char *former, const char *name) {
+        UnitNameParts a, b;
+
+        if (streq(former, name) || unit_name_split(former, &a) < 0 ||
+            unit_name_split(name, &b) < 0 || unit_name_is_template(former) ||
+            unit_name_is_template(name))
+                return false;
+        return !a.instance || !b.instance ||
+               (a.instance_bytes == b.instance_bytes &&
+                memcmp(a.instance, b.instance, a.instance_bytes) == 0);
 }

@@ -196,6 +196,7 @@ static const Key keys[] = {
         { "WaitFor", KEY_STAYS, .check = wait_for_check },
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
+        { "DataPath", 0, .check = unit_data_check_paths },
         /* Read by lib/unit/options/health-check.c. */
         { "HealthCheck", KEY_SINGLE | KEY_STAYS, .check = check_health },
         { "HealthCheckInterval", .flags = KEY_SINGLE | KEY_STAYS },

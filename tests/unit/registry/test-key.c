@@ -68,6 +68,8 @@ static const struct {
           "{\"address\":\"::1\"}" },
         { { RECORD_ENDPOINT, .dns_name = "a" }, "/f/endpoint/a/", NULL },
         { { RECORD_ENDPOINT }, "/f/endpoint/", NULL },
+        { { RECORD_DATA, NULL, "a@1.pod" }, "/f/data/a@1.pod", "{\"machine\":\"m\"}" },
+        { { RECORD_DATA }, "/f/data/", NULL },
         { { RECORD_DOMAINS, NULL, "a@1.pod" }, "/f/domains/a@1.pod", "{}" },
         { { RECORD_DOMAINS }, "/f/domains/", NULL },
         { { RECORD_FILE, NULL, NULL }, "/f/file/", NULL },

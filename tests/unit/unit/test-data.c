@@ -39,6 +39,7 @@ START_TEST(test_data_that_is_local) {
                 "[Container]\nPodmanArgs=--volumes-from db",
                 "[Pod]\nVolume=db:/data",
                 "[X-Fleet]\nData=local",
+                "[X-Fleet]\nDataPath=/srv/db",
         };
 
         expect(texts, ELEMENTSOF(texts), true);
@@ -79,10 +80,52 @@ START_TEST(test_a_misspelt_kind_of_data_is_refused) {
 }
 END_TEST
 
+START_TEST(test_data_has_names) {
+        static const char *const rows[][2] = {
+                { "[Container]\nVolume=db-%i:/a\nVolume=/srv//db/:/b:Z\nVolume=/run/a:/c\nVolume=/d",
+                  "/srv/db|volume:db-1" },
+                { "[Container]\nVolume=a:/a\nVolume=\nVolume=b.volume:/b\nVolume=/etc:/e:ro",
+                  "volume:b.volume" },
+                { "[Container]\nMount=type=bind,src=/srv,dst=/a\nRootfs=/tree", "/srv|/tree" },
+                { "[Pod]\nPodmanArgs=-v a:/a \\\n --volume=b:/b \"--mount\" source=c,dst=/c -v",
+                  "volume:a|volume:b|volume:c" },
+                { "[Service]\nStateDirectory=%p \"a b\" c:link\nBindPaths=-/srv:/a /run/b",
+                  "/srv|state:a b|state:c|state:db" },
+                { "[Service]\nStateDirectory=a\n[X-Fleet]\nDataPath=/var/lib/a\nDataPath=%S/b",
+                  "state:a|state:b" },
+                { "[X-Fleet]\nData=local", "" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse(rows[i][0]);
+                _cleanup_(strlist_done) StrList names = { 0 };
+                _cleanup_(freep) char *text = NULL;
+
+                ck_assert_int_eq(unit_data_list(file, "db@1.service", &names), 0);
+                text = strlist_join(&names, "|");
+                ck_assert_str_eq(text, rows[i][1]);
+        }
+}
+END_TEST
+
+START_TEST(test_a_data_path_is_one_lasting_absolute_path) {
+        static const char *const texts[] = { "[X-Fleet]\nDataPath=db", "[X-Fleet]\nDataPath=/a /b",
+                                             "[X-Fleet]\nDataPath=/run/db" };
+
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse(texts[i]);
+
+                ck_assert_int_eq(unit_data_check_paths(file, NULL), -EINVAL);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_data_that_is_local,
                 test_data_that_is_not_local,
+                test_data_has_names,
+                test_a_data_path_is_one_lasting_absolute_path,
                 test_a_misspelt_kind_of_data_is_refused,
         };
 

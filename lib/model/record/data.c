@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/record/data.h"
+
+#include "lib/model/json/fields.h"
+
+static const FieldWord uses[] = {
+        [DATA_UNUSED] = "unused", [DATA_USED] = "used", [DATA_OPTIONAL] = "optional"
+};
+const FieldWords data_use_words = { uses, ELEMENTSOF(uses) };
+
+static const Field copy_fields[] = {
+        { "hostname", MEMBER(DataCopy, hostname) },
+        { "id", MEMBER(DataCopy, id) },
+        { "machine", MEMBER(DataCopy, machine), FIELD_REQUIRED },
+        { "names", MEMBER(DataCopy, names) },
+        { "use", MEMBER_WORD(DataCopy, use) },
+};
+const Schema data_copy_schema = { SCHEMA(DataCopy, copy_fields), "a copy of data",
+                                  LINKS({ "use", .words = &data_use_words }) };
+
+static const Field data_fields[] = {
+        { "destroyed", MEMBER(DataRecord, destroyed) },
+        { "forgotten", MEMBER(DataRecord, is_forgotten) },
+        { "from", MEMBER(DataRecord, from) },
+        { "hasUnit", MEMBER(DataRecord, has_unit) },
+        { "hostname", MEMBER(DataRecord, hostname) },
+        { "id", MEMBER(DataRecord, id) },
+        { "left", MEMBER_ARRAY(DataRecord, left, n_left), .max = DATA_LEFT_MAX },
+        { "machine", MEMBER(DataRecord, machine), FIELD_REQUIRED },
+        { "mayReturn", MEMBER(DataRecord, may_return) },
+        { "names", MEMBER(DataRecord, names) },
+        { "unit", MEMBER(DataRecord, unit) },
+        { "use", MEMBER_WORD(DataRecord, use) },
+};
+const Schema data_record_schema = { SCHEMA(DataRecord, data_fields), "the data of a unit",
+                                    LINKS({ "left", .element = &data_copy_schema },
+                                          { "use", .words = &data_use_words }) };
+
+static const Field list_fields[] = { { "data", MEMBER_ARRAY(DataList, items, n_items),
+                                       FIELD_ALWAYS } };
+const Schema data_list_schema = { SCHEMA(DataList, list_fields),
+                                  LINKS({ "data", .element = &data_record_schema }) };
+
+int data_record_add_left(DataRecord *record, const DataCopy *copy) {
+        const int r = schema_add_copy(&data_copy_schema, copy, &record->left, &record->n_left);
+
+        if (record->n_left > DATA_LEFT_MAX) {
+                data_copy_done(record->left);
+                record->n_left--;
+                memmove(record->left, record->left + 1, record->n_left * sizeof(DataCopy));
+        }
+        return r;
+}
+
+int data_list_add(DataList *list, const DataRecord *record) {
+        return schema_add_copy(&data_record_schema, record, &list->items, &list->n_items);
+}
+
+const DataCopy *data_record_way_back(const DataRecord *record) {
+        if (!record->may_return || record->use != DATA_UNUSED || record->is_forgotten ||
+            record->n_left == 0)
+                return NULL;
+        return &record->left[record->n_left - 1];
+}
+
+static int compare_unit(const void *unit, const void *record) {
+        return strcmp(unit, ((const DataRecord *)record)->unit ?: "");
+}
+
+const DataRecord *data_list_find(const DataList *list, const char *unit) {
+        if (list->n_items == 0)
+                return NULL;
+        return bsearch(unit, list->items, list->n_items, sizeof(DataRecord), compare_unit);
+}

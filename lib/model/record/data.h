@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* data/<unit>: where the local data of a unit is. The record outlives the unit.
+ *
+ * The leader writes it together with the unit's placement (engine/view/data-record.h). The agent sets
+ * `use` to DATA_USED, and the API sets `destroyed` and `is_forgotten`. So every write compares the
+ * record's revision. */
+
+#include <stdint.h>
+
+#include "lib/base/collections/strlist.h"
+#include "lib/model/json/schema.h"
+
+enum {
+        DATA_LEFT_MAX = 8, /* most entries in DataRecord.left; the oldest is dropped */
+        DATA_OF_MAX = 16,  /* most units whose data one unit takes over */
+};
+
+/* What a machine may expect of the data. */
+typedef enum DataUse {
+        DATA_UNUSED,   /* no unit is known to have been active on it, so it may not exist yet */
+        DATA_USED,     /* a unit has been active on it: it must be there */
+        DATA_OPTIONAL, /* its unit was destroyed since: if it is gone, the unit starts empty */
+} DataUse;
+
+/* Data that a unit has left behind, by a move or because its file no longer names it. */
+typedef struct DataCopy {
+        const char *machine;  /* the machine's ID */
+        const char *hostname; /* or NULL */
+        StrList names;
+        uint32_t id; /* DataRecord.id at that time */
+        DataUse use;
+} DataCopy;
+DECLARE_RECORD(DataCopy, data_copy)
+
+/* The record. */
+typedef struct DataRecord {
+        const char *machine;  /* ID of the machine with the data */
+        const char *hostname; /* of that machine, or NULL */
+        StrList names;        /* from unit_data_list(); empty if the unit's file names none */
+        /* Identifies this copy of the data; never 0. It stays when the unit is renamed, and changes
+         * when the unit moves or its data is forgotten. */
+        uint32_t id;
+        DataUse use;
+        const char *from; /* the unit that had the data before a rename, or NULL */
+        /* The unit's last generation when it was destroyed; else 0. For a later unit, `machine` is
+         * only a preference. */
+        uint64_t destroyed;
+        bool is_forgotten; /* the record binds the unit no longer; it may begin empty anywhere */
+        /* MachineID= took the unit here from the last of `left`. It can return while DATA_UNUSED. */
+        bool may_return;
+        DataCopy *left; /* owned array, the newest last */
+        size_t n_left;
+
+        /* Only in the API. */
+        const char *unit;
+        bool has_unit; /* the unit exists */
+} DataRecord;
+DECLARE_RECORD(DataRecord, data_record)
+
+/* The answer to GET data: the records, sorted by unit. */
+typedef struct DataList {
+        DataRecord *items; /* owned array */
+        size_t n_items;
+} DataList;
+DECLARE_RECORD(DataList, data_list)
+
+/* Append a copy to `left`, or to the list. Return 0 or -ENOMEM. */
+int data_record_add_left(DataRecord *record, const DataCopy *copy);
+int data_list_add(DataList *list, const DataRecord *record);
+
+/* The copy that a unit returns to if its move is undone now, or NULL. Borrowed. */
+const DataCopy *data_record_way_back(const DataRecord *record);
+
+/* The record of this unit, or NULL. Borrowed. */
+const DataRecord *data_list_find(const DataList *list, const char *unit);
