@@ -55,15 +55,11 @@ static void facts_done(Facts *facts) {
 }
 
 static int facts_read(const UnitFile *file, const char *name, Facts *facts) {
-        static const char pulls[][9] = { "Wants", "Upholds", "Requires", "BindsTo" };
-        static const char pulled_by[][11] = { "WantedBy", "UpheldBy", "RequiredBy" };
         int r = unit_needs(file, name, &facts->needs);
 
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(pulls); i++)
-                r = unit_read_words(file, "Unit", pulls[i], name, &facts->pulls);
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(pulled_by); i++)
-                r = unit_read_words(file, "Install", pulled_by[i], name, &facts->pulled_by);
-        r = r ?: unit_read_words(file, "Install", "RequiredBy", name, &facts->required_by);
+        r = r ?: unit_read_named(file, DIRECTIVE_PULLS, name, &facts->pulls);
+        r = r ?: unit_read_installed(file, DIRECTIVE_PULLS, name, &facts->pulled_by);
+        r = r ?: unit_read_installed(file, DIRECTIVE_NEEDS, name, &facts->required_by);
         facts->is_oneshot = unit_runs_once(file);
         facts->waits = wait_for_is_used(file);
         return r ?: unit_read_words(file, "Install", "Alias", name, &facts->aliases);

@@ -288,7 +288,6 @@ static void check_activated(Graph *graph, Node *unit) {
 
 /* Warns if the activated unit relies on its [Install] section: fleet only loads such a unit. */
 static void check_enabled(Graph *graph, Node *unit) {
-        static const char *const pulls[] = { "Wants", "Requires", "BindsTo", "Upholds" };
         _cleanup_(strlist_done) StrList words = { 0 };
         _cleanup_(freep) char *name = NULL;
         const Node *other;
@@ -302,8 +301,7 @@ static void check_enabled(Graph *graph, Node *unit) {
         if (unit_file_has_any(unit->file, "Timer", "OnActiveSec", "OnBootSec", "OnStartupSec",
                               "OnCalendar", NULL))
                 return;
-        for (size_t i = 0; i < ELEMENTSOF(pulls); i++)
-                must(unit_read_words(unit->file, "Unit", pulls[i], unit->name, &words));
+        must(unit_read_named(unit->file, DIRECTIVE_PULLS, unit->name, &words));
         if (strlist_has(&words, name))
                 return;
         if (streq(strrchr(unit->name, '.'), ".timer"))
@@ -351,15 +349,14 @@ static void check_dependency(Graph *graph, Node *unit, const char *key, const ch
 }
 
 static void check_dependencies(Graph *graph, Node *unit) {
-        static const char *const keys[] = { "Requires", "BindsTo", "Requisite", "OnFailure",
-                                            "OnSuccess" };
-
-        for (size_t k = 0; unit->path && unit->needs_machine && k < ELEMENTSOF(keys); k++) {
+        if (!unit->path || !unit->needs_machine)
+                return;
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_NEEDS | DIRECTIVE_ON_END) {
                 _cleanup_(strlist_done) StrList words = { 0 };
 
-                must(unit_read_words(unit->file, "Unit", keys[k], NULL, &words));
+                must(unit_read_words(unit->file, "Unit", directive->name, NULL, &words));
                 for (size_t i = 0; i < words.n_items; i++)
-                        check_dependency(graph, unit, keys[k], words.items[i]);
+                        check_dependency(graph, unit, directive->name, words.items[i]);
         }
 }
 

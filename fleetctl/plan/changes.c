@@ -151,13 +151,12 @@ static bool is_started(const Change *change) {
                        : change->kind >= CHANGE_STATE && change->kind != CHANGE_PRUNE;
 }
 
-/* fleet does not rerun a finished job, but systemd does if a starting unit Requires= or Wants= it. */
+/* fleet does not rerun a finished job, but systemd does if a starting unit pulls it in. */
 static void find_repeated_job(const Changes *changes, Change *change) {
-        static const char keys[][9] = { "Requires", "Wants" };
         _cleanup_(strlist_done) StrList pulled = { 0 };
 
-        for (size_t i = 0; change->file && i < ELEMENTSOF(keys); i++)
-                must(unit_read_words(change->file, "Unit", keys[i], change->name, &pulled));
+        if (change->file)
+                must(unit_read_named(change->file, DIRECTIVE_PULLS, change->name, &pulled));
         for (size_t i = 0; pulled.n_items > 0 && i < changes->n_items; i++) {
                 const Change *job = &changes->items[i];
 

@@ -205,12 +205,10 @@ static void add_pulled(const Rollout *rollout, Step *step, Step *pulled) {
 
 /* Adds a dependency on `staged` to each step whose start would pull it in, as by Wants=. */
 static void find_pulling(const Rollout *rollout, Step *staged, const StrList *wanted) {
-        static const char keys[][11] = { "WantedBy", "RequiredBy", "UpheldBy" };
         _cleanup_(strlist_done) StrList names = { 0 };
         const Change *change = staged->change;
 
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                must(unit_read_words(change->file, "Install", keys[i], change->name, &names));
+        must(unit_read_installed(change->file, DIRECTIVE_PULLS, change->name, &names));
         for (size_t i = 0; i < names.n_items; i++)
                 add_pulled(rollout, rollout_find_step(rollout, names.items[i]), staged);
         FOREACH_STEP (step, rollout)
@@ -240,8 +238,10 @@ static bool must_be_staged(const Rollout *rollout, const Step *step) {
 static void read_wanted(const Change *change, StrList *ret_names) {
         if (!change->file || change->desired != JOB_STATE_LAUNCHED)
                 return;
-        must(unit_read_words(change->file, "Unit", "Wants", change->name, ret_names));
-        must(unit_read_words(change->file, "Unit", "Upholds", change->name, ret_names));
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS)
+                if (!(directive->effects & DIRECTIVE_NEEDS))
+                        must(unit_read_words(change->file, "Unit", directive->name, change->name,
+                                             ret_names));
 }
 
 static void find_staged(Rollout *rollout) {

@@ -119,7 +119,7 @@ static void check_install_name(const char *name, const UnitOption *option, const
 static void check_install(const char *name, const UnitOption *option, StrList *ret_findings) {
         static const char space[] = " \t\n\"'";
 
-        if (!STREQ_ANY(option->name, "Alias", "WantedBy", "RequiredBy", "UpheldBy"))
+        if (!streq(option->name, "Alias") && !directive_find_install(option->name))
                 return;
 
         for (const char *word = option->value + strspn(option->value, space); *word;
@@ -253,19 +253,15 @@ static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
 
 /* systemd-analyze misses this mistake: with --recursive-errors=no it does not read dependencies. */
 static void check_dependencies(const UnitFile *file, StrList *ret_warnings) {
-        static const char *const keys[] = { "After",     "Before",    "BindsTo", "Conflicts",
-                                            "OnFailure", "OnSuccess", "PartOf",  "Requires",
-                                            "Requisite", "Upholds",   "Wants" };
-
-        for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_ANY) {
                 _cleanup_(strlist_done) StrList words = { 0 };
 
-                must(unit_read_words(file, "Unit", keys[k], NULL, &words));
+                must(unit_read_words(file, "Unit", directive->name, NULL, &words));
                 for (size_t i = 0; i < words.n_items; i++)
                         if (!strpbrk(words.items[i], ".%\\"))
                                 add(ret_warnings,
                                     "%s= has a name without a type, which systemd ignores: add .service or the like",
-                                    keys[k]);
+                                    directive->name);
         }
 }
 

@@ -32,6 +32,31 @@ int unit_read_words(const UnitFile *file, const char *section, const char *key, 
         return unit_visit_words(file, section, key, name, add_word, ret_words);
 }
 
+static int visit_named(const UnitFile *file, DirectiveEffect effects, const char *name,
+                       UnitWordFn visit, void *userdata) {
+        int r = 0;
+
+        FOREACH_DIRECTIVE (directive, effects)
+                if (r == 0)
+                        r = unit_visit_words(file, "Unit", directive->name, name, visit, userdata);
+        return r;
+}
+
+int unit_read_named(const UnitFile *file, DirectiveEffect effects, const char *name,
+                    StrList *ret_names) {
+        return visit_named(file, effects, name, add_word, ret_names);
+}
+
+int unit_read_installed(const UnitFile *file, DirectiveEffect effects, const char *name,
+                        StrList *ret_names) {
+        int r = 0;
+
+        FOREACH_DIRECTIVE (directive, effects)
+                if (r == 0 && *directive->folder)
+                        r = unit_read_words(file, "Install", directive->reverse, name, ret_names);
+        return r;
+}
+
 /* A socket with Accept=yes starts an instance for each connection, and needs no service at first. */
 static int visit_activated(const UnitFile *file, const char *name, UnitWordFn visit,
                            void *userdata) {
@@ -55,11 +80,8 @@ static int visit_joined(const UnitFile *file, const char *name, UnitWordFn visit
 }
 
 int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit, void *userdata) {
-        static const char keys[][10] = { "Requires", "BindsTo", "Requisite" };
-        int r = 0;
+        int r = visit_named(file, DIRECTIVE_NEEDS, name, visit, userdata);
 
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(keys); i++)
-                r = unit_visit_words(file, "Unit", keys[i], name, visit, userdata);
         if (r == 0)
                 r = visit_activated(file, name, visit, userdata);
         return r ?: visit_joined(file, name, visit, userdata);
@@ -135,9 +157,5 @@ int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_na
 
         if (activated && unit_name_is_template(activated) && streq(strrchr(name, '.'), ".socket"))
                 r = add_template(activated, ret_names);
-        if (r == 0)
-                r = unit_visit_words(file, "Unit", "OnFailure", name, add_template, ret_names);
-        if (r == 0)
-                r = unit_visit_words(file, "Unit", "OnSuccess", name, add_template, ret_names);
-        return r;
+        return r ?: visit_named(file, DIRECTIVE_ON_END, name, add_template, ret_names);
 }

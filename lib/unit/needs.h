@@ -6,6 +6,7 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
+#include "lib/unit/directive.h"
 #include "lib/unit/unit-file.h"
 
 /* A unit's dependencies. All zero means none. */
@@ -20,6 +21,14 @@ typedef struct UnitNeeds {
  * unit `name`, or left as they are if `name` is NULL. Returns 0 or -ENOMEM. */
 int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
                     StrList *ret_words);
+
+/* The same for all directives of [Unit] that have one of `effects`. */
+int unit_read_named(const UnitFile *file, DirectiveEffect effects, const char *name,
+                    StrList *ret_names);
+
+/* The same for the units to which [Install] adds such a directive, as WantedBy= adds Wants=. */
+int unit_read_installed(const UnitFile *file, DirectiveEffect effects, const char *name,
+                        StrList *ret_names);
 
 /* Called for each word, which is valid only during the call. A result other than 0 ends the visit. */
 typedef int (*UnitWordFn)(const char *word, void *userdata);

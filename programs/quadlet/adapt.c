@@ -5,16 +5,13 @@
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/unit/directive.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 #include "programs/quadlet/task.h"
 
 static bool is_dependency(const UnitOption *option) {
-        return streq(option->section, "Unit") &&
-               STREQ_ANY(option->name, "After", "Before", "BindsTo", "Conflicts", "OnFailure",
-                         "OnSuccess", "PartOf", "PropagatesReloadTo", "PropagatesStopTo",
-                         "ReloadPropagatedFrom", "Requires", "Requisite", "StopPropagatedFrom",
-                         "Upholds", "Wants");
+        return streq(option->section, "Unit") && directive_find(option->name);
 }
 
 static const char *service_of(const Task *task, const char *name, QuadletName *room) {

@@ -15,35 +15,25 @@
 
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
+#include "lib/unit/directive.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
 enum { LINKS_MAX = 64 }; /* per unit, since making links blocks the loop */
 
-/* The [Install] options that link a unit into a folder of another unit, such as NAME.wants. */
-static const struct {
-        const char *key;
-        const char *suffix; /* of that folder */
-} dependencies[] = {
-        { "WantedBy", ".wants" },
-        { "RequiredBy", ".requires" },
-        { "UpheldBy", ".upholds" },
-};
-
 /* Listing the links, as paths below the link directory. -EOPNOTSUPP = leave the unit to systemd. */
 
 static int list_word(const char *name, const char *key, const char *other, StrList *list) {
+        const Directive *directive = directive_find_install(key);
         char link[3 * UNIT_NAME_MAX_BYTES];
 
         if (unit_name_check(other, NULL) < 0 || list->n_items == LINKS_MAX)
                 return -EOPNOTSUPP;
 
-        for (size_t i = 0; i < ELEMENTSOF(dependencies); i++)
-                if (streq(key, dependencies[i].key)) {
-                        (void)snprintf(link, sizeof(link), "%s%s/%s", other, dependencies[i].suffix,
-                                       name);
-                        return strlist_add(list, link);
-                }
+        if (directive) {
+                (void)snprintf(link, sizeof(link), "%s%s/%s", other, directive->folder, name);
+                return strlist_add(list, link);
+        }
 
         /* Other types, and instances, have rules of their own for aliases. */
         if (!streq(key, "Alias") || strchr(name, '@') || strchr(other, '@') ||
@@ -189,8 +179,8 @@ bool unit_links_can_disable(const UnitLinks *links) {
 }
 
 static bool has_dependencies(const char *folder) {
-        for (size_t i = 0; i < ELEMENTSOF(dependencies); i++)
-                if (streq_optional(strrchr(folder, '.'), dependencies[i].suffix))
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS)
+                if (streq_optional(strrchr(folder, '.'), directive->folder))
                         return true;
         return false;
 }

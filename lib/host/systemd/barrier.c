@@ -28,6 +28,7 @@
 #include "lib/base/text.h"
 #include "lib/host/files/guard.h"
 #include "lib/host/systemd/state.h"
+#include "lib/unit/directive.h"
 #include "lib/unit/unit-name.h"
 
 #define PREFIX "fleet-barrier-"
@@ -210,54 +211,51 @@ static bool enter_names(sd_bus_message *properties, const char *key) {
                sd_bus_message_enter_container(properties, 'a', "s") > 0;
 }
 
-/* Hashes the names of the units that a start pulls in, independently of their order. Never 0. */
+/* Hashes the names of the units that get a job with a start, in whatever order. Never 0. */
 static uint64_t digest_pulled(sd_bus_message *properties) {
-        static const char keys[][10] = { "Requires", "Requisite", "Wants",
-                                         "BindsTo",  "Upholds",   "Conflicts" };
         uint64_t sum = 0;
 
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS | DIRECTIVE_NEEDS | DIRECTIVE_EXCLUDES) {
                 const char *name;
 
-                if (!enter_names(properties, keys[i]))
+                if (!enter_names(properties, directive->name))
                         continue;
                 while (sd_bus_message_read_basic(properties, 's', &name) > 0)
-                        sum += text_digest(i, name, strlen(name));
+                        sum += text_digest(directive->effects, name, strlen(name));
         }
         return sum ?: 1;
 }
 
+static bool lists_any_unit(sd_bus_message *properties, const char *key) {
+        const char *name;
+
+        return enter_names(properties, key) &&
+               sd_bus_message_read_basic(properties, 's', &name) > 0;
+}
+
+static bool lists_own_unit(const HostSystemd *host, sd_bus_message *properties, const char *key) {
+        const char *name;
+
+        if (!enter_names(properties, key))
+                return false;
+        while (sd_bus_message_read_basic(properties, 's', &name) > 0)
+                if (host_entry_find(&host->base, name))
+                        return true;
+        return false;
+}
+
 /* Is the unit related to others? Units outside fleet count only if they need or trigger this one. */
 static bool has_relations(const HostSystemd *host, sd_bus_message *properties) {
-        static const struct {
-                char key[12];
-                bool counts_all;
-        } relations[] = {
-                { "RequiredBy", true },
-                { "RequisiteOf", true },
-                { "BoundBy", true },
-                { "UpheldBy", true },
-                { "ConsistsOf", true },
-                { "TriggeredBy", true },
-                { "WantedBy" },
-                { "Requires" },
-                { "Requisite" },
-                { "BindsTo" },
-                { "PartOf" },
-                { "Before" },
-                { "After" },
-        };
-
-        for (size_t i = 0; i < ELEMENTSOF(relations); i++) {
-                const char *name;
-
-                if (!enter_names(properties, relations[i].key))
-                        continue;
-                while (sd_bus_message_read_basic(properties, 's', &name) > 0)
-                        if (relations[i].counts_all || host_entry_find(&host->base, name))
-                                return true;
-        }
-        return false;
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_STOPS_WITH | DIRECTIVE_UPHOLDS)
+                if (lists_any_unit(properties, directive->reverse))
+                        return true;
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS)
+                if (lists_own_unit(host, properties, directive->reverse))
+                        return true;
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_STOPS_WITH | DIRECTIVE_AFTER | DIRECTIVE_BEFORE)
+                if (lists_own_unit(host, properties, directive->name))
+                        return true;
+        return lists_any_unit(properties, "TriggeredBy");
 }
 
 bool systemd_hold_confirm(HostSystemd *host, const char *name, sd_bus_message *properties) {

@@ -11,25 +11,30 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
+#include "lib/unit/directive.h"
 
 enum {
         RELATED_MAX = 32, /* names per list; a unit that is left out lists this one in turn */
         BUSY_JOBS = 16,
 };
 
-static const struct {
-        char name[10];
-        HostRelation relation;
-} properties[] = {
-        { "Requires", HOST_NEEDS },  { "Requisite", HOST_NEEDS }, { "BindsTo", HOST_NEEDS },
-        { "PartOf", HOST_NEEDS },    { "After", HOST_AFTER },     { "Before", HOST_BEFORE },
-        { "Upholds", HOST_UPHOLDS },
-};
+static const Directive *next_property(const Directive *previous) {
+        return directive_next(previous, DIRECTIVE_STOPS_WITH | DIRECTIVE_AFTER | DIRECTIVE_BEFORE |
+                                                DIRECTIVE_UPHOLDS);
+}
+
+static HostRelation relation_of(const Directive *directive) {
+        if (directive->effects & DIRECTIVE_STOPS_WITH)
+                return HOST_NEEDS;
+        if (directive->effects & DIRECTIVE_UPHOLDS)
+                return HOST_UPHOLDS;
+        return directive->effects & DIRECTIVE_AFTER ? HOST_AFTER : HOST_BEFORE;
+}
 
 struct SystemdReading {
-        StrList waiting; /* the units with HostUnit.awaits_relations */
-        char *name;      /* owned; the unit that is being read, or NULL */
-        size_t i_property;
+        StrList waiting;           /* the units with HostUnit.awaits_relations */
+        char *name;                /* owned; the unit that is being read, or NULL */
+        const Directive *property; /* the one that is being read */
         StrList found[_HOST_RELATION_MAX];
         SystemdCall call;
 };
@@ -57,7 +62,7 @@ void systemd_relations_renew_all(HostSystemd *host) {
 
 static void forget_unit(SystemdReading *reading) {
         free(TAKE(reading->name));
-        reading->i_property = 0;
+        reading->property = next_property(NULL);
         for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
                 strlist_done(&reading->found[i]);
 }
@@ -86,7 +91,8 @@ static void end_unit(HostSystemd *host) {
 
 static void on_property(HostSystemd *host, sd_bus_message *reply) {
         SystemdReading *reading = host->reading;
-        StrList *found = &reading->found[properties[reading->i_property].relation];
+        const HostRelation relation = relation_of(reading->property);
+        StrList *found = &reading->found[relation];
         const bool has_names = systemd_enter_strings(reply);
         const char *name;
 
@@ -96,10 +102,11 @@ static void on_property(HostSystemd *host, sd_bus_message *reply) {
                 if (host_entry_find(&host->base, name))
                         (void)strlist_add(found, origin ? origin->unit.name : name);
         }
+        reading->property = next_property(reading->property);
         /* Give up on an error, except for Upholds=, which systemd has only since version 249. */
-        if (!has_names && properties[reading->i_property].relation != HOST_UPHOLDS)
+        if (!has_names && relation != HOST_UPHOLDS)
                 forget_unit(reading);
-        else if (++reading->i_property == ELEMENTSOF(properties))
+        else if (!reading->property)
                 end_unit(host);
         loop_defer(host->base.loop, &host->flush);
 }
@@ -141,7 +148,7 @@ void systemd_relations_flush(HostSystemd *host) {
                 return;
         if (!choose_unit(host) ||
             systemd_unit_call(host, &call, reading->name, systemd_unit_interface,
-                              properties[reading->i_property].name) < 0 ||
+                              reading->property->name) < 0 ||
             systemd_call_send(host, &reading->call, call, SYSTEMD_CALL_TIMEOUT_US, on_property) < 0)
                 systemd_relations_clear(host);
 }
