@@ -351,8 +351,7 @@ void agent_close(Agent *agent, void (*closed)(void *userdata), void *userdata) {
 }
 
 int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOptions *options) {
-        const AgentLayout layout = agent_layout(agent_features, false);
-        _cleanup_(agent_freep) Agent *agent = calloc(1, layout.n_bytes);
+        _cleanup_(agent_freep) Agent *agent = calloc(1, agent_layout(agent_features, false, NULL));
         uint64_t seed;
 
         if (!agent)
@@ -368,14 +367,14 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .cipher = { registry_loop(registry), .engine = options->cipher },
                 .hook.prepare = on_turn,
                 .features = agent_features,
-                .unit_layout = agent_layout(agent_features, true),
-                .layout = layout,
                 .earlier_lease = options->earlier_lease,
                 .on_refused = options->on_refused,
                 .on_units_changed = options->on_units_changed,
                 .userdata = options->userdata,
                 .machine = strdup(options->machine),
         };
+        agent->unit_bytes = agent_layout(agent_features, true, agent->offsets);
+        (void)agent_layout(agent_features, false, agent->offsets);
         store_scope_bind(&agent->scope, &agent->write.request);
         if (!agent->machine || text_copy(options->boot_id, &agent->boot_id) < 0 ||
             text_copy(options->job_path, &agent->job_path) < 0 ||

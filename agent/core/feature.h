@@ -94,8 +94,9 @@ struct AgentFeature {
         for (const AgentFeature *const *feature = (agent)->features; *feature; feature++) \
                 if ((*feature)->hook)
 
-/* Compute the offsets of the features' state, which follows an AgentUnit or the Agent in memory. */
-AgentLayout agent_layout(const AgentFeature *const *features, bool is_unit);
+/* Place the features' state after an AgentUnit, or after the Agent, and return the size of the whole.
+ * `offsets` has an entry for each feature, or is NULL to get only the size. */
+size_t agent_layout(const AgentFeature *const *features, bool is_unit, AgentOffsets *offsets);
 
 /* The feature's private state in a unit, and in the agent. */
 void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature);

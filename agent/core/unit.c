@@ -36,13 +36,13 @@ AgentUnit *agent_unit(Agent *agent, const char *name) {
         if (unit)
                 return unit;
 
-        unit = pool_allocate(agent->unit_layout.n_bytes + strlen(name) + 1);
+        unit = pool_allocate(agent->unit_bytes + strlen(name) + 1);
         if (!unit)
                 return NULL;
 
         unit->agent = agent;
         unit->retry.fn = on_retry;
-        unit->name = memcpy((char *)unit + agent->unit_layout.n_bytes, name, strlen(name) + 1);
+        unit->name = memcpy((char *)unit + agent->unit_bytes, name, strlen(name) + 1);
         if (hash_map_put(&agent->units, &unit->node, unit->name) < 0) {
                 pool_release(unit);
                 return NULL;
@@ -211,22 +211,26 @@ static size_t alignment_of(size_t n_bytes) {
         return n_bytes % 8 == 0 ? 8 : n_bytes & -n_bytes;
 }
 
-AgentLayout agent_layout(const AgentFeature *const *features, bool is_unit) {
-        AgentLayout layout = { .n_bytes = is_unit ? sizeof(AgentUnit) : sizeof(Agent) };
+size_t agent_layout(const AgentFeature *const *features, bool is_unit, AgentOffsets *offsets) {
+        size_t n_bytes = is_unit ? sizeof(AgentUnit) : sizeof(Agent);
 
-        layout.n_bytes += (8 - layout.n_bytes % 8) % 8;
+        for (size_t i = 0; !is_unit && features[i]; i++)
+                n_bytes += sizeof(AgentOffsets);
+        n_bytes += (8 - n_bytes % 8) % 8;
         for (size_t alignment = 8; alignment > 0; alignment /= 2)
                 for (size_t i = 0; features[i]; i++) {
                         const uint16_t n = is_unit ? features[i]->unit_bytes
                                                    : features[i]->agent_bytes;
 
-                        assert(i < AGENT_FEATURES_MAX);
                         if (alignment_of(n) != alignment)
                                 continue;
-                        layout.offsets[i] = layout.n_bytes;
-                        layout.n_bytes += n;
+                        if (offsets && is_unit)
+                                offsets[i].in_unit = n_bytes;
+                        else if (offsets)
+                                offsets[i].in_agent = n_bytes;
+                        n_bytes += n;
                 }
-        return layout;
+        return n_bytes;
 }
 
 static size_t feature_index(const Agent *agent, const AgentFeature *feature) {
@@ -240,13 +244,13 @@ static size_t feature_index(const Agent *agent, const AgentFeature *feature) {
 void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature) {
         assert(feature->unit_bytes > 0);
 
-        return (char *)unit + unit->agent->unit_layout.offsets[feature_index(unit->agent, feature)];
+        return (char *)unit + unit->agent->offsets[feature_index(unit->agent, feature)].in_unit;
 }
 
 void *agent_state(const Agent *agent, const AgentFeature *feature) {
         assert(feature->agent_bytes > 0);
 
-        return (char *)agent + agent->layout.offsets[feature_index(agent, feature)];
+        return (char *)agent + agent->offsets[feature_index(agent, feature)].in_agent;
 }
 
 bool agent_features_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {

@@ -20,10 +20,7 @@ typedef struct AgentUnit AgentUnit;
 typedef struct AgentOp AgentOp;
 typedef struct AgentFeature AgentFeature;
 
-enum {
-        AGENT_FEATURES_MAX = 32,     /* rows in the table of features */
-        AGENT_WAIT_TEXT_BYTES = 224, /* size of a text that says what a unit waits for */
-};
+enum { AGENT_WAIT_TEXT_BYTES = 224 }; /* size of a text that says what a unit waits for */
 
 /* What the schedule says of a unit on this machine. */
 typedef enum AgentAssignmentState {
@@ -156,11 +153,10 @@ typedef enum AgentStay {
         AGENT_EMPTIES,    /* every unit is stopped */
 } AgentStay;
 
-/* Where each feature's state lies, in bytes from the start of an AgentUnit or the Agent. */
-typedef struct AgentLayout {
-        uint16_t offsets[AGENT_FEATURES_MAX];
-        uint16_t n_bytes; /* total size, including the state of all features */
-} AgentLayout;
+/* Where a feature's state lies, in bytes from the start of an AgentUnit and of the Agent. */
+typedef struct AgentOffsets {
+        uint16_t in_unit, in_agent;
+} AgentOffsets;
 
 /* The agent. The state of the features follows it in the same allocation. */
 struct Agent {
@@ -172,8 +168,7 @@ struct Agent {
         const char *requests_path;           /* owned; or NULL */
         const char *job_path;                /* owned; or NULL */
         const AgentFeature *const *features; /* static; ends with NULL */
-        AgentLayout unit_layout;
-        AgentLayout layout;
+        size_t unit_bytes;                   /* of an AgentUnit with the state of all features */
         AgentStats stats;
 
         /* Units and their steps */
@@ -227,6 +222,8 @@ struct Agent {
         StoreScope scope;     /* all store requests and steps; closing waits for them */
         void (*closed)(void *userdata);
         void *closed_userdata;
+
+        AgentOffsets offsets[]; /* one for each feature */
 };
 
 /* Returns the unit of this name, creating it if needed; NULL if out of memory. */
