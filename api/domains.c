@@ -45,7 +45,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 
         if (is_secret && !begins_with(record->key.unit, DOMAINS_SECRET_PREFIX))
                 return;
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 registry_follow_restart(follow);
         else if (is_secret && !record->is_bad)
                 domains->error = domains->error
@@ -76,7 +76,7 @@ static void on_synced(RegistryFollow *follow) {
 static void on_deadline(LoopTimer *timer) {
         DomainsCall *domains = container_of(timer, DomainsCall, deadline);
 
-        if (domains->follow.is_synced)
+        if (registry_follow_is_synced(&domains->follow))
                 api_call_reply(&domains->call, 204, NULL);
         else
                 api_call_error(&domains->call, 503, API_UNAVAILABLE);

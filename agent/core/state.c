@@ -582,7 +582,7 @@ void agent_write_states(Agent *agent) {
 
         if (agent->was_synced && !agent->is_closing)
                 host_check_facts(agent->host);
-        if (agent->lease == 0 || !agent->was_synced || !agent->follow.is_synced ||
+        if (agent->lease == 0 || !agent->was_synced || !registry_follow_is_synced(&agent->follow) ||
             list_is_empty(&agent->states_due) || registry_write_is_pending(&agent->write) ||
             !host_is_ready(agent->host))
                 return;

@@ -54,7 +54,7 @@ static void on_absent(LoopTimer *timer) {
         After *after = container_of(timer, After, base.timer);
 
         /* If a list is in progress, on_synced() calls after_check() when it is complete. */
-        if (after->base.follow.is_synced)
+        if (registry_follow_is_synced(&after->base.follow))
                 after_check(after);
 }
 
@@ -69,7 +69,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         for (size_t i = 0; i < machines->n_items; i++)
                 if (streq(machines->items[i], record->key.machine))
                         copy_watch_note(&after->copies, i, record);
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 after_check(after);
 }
 

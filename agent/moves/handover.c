@@ -264,7 +264,7 @@ static void on_comeback_over(LoopTimer *timer) {
 
         /* If the machine has not rejoined yet, or did so again, the wait starts over. */
         handover->is_over = loop_now_us(agent->loop) >= comeback_until_us(agent);
-        if (handover->base.follow.is_synced)
+        if (registry_follow_is_synced(&handover->base.follow))
                 handover_check(handover);
 }
 
@@ -347,7 +347,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 on_assignment(handover, record);
         else
                 on_state(handover, record);
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 handover_check(handover);
 }
 
@@ -389,7 +389,7 @@ static int handover_begin(AgentUnit *unit) {
 
         if (wait) {
                 /* The copy here has changed: compare again. */
-                if (wait->follow.is_synced)
+                if (registry_follow_is_synced(&wait->follow))
                         handover_check(container_of(wait, Handover, base));
                 return 0;
         }

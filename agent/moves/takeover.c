@@ -118,7 +118,7 @@ static void on_change(LoopDeferred *deferred) {
 }
 
 bool takeover_is_ready(const Takeover *takeover) {
-        return takeover->follow.is_synced;
+        return registry_follow_is_synced(&takeover->follow);
 }
 
 bool takeover_is_done(const Takeover *takeover) {

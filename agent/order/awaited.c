@@ -118,7 +118,7 @@ static uint64_t now_us(const Target *target) {
 }
 
 static bool is_synced(const Target *target) {
-        return target->follow.registry && target->follow.is_synced;
+        return target->follow.registry && registry_follow_is_synced(&target->follow);
 }
 
 /* Sweeps */
@@ -391,7 +391,8 @@ static int take_state(Target *target, Copy *copy, const Record *record) {
         if (record->is_deleted || record->is_bad)
                 return 0;
         /* The state is newer than our last list of the schedule: its machine was alive since. */
-        if (record->mod_revision > agent->view_revision && agent->follow.is_synced)
+        if (record->mod_revision > agent->view_revision &&
+            registry_follow_is_synced(&agent->follow))
                 copy->alive_us = agent->follow.read_us;
         copy->exists = state_record_copy(&record->state, &copy->state) == 0;
         return copy->exists ? 0 : -ENOMEM;
@@ -430,7 +431,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (take_record(target, record) < 0) {
                 registry_follow_stop(follow);
                 timer_set_in(target->set->agent->loop, &target->timer, RETRY_US);
-        } else if (follow->is_synced)
+        } else if (registry_follow_is_synced(follow))
                 target_update(target);
 }
 

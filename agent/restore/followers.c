@@ -127,7 +127,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Followers *followers = container_of(follow, Followers, follow);
         const char *id = record->key.machine;
 
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 followers_forget(followers, id);
         if (!record->is_deleted &&
             (strlist_add(&followers->names, record->awaited.hostname ?: id) < 0 ||
@@ -136,7 +136,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 agent_followers_close(followers->agent);
                 return;
         }
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 on_synced(follow);
 }
 
@@ -186,9 +186,10 @@ static void followers_turn(Agent *agent) {
         if (!followers && !gate_of(agent)->is_over && agent->lease != 0 &&
             registry_epoch(agent->registry) > 0)
                 followers_begin(agent);
-        if (!followers || !followers->follow.is_synced || timer_is_set(&followers->retry) ||
-            registry_write_is_pending(&followers->write) || !agent_can_decide(agent) ||
-            !agent_view_is_current(agent) || !strlist_has(&followers->ids, agent->machine))
+        if (!followers || !registry_follow_is_synced(&followers->follow) ||
+            timer_is_set(&followers->retry) || registry_write_is_pending(&followers->write) ||
+            !agent_can_decide(agent) || !agent_view_is_current(agent) ||
+            !strlist_has(&followers->ids, agent->machine))
                 return;
 
         timer_set_in(agent->loop, &followers->retry, RETRY_US);

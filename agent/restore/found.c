@@ -125,7 +125,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 found->request = record->unit.keeps ?: record->unit.generation;
                 found->is_wanted = record->unit.desired != JOB_STATE_INACTIVE;
         }
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 found_set(found, found_judge(found));
 }
 

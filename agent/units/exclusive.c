@@ -139,7 +139,7 @@ static bool lock_is_good(const AgentUnit *unit) {
 /* Might the store still report the request as done, although it must be carried out again? The next run
  * of the daemon would believe that report, and not start the loaded unit. */
 static bool is_reported_done(const AgentUnit *unit) {
-        bool may_be_reported = !unit->agent->follow.is_synced ||
+        bool may_be_reported = !registry_follow_is_synced(&unit->agent->follow) ||
                                (unit->state_revision > 0 &&
                                 unit->generation == unit->assignment.generation);
 
@@ -511,7 +511,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         AgentLock *lock = container_of(follow, AgentLock, follow);
 
         lock_take_note(lock, record);
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 agent_mark_work(lock->unit);
 }
 
@@ -607,7 +607,7 @@ static void lock_write(AgentLock *lock, LockWrite what) {
 
 static bool lock_can_write(const AgentLock *lock) {
         return lock->writing == LOCK_IDLE && !timer_is_set(&lock->retry) &&
-               (!lock->follow.registry || lock->follow.is_synced);
+               (!lock->follow.registry || registry_follow_is_synced(&lock->follow));
 }
 
 static AgentLock *lock_get(AgentUnit *unit) {

@@ -136,7 +136,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                                                   job_record_copy(&record->job, &runs->record) < 0);
         } else
                 copy_watch_note(&runs->watch->copy, 0, record);
-        if (follow->is_synced)
+        if (registry_follow_is_synced(follow))
                 runs->changed(runs);
 }
 
@@ -226,7 +226,7 @@ static void on_timer(LoopTimer *timer) {
 
         if (!runs->watch)
                 runs_ask(runs, false);
-        else if (runs->watch->follow.is_synced)
+        else if (registry_follow_is_synced(&runs->watch->follow))
                 runs->changed(runs);
 }
 

@@ -366,7 +366,7 @@ bool wait_watch_is_synced(const WaitUnit *unit) {
         const WaitNarrow *narrow = unit->narrow;
 
         if (unit->wait->is_wide)
-                return unit->wait->wide.is_synced;
-        return narrow && narrow->unit.is_synced &&
-               (narrow->machines.n_items == 0 || narrow->state.is_synced);
+                return registry_follow_is_synced(&unit->wait->wide);
+        return narrow && registry_follow_is_synced(&narrow->unit) &&
+               (narrow->machines.n_items == 0 || registry_follow_is_synced(&narrow->state));
 }

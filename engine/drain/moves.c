@@ -239,7 +239,7 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
         const char *why;
 
         *ret_why = from->is_stuck ? from->why : move->to.why;
-        if (!move->follow.is_synced)
+        if (!registry_follow_is_synced(&move->follow))
                 return MOVE_OPEN;
         if (from->is_stuck)
                 return MOVE_UNSTOPPABLE;

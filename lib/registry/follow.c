@@ -2,13 +2,15 @@
 
 /* Watchers: list at one revision in pages, then watch from the next revision.
  *
- *       restart -> LISTING part 0, page by page -> part 1 ... -> SYNCED (watches on)
- *          ^            |                                           |
- *          |            | unreachable: the same page again, after   | compacted, denied, asked to
- *          +------------+ a while; compacted: from the start        |
- *          +--------------------------------------------------------+
+ *       restart --> LISTING ---- all parts, page by page ----> WATCHING <----------+
+ *                    |   ^                                        |                |
+ *                    v   | history checked                        v                |
+ *                 LIST_PAUSED                               WATCH_PAUSED <--> RESUMING
  *
- * Without watches (registry_set_polling()), SYNCED ends after the polling interval, and everything
+ * A page is read again if the store is unreachable. A compaction, a denied watch or the caller's
+ * request is a restart, from any state.
+ *
+ * Without watches (registry_set_polling()), WATCHING ends after the polling interval, and everything
  * is listed again.
  *
  * Nothing is reported from a store whose history is not the one the registry knows (restore-detect.c).
@@ -158,7 +160,7 @@ static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
 
         /* A store may allow the list but deny the watch every time. So a complete list must not
          * reset the back-off after a denial. */
-        if (report->kind == STORE_WATCH_DENIED && follow->is_synced) {
+        if (report->kind == STORE_WATCH_DENIED && registry_follow_is_synced(follow)) {
                 follow->is_denied = true;
                 follow_retry_later(follow);
                 return;
@@ -167,14 +169,14 @@ static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
                 registry_follow_restart(follow);
                 return;
         }
-        if (!follow->is_synced && !follow_spares(follow, part))
+        if (!registry_follow_is_synced(follow) && !follow_spares(follow, part))
                 return;
         if (follow->is_denied)
                 follow->n_failures = 0;
         follow->is_denied = false;
         follow_note_change(follow, report);
 
-        if (part->is_noticed && !follow->is_mirror) {
+        if (part->is_noticed && follow->writer != FOLLOW_WRITER_OTHER) {
                 follow_notice(part, report);
                 return;
         }
@@ -223,7 +225,7 @@ static void follow_synced(RegistryFollow *follow) {
                 return;
         }
 
-        follow->is_synced = true;
+        follow->state = FOLLOW_WATCHING;
         follow->was_outdated = false;
         if (!follow->is_denied)
                 follow->n_failures = 0;
@@ -333,8 +335,9 @@ static void follow_take_page(RegistryFollow *follow, const StoreReply *reply) {
                 follow_continue(follow, reply);
 }
 
+/* A watcher that has mirrored the records of another machine is assumed to have many. */
 static bool follow_is_long(const RegistryFollow *follow) {
-        return follow->n_records > STORE_PAGE_KEYS || follow->was_mirror;
+        return follow->n_records > STORE_PAGE_KEYS || follow->writer != FOLLOW_WRITER_SELF;
 }
 
 /* Has a short list taken so long that its watches would begin far in the past? It is then repeated,
@@ -377,7 +380,8 @@ static void on_page(StoreRequest *request, int status, const StoreReply *reply) 
 static void follow_wait(RegistryFollow *follow) {
         const RestoreDetector *history = &follow->registry->history;
 
-        follow->is_waiting = true;
+        follow->state = registry_follow_is_synced(follow) ? FOLLOW_WATCH_PAUSED
+                                                          : FOLLOW_LIST_PAUSED;
         if (history->state == HISTORY_DIVERGED && follow->fns->on_set_back)
                 follow->fns->on_set_back(follow, history->now, history->lost);
 }
@@ -435,7 +439,7 @@ static void follow_list_page(RegistryFollow *follow) {
 }
 
 static bool follow_is_watching(const RegistryFollow *follow) {
-        return follow->is_synced && !follow->is_paused && !timer_is_set(&follow->retry);
+        return follow->state == FOLLOW_WATCHING && !timer_is_set(&follow->retry);
 }
 
 static void follow_stop_watches(RegistryFollow *follow) {
@@ -465,7 +469,7 @@ static void follow_resume(RegistryFollow *follow) {
                 return;
         }
 
-        follow->is_paused = false;
+        follow->state = FOLLOW_WATCHING;
         FOREACH_IN_ARRAY (const RegistryFollowPart, part, follow->parts, follow->n_parts) {
                 has_lost |= part_count_behind(part) < 0;
                 is_short_behind |= !part->is_long && part_count_behind(part) > FOLLOW_BEHIND_MAX;
@@ -485,7 +489,7 @@ static void on_retry(LoopTimer *timer) {
                 return;
         /* After a complete list, either the watches could not be started or were denied, so there is no
          * position to resume from; or the polling interval has passed. List again. */
-        if (follow->is_paused)
+        if (follow->state == FOLLOW_RESUMING)
                 follow_resume(follow);
         else if (follow->i_listing == follow_n_listed(follow))
                 registry_follow_restart(follow);
@@ -498,7 +502,7 @@ static void follow_drop_page(RegistryFollow *follow) {
         FollowPage *page = TAKE(follow->page);
 
         timer_clear(&follow->retry);
-        follow->is_waiting = follow->is_paused = false;
+        follow->state = registry_follow_is_synced(follow) ? FOLLOW_WATCHING : FOLLOW_LISTING;
         follow->is_inherited &= follow->scope == FOLLOW_LISTS_SHORT;
         if (page) {
                 page->follow = NULL;
@@ -509,7 +513,8 @@ static void follow_drop_page(RegistryFollow *follow) {
 static RegistryFollowScope follow_next_scope(const RegistryFollow *follow) {
         if (!follow->keeps || follow->registry->poll_us > 0)
                 return FOLLOW_LISTS_ALL;
-        return follow->has_gap || (!follow->is_synced && follow->scope != FOLLOW_LISTS_SHORT)
+        return follow->has_gap || (!registry_follow_is_synced(follow) &&
+                                   follow->scope != FOLLOW_LISTS_SHORT)
                        ? FOLLOW_LISTS_SHORT_AFTER_GAP
                        : FOLLOW_LISTS_SHORT;
 }
@@ -522,7 +527,8 @@ static void on_restart(LoopDeferred *deferred) {
         if (follow->has_gap)
                 follow_stop_listed_watches(follow);
         follow_drop_page(follow);
-        follow->is_synced = follow->has_gap = follow->has_reported = false;
+        follow->state = FOLLOW_LISTING;
+        follow->has_gap = follow->has_reported = false;
         follow->revision = 0;
         if (follow->scope == FOLLOW_LISTS_ALL)
                 follow->n_records = 0;
@@ -554,8 +560,10 @@ void registry_follow_keep(RegistryFollow *follow, bool keeps) {
 }
 
 void registry_follow_mirror(RegistryFollow *follow, bool is_mirror) {
-        follow->is_mirror = is_mirror;
-        follow->was_mirror |= is_mirror;
+        if (is_mirror)
+                follow->writer = FOLLOW_WRITER_OTHER;
+        else if (follow->writer == FOLLOW_WRITER_OTHER)
+                follow->writer = FOLLOW_WRITER_SUCCESSOR;
 }
 
 void registry_follow_put_marks(const RegistryFollow *follow, RegistryWrite *write, int64_t lease) {
@@ -642,7 +650,7 @@ void registry_pause_follows(Registry *registry) {
                         continue;
                 }
                 follow_stop_watches(follow);
-                follow->is_paused = follow->is_waiting = true;
+                follow->state = FOLLOW_WATCH_PAUSED;
         }
 }
 
@@ -664,9 +672,13 @@ void registry_refresh_follows(Registry *registry) {
 
 void registry_resume_follows(Registry *registry) {
         FOREACH_IN_LIST (RegistryFollow, follow, &registry->follows, node) {
-                if (follow->is_waiting)
-                        timer_set_in(registry->loop, &follow->retry, 0);
-                follow->is_waiting = false;
+                if (follow->state == FOLLOW_LIST_PAUSED)
+                        follow->state = FOLLOW_LISTING;
+                else if (follow->state == FOLLOW_WATCH_PAUSED)
+                        follow->state = FOLLOW_RESUMING;
+                else
+                        continue;
+                timer_set_in(registry->loop, &follow->retry, 0);
         }
 }
 

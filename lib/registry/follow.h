@@ -50,6 +50,22 @@ typedef enum RegistryFollowScope {
         FOLLOW_LISTS_SHORT_AFTER_GAP, /* the same, but those watches restart after the list */
 } RegistryFollowScope;
 
+/* How far a watcher is; follow.c has the drawing. */
+typedef enum RegistryFollowState {
+        FOLLOW_LISTING,
+        FOLLOW_LIST_PAUSED,  /* the next page waits for the store's history to be checked */
+        FOLLOW_WATCHING,     /* the list is complete, as in the states below */
+        FOLLOW_WATCH_PAUSED, /* the watches are off until the store's history is checked */
+        FOLLOW_RESUMING,     /* it is checked, and `retry` turns the watches on again */
+} RegistryFollowState;
+
+/* Who writes the `is_noticed` keys; see registry_follow_mirror(). */
+typedef enum RegistryFollowWriter {
+        FOLLOW_WRITER_SELF,
+        FOLLOW_WRITER_OTHER,
+        FOLLOW_WRITER_SUCCESSOR, /* this machine, after another one */
+} RegistryFollowWriter;
+
 /* A watcher. Embed it and zero it before the first use. Only the registry writes its members. */
 struct RegistryFollow {
         Registry *registry;           /* borrowed; NULL while stopped */
@@ -71,18 +87,17 @@ struct RegistryFollow {
                            registry_follow_stop() clears it */
         int64_t n_records;   /* number of records in all parts, counted from lists and events */
         uint32_t page_bytes; /* target size of each page after the first */
-        RegistryFollowScope scope; /* of the current or last list */
-        bool keeps;                /* set by registry_follow_keep() */
-        bool is_mirror;            /* set by registry_follow_mirror() */
-        bool was_mirror;   /* `is_mirror` was once set: assume that there are many records */
+        RegistryFollowState state : 8;
+        RegistryFollowWriter writer : 8;
+        RegistryFollowScope scope : 8; /* of the current or last list */
+
+        /* These are independent of each other, and of the state. */
+        bool keeps;        /* set by registry_follow_keep() */
         bool has_gap;      /* changes may have been missed: the watches must not resume */
         bool has_reported; /* a record was reported since the current or last list began */
-        bool is_synced;
-        bool is_paused; /* synced, but the watches are off until the store's history is checked */
         bool is_inherited; /* the list began on an earlier connection */
         bool was_outdated; /* the list has begun again because it took too long */
         bool is_denied;    /* the last watch was denied */
-        bool is_waiting;   /* waits for the store's history to be checked (restore-detect.c) */
 };
 
 /* A key to watch: all records whose keys begin with it. With `is_list_only`, they are listed at
@@ -131,6 +146,11 @@ bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision)
 /* Which keys the current or last list reads; valid from that list's on_reset() on. */
 static inline RegistryFollowScope registry_follow_scope(const RegistryFollow *follow) {
         return follow->scope;
+}
+
+/* Is the list complete? */
+static inline bool registry_follow_is_synced(const RegistryFollow *follow) {
+        return follow->state != FOLLOW_LISTING && follow->state != FOLLOW_LIST_PAUSED;
 }
 
 /* Was the list empty? Ask in on_synced(), also after registry_follow_stop(). */

@@ -54,7 +54,7 @@ MUTATIONS = [
      "delay_us",
      "tests/unit/registry/test-lease", "With a short agent_ttl, a machine whose renewals fail for a moment tries again too late, and drops out of the cluster."),
     ("new-list-counts-as-complete", "lib/registry/follow.c",
-     "        follow->is_synced = follow->has_gap = follow->has_reported = false;\n",
+     "        follow->state = FOLLOW_LISTING;\n        follow->has_gap = follow->has_reported = false;\n",
      "        follow->has_gap = follow->has_reported = false;\n",
      "tests/unit/registry/test-follow-faults", "After a compaction or a new connection, a machine acts on the half of a list that it has read."),
     ("copy-takes-silence-for-failure", "lib/registry/blocking.c",

@@ -46,7 +46,7 @@ static void on_reset(RegistryFollow *follow) {
 static void on_turn(LoopHook *hook) {
         Fixture *f = container_of(hook, Fixture, hook);
 
-        if (f->follow.is_synced)
+        if (registry_follow_is_synced(&f->follow))
                 locks_turn(&f->locks);
 }
 

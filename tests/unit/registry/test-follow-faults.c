@@ -30,9 +30,9 @@ START_TEST(test_compaction) {
         store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = 50 * US_PER_MS });
         while (f.n_resets == 1)
                 rig_run_ms(&f.rig, 1);
-        ck_assert_msg(!f.follow->is_synced, "the new list has only begun");
+        ck_assert_msg(!registry_follow_is_synced(f.follow), "the new list has only begun");
         rig_run_ms(&f.rig, 1000);
-        ck_assert(f.follow->is_synced);
+        ck_assert(registry_follow_is_synced(f.follow));
         expect(&f, "reset +b.service +c.service synced");
         store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ 0 });
 
