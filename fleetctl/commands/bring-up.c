@@ -260,7 +260,7 @@ const Command cmd_start = {
                 "With --replace, running instances of a template are replaced one after\n"
                 "the other, and a global unit machine by machine. If one fails, the\n"
                 "command ends, and the others keep running with their old content. The same\n"
-                "command resumes from there. See docs/guides/updates.md.\n",
+                "command resumes from there. See docs/reference/updates.md.\n",
         .examples = { { "Start the unit in the file web.service", "web.service" },
                       { "Start three instances of the template web@.service",
                         "web@1 web@2 web@3" } },

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The set has a job (a), instances (b), and up to four single services with ports on one machine. All wait
- * for the job. The model is written from docs/guides/updates.md, and only remembers the folder of each release. */
+ * for the job. The model is written from docs/reference/updates.md, and only remembers the folder of each release. */
 
 #include "tests/sim/release-members.h"
 

@@ -2,7 +2,7 @@
 
 /* simulate-releases: plays stories of apply, scale, secret set, restart and rollback with the real fleetctl.
  * After each command, the program and the secret of each process must be those of a model, which is written
- * from docs/guides/updates.md and calls no code of the product. Where the manual leaves a choice, such as which
+ * from docs/reference/updates.md and calls no code of the product. Where the manual leaves a choice, such as which
  * instance is the canary, the model checks the range and adopts what it sees.
  *
  * In the stories of this file, which have the even seeds, the set keeps its services. In the others they come
