@@ -179,7 +179,7 @@ static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reac
         }
         global->stored_upto = unit.upto;
         global->n_reached = n_reached;
-        step->is_requested = true;
+        step_note_requested(step);
         requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
@@ -235,7 +235,7 @@ static void begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->n_reached = n_reached;
         global->n_kept = 0;
         step->question = QUESTION_RECORD;
-        step->is_requested = true;
+        step_note_requested(step);
         requests_add(requests, step, is_revert(step) ? REQUEST_REVERT : REQUEST_OTHER, &unit);
 }
 
@@ -524,7 +524,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         while ((copy = copies_find(&step->copies, STAGE_DEFERRED)))
                 copy_await(copy, copy->healthy_ms, false);
         global->phase = is_paused ? GLOBAL_PAUSED : GLOBAL_ENDED;
-        step->is_requested = true;
+        step_note_requested(step);
         if (!is_paused)
                 request_end(step, has_set ? policy->set : NULL, requests);
 }

@@ -31,7 +31,7 @@ static bool is_watched(const Step *step, const Copy *copy) {
             change->difference == UNIT_CHANGE_NOTHING && !change->current->former)
                 return false;
         return has_period(copy) ||
-               (copy->is_started && step->is_requested && change->workload != WORKLOAD_JOB);
+               (copy->is_started && step_is_requested(step) && change->workload != WORKLOAD_JOB);
 }
 
 static Expectation expectation_of(const Copy *copy) {

@@ -155,7 +155,7 @@ static void revert_others(Rollout *rollout) {
                                           (step->change->desired == JOB_STATE_LAUNCHED ||
                                            step->change->workload == WORKLOAD_ON_DEMAND));
 
-                if (!step->service->has_failed || step->was_reverted ||
+                if (!step->service->has_failed || step->revert != REVERT_NONE ||
                     (!has_succeeded(step) && step->state != STEP_DEFERRED) ||
                     !step_can_revert(step, rollout->policy) ||
                     (is_at_stake && group->n_busy >= step->n_parallel))
@@ -383,7 +383,7 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
         bool has_run_job = false;
 
         FOREACH_STEP (step, rollout)
-                has_run_job |= step_is_gate(step, rollout->policy) && step->is_accepted &&
+                has_run_job |= step_is_gate(step, rollout->policy) && step_is_accepted(step) &&
                                step->state == STEP_DONE && !step->keeps_running;
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 has_run_job |= rollout->policy->runs == RUNS_GATE && change->is_begun &&
@@ -411,7 +411,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
                         advance_stopped(rollout, step);
                 else if (is_reverted_already(step))
                         step_continue_revert(step);
-                else if (step->state == STEP_WAITING && step->is_staged && !step->is_requested)
+                else if (step->state == STEP_WAITING && step->is_staged && !step_is_requested(step))
                         step_stage(step, policy, requests);
                 else
                         step_advance(step, policy, rollout->changes, requests);
@@ -436,7 +436,8 @@ void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent) {
 
                 if (unsent[i].kind == REQUEST_CHANGE || step->state == STEP_WAITING) {
                         step->state = STEP_LEFT;
-                        step->is_requested = step->is_staged && unsent[i].kind == REQUEST_CHANGE;
+                        if (!step->is_staged || unsent[i].kind != REQUEST_CHANGE)
+                                step_note_unsent(step);
                 } else if (step->state != STEP_LEFT)
                         step->state = unsent[i].kind == REQUEST_REVERT ? STEP_FAILED
                                                                        : STEP_INTERRUPTED;
@@ -468,7 +469,7 @@ static bool is_settled(const Step *step) {
 StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_final) {
         const Change *change = step->change;
         const Unit request = step_request(step, rollout->policy, step->health);
-        const bool is_awaited = (step->is_requested &&
+        const bool is_awaited = (step_is_requested(step) &&
                                  (request.healthy_ms > 0 || request.starts_once)) ||
                                 change->is_unconfirmed;
 
@@ -478,7 +479,8 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
                 return VERDICT_NONE;
         if (step->service->has_failed && !step->service->is_blameless &&
             step->global.phase != GLOBAL_TAKING_BACK && change->kind != CHANGE_RESTART &&
-            !step->is_overruled && (step->failure != WAIT_END_UNPLACED || step->was_reverted))
+            step->revert != REVERT_CONTENT &&
+            (step->failure != WAIT_END_UNPLACED || step->revert != REVERT_NONE))
                 return VERDICT_FAILED;
         /* No verdict in a paused update: if a later copy fails, these copies are reverted, too. */
         if (rollout->policy->update && rollout->policy->update->state == UPDATE_PAUSING &&

@@ -11,7 +11,7 @@
 static bool is_newly_placed(const Step *step) {
         const Change *change = step->change;
 
-        return (step->is_accepted || change->is_begun) && !step->gave_way_to &&
+        return (step_is_accepted(step) || change->is_begun) && !step->gave_way_to &&
                change->predecessors.n_items == 0 && (change->is_placed || change_places(change));
 }
 
@@ -31,7 +31,8 @@ void run_make_room(Run *run, const Step *step) {
         const Change *change = step->change;
         size_t n_items = 0;
 
-        if (!step->former || step->is_overruled || !unit_file_may_move(change->file, step->former))
+        if (!step->former || step->revert == REVERT_CONTENT ||
+            !unit_file_may_move(change->file, step->former))
                 return;
         items = xcalloc(run->rollout.n_steps + 1, sizeof(*items));
         items[n_items++] = (Prediction){ change->name, step->former,

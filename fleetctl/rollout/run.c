@@ -362,7 +362,7 @@ static int prune(Run *run) {
 }
 
 static bool has_changed(const Step *step) {
-        return step->is_accepted && change_brings_content(step->change) &&
+        return step_is_accepted(step) && change_brings_content(step->change) &&
                (step->global.phase != GLOBAL_NONE && !step->former ? step->global.n_reached > 0
                                                                    : !step->former);
 }

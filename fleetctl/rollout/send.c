@@ -40,7 +40,7 @@ static int check_concurrent(const Run *run, const Requests *requests, Diag *diag
                         continues[requests->items[i].step->service - rollout->services] = true;
         FOREACH_STEP (step, rollout) {
                 if (step->state != STEP_DONE || !step->change->file || step->change->is_global ||
-                    (step->is_requested && !step->is_accepted) ||
+                    step->request == STEP_REQUEST_PENDING ||
                     !continues[step->service - rollout->services])
                         continue;
                 hashes[names.n_items] = step->change->becomes;
@@ -180,7 +180,7 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
                 return r;
 
         for (size_t i = 0; i < n_requests; i++) {
-                requests[i].step->is_accepted = true;
+                step_note_accepted(requests[i].step);
                 print_accepted(run, &requests[i]);
         }
         run->result.has_asked = true;

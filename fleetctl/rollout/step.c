@@ -80,6 +80,18 @@ static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
 
 /* --- requests --- */
 
+void step_note_requested(Step *step) {
+        step->request = step_is_accepted(step) ? STEP_REQUEST_ACCEPTED : STEP_REQUEST_PENDING;
+}
+
+void step_note_unsent(Step *step) {
+        step->request = step_is_accepted(step) ? STEP_REQUEST_OTHER : STEP_REQUEST_NONE;
+}
+
+void step_note_accepted(Step *step) {
+        step->request = step_is_requested(step) ? STEP_REQUEST_ACCEPTED : STEP_REQUEST_OTHER;
+}
+
 /* Must an on-demand service be started again? Yes if it was activated, but not if it is idle. */
 static bool starts_once(const Step *step, Health health) {
         const Change *change = step->change;
@@ -92,7 +104,7 @@ static bool starts_once(const Step *step, Health health) {
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) {
         const Change *change = step->change;
         const bool has_content = change_brings_content(change) &&
-                                 !(step->is_staged && step->is_requested);
+                                 !(step->is_staged && step_is_requested(step));
         /* If the unit's machine is lost, send no healthy period: that would delay the failover. */
         const bool is_stranded = change->current && change->current->machine_id && !step->has_state;
         Unit unit = {
@@ -130,11 +142,11 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
 void step_stage(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Unit unit = step_request(step, policy, step->health);
 
-        assert(step->is_staged && !step->is_requested);
+        assert(step->is_staged && !step_is_requested(step));
 
         unit.desired_state = job_state_to_string(JOB_STATE_LOADED);
         unit.healthy_ms = 0;
-        step->is_requested = true;
+        step_note_requested(step);
         requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
@@ -170,9 +182,10 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
          * replica. */
         if (would_end_run(step, policy) || takes_no_turn_as_loaded(step, policy))
                 unit.replaces_generation = change->current->generation;
-        if (needs_request)
+        if (needs_request) {
                 requests_add(requests, step, REQUEST_CHANGE, &unit);
-        step->is_requested |= needs_request;
+                step_note_requested(step);
+        }
         /* Nothing to wait for; for example, a rollback gives a job content but does not run it. */
         if (policy->no_block || change->kind == CHANGE_SET ||
             change->desired == JOB_STATE_INACTIVE ||
@@ -332,7 +345,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
 
 void step_revert(Step *step) {
         step->state = STEP_TO_REVERT;
-        step->was_reverted = true;
+        step->revert = REVERT_ALL;
         step->question = QUESTION_FORMER;
 }
 
@@ -350,7 +363,7 @@ void step_take_former(Step *step, UnitFile *former, JobState desired) {
 
         step->question = QUESTION_NONE;
         step->former = former;
-        step->is_overruled = desired != step->change->desired;
+        step->revert = desired == step->change->desired ? REVERT_ALL : REVERT_CONTENT;
         if (former)
                 must(unit_file_hash(former, step->former_hash));
 }
@@ -388,16 +401,16 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
         const Unit unit = {
                 .name = change->name,
                 .options = step->former,
-                .desired_state = step->is_overruled ? NULL : job_state_to_string(goal),
+                .desired_state = step->revert == REVERT_CONTENT ? NULL : job_state_to_string(goal),
                 .replaces = change->becomes,
                 .by = step->former ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
-                .starts_once = starts_once(step, step->health) && !step->is_overruled,
+                .starts_once = starts_once(step, step->health) && step->revert != REVERT_CONTENT,
                 /* If this copy has not failed, it serves clients, so start the old version first. */
                 .starts_first = change->starts_first && step->failure == WAIT_END_NONE,
         };
 
-        if (!step->former && (!is_swap(step) || step->is_overruled)) {
+        if (!step->former && (!is_swap(step) || step->revert == REVERT_CONTENT)) {
                 step->state = step->failure != WAIT_END_NONE ? STEP_FAILED : STEP_DONE;
                 return;
         }
@@ -409,7 +422,7 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 requests_add(requests, step, REQUEST_OTHER,
                              &(Unit){ .name = change->activator->name,
                                       .desired_state = change->activator->desired_state });
-        if (!step->is_overruled && (goal != JOB_STATE_INACTIVE || is_swap(step)))
+        if (step->revert != REVERT_CONTENT && (goal != JOB_STATE_INACTIVE || is_swap(step)))
                 await_former(step, &unit, goal);
         else
                 copies_done(&step->copies);
@@ -420,7 +433,7 @@ void step_continue_revert(Step *step) {
         const Change *change = step->change;
 
         step->state = STEP_REVERTING;
-        step->was_reverted = true;
+        step->revert = REVERT_ALL;
         step->global.phase = GLOBAL_NONE;
         if (change->kind != CHANGE_CONTENT)
                 return;
@@ -526,7 +539,7 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
         else if (step->global.phase != GLOBAL_NONE)
                 global_advance(step, policy, requests);
         else if (step->state == STEP_UNDER_WAY && step->copies.n_items == 0 &&
-                 step->change->is_by_machine && !step->is_requested)
+                 step->change->is_by_machine && !step_is_requested(step))
                 request_change(step, policy, requests);
         else if (step->state == STEP_UNDER_WAY || step->state == STEP_DEFERRED ||
                  step->state == STEP_DONE)

@@ -76,6 +76,21 @@ typedef enum StepState {
         STEP_LEFT,        /* it was left unchanged, because of another step */
 } StepState;
 
+/* How far the request for a step's change, or to load its staged unit, has come. */
+typedef enum StepRequest {
+        STEP_REQUEST_NONE,
+        STEP_REQUEST_OTHER,   /* not made; the cluster has accepted another one, as to make room */
+        STEP_REQUEST_PENDING, /* made; the cluster has accepted nothing of this step yet */
+        STEP_REQUEST_ACCEPTED,
+} StepRequest;
+
+/* What a step has tried to revert. */
+typedef enum StepRevert {
+        REVERT_NONE,
+        REVERT_ALL,     /* its content and its desired state */
+        REVERT_CONTENT, /* only its content: another command has changed its desired state */
+} StepRevert;
+
 /* What a step has to know before it can continue. */
 typedef enum StepQuestion {
         QUESTION_NONE,
@@ -129,6 +144,8 @@ struct Step {
         Dependency *dependencies; /* owned array */
         size_t n_dependencies;
         StepState state;
+        StepRequest request;
+        StepRevert revert;
         StepQuestion question;
         Copies copies; /* for each machine: the unit, then its containers */
         Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING */
@@ -152,10 +169,6 @@ struct Step {
         bool has_running_users; /* running units of other steps need this unit */
         bool went_along;        /* it began in one request with a step that it depends on */
         bool is_visited;        /* scratch of a search */
-        bool is_requested;      /* the request for its change, or to load it, has been made */
-        bool is_accepted;       /* the cluster accepted a request of this step, of whatever kind */
-        bool was_reverted;      /* a revert has been tried */
-        bool is_overruled;      /* another command has changed its desired state */
         bool is_announced;      /* its start has been printed */
         bool has_verdict;       /* its result has been recorded in the cluster */
 };
@@ -215,6 +228,22 @@ void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *
 static inline bool step_has_ended(const Step *step) {
         return step->state >= STEP_DEFERRED;
 }
+
+/* Has the request for the step's change, or to load its unit, been made? */
+static inline bool step_is_requested(const Step *step) {
+        return step->request == STEP_REQUEST_PENDING || step->request == STEP_REQUEST_ACCEPTED;
+}
+
+/* Has the cluster accepted a request of this step, of whatever kind? */
+static inline bool step_is_accepted(const Step *step) {
+        return step->request == STEP_REQUEST_OTHER || step->request == STEP_REQUEST_ACCEPTED;
+}
+
+/* Note that the step's request is made; that it was not sent after all; that the cluster has accepted
+ * any request of the step. */
+void step_note_requested(Step *step);
+void step_note_unsent(Step *step);
+void step_note_accepted(Step *step);
 
 /* The array that holds the copies for which the step waits in its current state. */
 static inline const Copies *step_awaited(const Step *step) {

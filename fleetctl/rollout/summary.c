@@ -67,7 +67,7 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
                 return;
         }
         if (streq(change->replaces, "none"))
-                xbuf_printf(out, "%s not %s", verb, step->is_accepted ? "started" : "created");
+                xbuf_printf(out, "%s not %s", verb, step_is_accepted(step) ? "started" : "created");
         else
                 xbuf_printf(out, "%s left alone, with %s version %.*s", verb,
                             streq(change->replaces, change->becomes) ? "the" : "the former",

@@ -463,7 +463,7 @@ void trace_add(const Cli *cli, const Rollout *rollout) {
         FOREACH_STEP (step, rollout)
                 *XARRAY_APPEND(log->steps, log->n_steps) = (TracedStep){
                         xstrdup(step->change->name), step->healthy_ms, step->change->is_global,
-                        step->state == STEP_DONE, step->was_reverted
+                        step->state == STEP_DONE, step->revert != REVERT_NONE
                 };
 }
 

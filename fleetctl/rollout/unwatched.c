@@ -22,7 +22,7 @@ static bool may_bring_back(const Rollout *rollout) {
                 if (step->state == STEP_INTERRUPTED ||
                     (step->state == STEP_FAILED && !step->service->is_blameless && !is_new))
                         return false;
-                has_stopped_any |= (step->is_accepted || change->is_begun) &&
+                has_stopped_any |= (step_is_accepted(step) || change->is_begun) &&
                                    (step->service->is_replaced || step->state == STEP_FAILED);
         }
         return has_stopped_any;
