@@ -32,6 +32,7 @@ typedef struct Planner {
         Balance *balance;          /* borrowed */
         Cluster *cluster;          /* borrowed */
         const ProgressList *stuck; /* borrowed */
+        bool has_cooldown;
         Candidates candidates;
         TargetFloor floor;
         Mover *movers; /* borrowed; has room for every unit */
@@ -162,7 +163,7 @@ static int examine(Planner *planner, const ClusterAssignment *assignment, Aim ai
                 return r;
 
         entry.to = to->id;
-        rest_s = group_cooldown_s(&group, planner->cluster->wall_s);
+        rest_s = planner->has_cooldown ? group_cooldown_s(&group, planner->cluster->wall_s) : 0;
         if (rest_s == 0) {
                 try_move(planner, &group, to);
                 return group_list(&group, &balance->planned, entry);
@@ -208,11 +209,12 @@ static int plan_until_even(Planner *planner) {
         return r;
 }
 
-int balance_plan(Balance *balance, Cluster *cluster, const ProgressList *stuck) {
+int balance_plan(Balance *balance, Cluster *cluster, const ProgressList *stuck, bool has_cooldown) {
         _cleanup_(freep) Mover *movers = calloc(cluster->units.n_nodes + 1, sizeof(Mover));
         Planner planner = { .balance = balance,
                             .cluster = cluster,
                             .stuck = stuck,
+                            .has_cooldown = has_cooldown,
                             .movers = movers,
                             .floor = target_floor(cluster),
                             .n_work_max = cluster->n_work + BALANCE_WORK_MAX };

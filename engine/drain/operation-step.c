@@ -234,6 +234,12 @@ static int drain(Advance *advance) {
 
 /* Rebalancing */
 
+/* The cooldown keeps a machine that comes and goes from moving units all the time. A person who asks
+ * wants an even cluster now. That ends, too, since each move is a gain. */
+static bool has_cooldown(const Operation *operation) {
+        return operation->verb == OPERATION_AUTO;
+}
+
 static int move_if_better(Advance *advance, const char *unit) {
         Cluster *cluster = advance->candidates->cluster;
         ClusterMachine *to;
@@ -241,7 +247,7 @@ static int move_if_better(Advance *advance, const char *unit) {
         int r;
 
         if (!group_find(&group, cluster, unit) || !balance_may_move(&group) ||
-            group_cooldown_s(&group, cluster->wall_s) > 0)
+            (has_cooldown(advance->operation) && group_cooldown_s(&group, cluster->wall_s) > 0))
                 return 0;
         r = target_find(advance->candidates, &group, AIM_NUMBER, (TargetFloor){ 0 }, &to);
         return r < 0 || !to ? r : begin_move(advance, &group, to);
@@ -254,7 +260,7 @@ static int rebalance(Advance *advance) {
 
         if (planned->n_items == 0 && advance->moving.n_items == 0) {
                 r = balance_plan(&operation->balance, advance->candidates->cluster,
-                                 &operation->stuck);
+                                 &operation->stuck, has_cooldown(operation));
                 if (r == 0 && (planned->n_items > 0 ? operation->verb == OPERATION_PREVIEW
                                                     : operation->balance.is_complete))
                         operation->phase = OPERATION_FINISHED;

@@ -177,7 +177,7 @@ static void lose_machines(Bench *bench) {
 static void rebalance(Bench *bench) {
         _cleanup_(balance_done) Balance balance = { 0 };
 
-        must(balance_plan(&balance, &bench->cluster, &(ProgressList){ 0 }));
+        must(balance_plan(&balance, &bench->cluster, &(ProgressList){ 0 }, true));
         end_step(bench, "one turn of rebalancing");
 }
 

@@ -137,7 +137,7 @@ static void rebalance(Cluster *cluster, size_t n_machines) {
         while (!balance.is_complete && balance.planned.n_items == 0) {
                 double call_s = now_s();
 
-                must(balance_plan(&balance, cluster, &(ProgressList){ 0 }), "rebalance");
+                must(balance_plan(&balance, cluster, &(ProgressList){ 0 }, true), "rebalance");
                 if (now_s() - call_s > longest_s)
                         longest_s = now_s() - call_s;
         }

@@ -184,9 +184,8 @@ const Command cmd_rebalance = {
         .summary = "Even out the units over the machines",
         .description = "Moves units by spread, memory and number, a few at a time, and\n"
                        "waits for that. Each stops once its successor runs. Exclusive and\n"
-                       "pinned units never move, nor do jobs, units that are only loaded,\n"
-                       "or those that have moved within the last hour. The cluster\n"
-                       "continues if the command is interrupted.\n",
+                       "pinned units never move, nor do jobs, or units that are only loaded.\n"
+                       "The cluster continues if the command is interrupted.\n",
         .examples = { { "See which units would move", "--dry-run" } },
         .flags = FLAG_TABLE(rebalance_rows),
         TAKES_NONE("rebalance takes no arguments"),

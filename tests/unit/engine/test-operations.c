@@ -275,6 +275,7 @@ static void expect_preview(Cluster *cluster, const char *text) {
 }
 
 START_TEST(test_units_rest_for_an_hour_after_any_move) {
+        _cleanup_(operation_forget) Operation automatic = order_of(OPERATION_AUTO);
         _cleanup_(cluster_done) Cluster cluster;
 
         build(&cluster, &(TableRow){ .machines = { TWO },
@@ -284,8 +285,10 @@ START_TEST(test_units_rest_for_an_hour_after_any_move) {
         EXPECT(&cluster, "a=m2 b=m2");
         view_machine(&cluster, "m1", "");
         cluster.wall_s = NOW_S + GROUP_COOLDOWN_S - 1;
-        expect_preview(&cluster, "b resting m1, a resting m1");
-        cluster.wall_s++;
+        ck_assert_int_eq(advance(&cluster, &automatic), 0);
+        ck_assert_str_eq(told(&automatic), "b resting m1, a resting m1");
+        ck_assert_uint_eq(automatic.balance.rest_s, 1);
+        /* Not if a person asks. */
         expect_preview(&cluster, "b planned m1");
 }
 END_TEST
