@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 
 import harness
+import tiers
 from harness import BUSY, ClusterTest, service, wait_for
 
 # On a busy host, ssh alone may take longer than fleetctl waits for an answer by default (3 s).
@@ -102,6 +103,21 @@ class Remote(ClusterTest):
         self.assertIn("Read-only file system", done.err)
         self.assertEqual(self.fleetctl("exec", "web@1", answer="echo shell").ok(), "shell\n")
         self.assertIn("No service or container we is running", self.fleetctl("exec", "we").err)
+
+    @tiers.trixie
+    def test_exec_in_a_program_that_sets_its_title(self):
+        (self.far.root / "run/titled.env").write_text('PW="sword\nfish"\nSTAGE=production\n')
+        lines = ["User=daemon", "SetCredential=pw:x", "RuntimeDirectory=a b", "EnvironmentFile=/run/titled.env", "EnvironmentFile=-/run/none",
+                 r'Environment=STAGE=test "ODD=\x27 \" \\$a `b` 5%% \n ü"', "AmbientCapabilities=CAP_NET_RAW"]
+        self.run_on(self.far, text=service("/usr/bin/perl -e '$$0 = \"worker\"; sleep'", service_lines=lines))
+        self.know(self.far)
+        wait_for(lambda: b"STAGE" not in (self.far.root / f"proc/{self.far.main_pid('one.service')}/environ").read_bytes())
+        variables = self.fleetctl("exec", "one", "--", "env", "-0").ok().split("\0")
+        for variable in ["STAGE=production", "PW=sword\nfish", "ODD=' \" \\$a `b` 5% \n ü", "USER=daemon", "RUNTIME_DIRECTORY=/run/a:/run/b",
+                         "CREDENTIALS_DIRECTORY=/run/credentials/one.service"]:
+            self.assertIn(variable, variables)
+        self.assertRegex(self.fleetctl("exec", "one", "--", "cat", "/proc/self/status").ok(), r"CapEff:\s+0+\n")
+        self.assertEqual(self.far.exec("systemctl", "list-units", "--all", "--no-legend", "fleet-exec-*").ok(), "")
 
     def test_status_of_another_machine(self):
         self.run_on(self.far)
