@@ -17,6 +17,7 @@
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"
 #include "fleetctl/update/update.h"
+#include "lib/model/registry-login.h"
 #include "lib/unit/options/secret.h"
 
 enum { LINE_MAX_BYTES = 4095 }; /* a terminal drops the rest of a line (termios(3)) */
@@ -102,6 +103,8 @@ static int read_value(const char *name, const char *path, Buf *value, Diag *diag
                 return diag_set(diag, -EINVAL, "it is empty");
         if (value->n_bytes > SECRET_VALUE_MAX_BYTES)
                 return diag_set(diag, -EFBIG, "it has more than %d bytes", SECRET_VALUE_MAX_BYTES);
+        if (registry_login_lacks_password(value->data, value->n_bytes, NULL))
+                cli_warn("this file lists a registry without its password: " REGISTRY_LOGIN_ADVICE);
         if (memchr(value->data, '\n', value->n_bytes) == value->data + value->n_bytes - 1)
                 (void)fputs(
                         "Note: the newline at the end is part of the value. To leave it out, use printf %s instead of echo.\n",

@@ -9,6 +9,7 @@ model = static_library('model', [
     'metadata.c',
     'quorum.c',
     'readiness.c',
+    'registry-login.c',
     'stays.c',
     'usage.c',
     'entity/access.c',

@@ -8,6 +8,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/secret-files.h"
+#include "lib/model/registry-login.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
@@ -218,11 +219,37 @@ static const char *pull_advice(const Source *source) {
         return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; if the pull needs them, see Images in fleet.unit(5))";
 }
 
+/* Sets a hint if the unit's login has no password for the image; podman then pulls without a login. */
+static void check_login(const Task *task, const char *image, Diag *ret_hint) {
+        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
+        const Source *unit = task->sources;
+
+        if (secret_uses_read(unit->file, &uses, NULL) < 0)
+                return;
+        for (size_t i = 0; i < uses.n_items; i++) {
+                _cleanup_(freep) char *json = NULL;
+                const SecretUse *use = &uses.items[i];
+                char path[PATH_MAX];
+                size_t n_bytes;
+
+                (void)secret_files_path(task->files_directory, unit->service.text, use, path);
+                if (use->form == SECRET_LOGIN &&
+                    file_read(path, UNIT_FILE_MAX_BYTES, &json, &n_bytes) == 0 &&
+                    registry_login_lacks_password(json, n_bytes, image))
+                        (void)diag_set(
+                                ret_hint, 0,
+                                " (the secret %s has no password for this registry: " REGISTRY_LOGIN_ADVICE
+                                ")",
+                                use->name);
+        }
+}
+
 /* Returns as podman_run(). */
 static int run(const Task *task, const Source *source, bool exists, Diag *diag) {
         _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         _cleanup_(strlist_done) StrList words = { 0 };
         _cleanup_(freep) const char **argv = NULL;
+        Diag hint = { 0 };
         char *error;
         int r = pull_command(task, source, exists, &words);
 
@@ -239,8 +266,10 @@ static int run(const Task *task, const Source *source, bool exists, Diag *diag) 
         /* Skip the warnings about each attempt, which precede the error. */
         error = text_trim(strstr(said.data, "\nError: ") ?: said.data);
         task_mask(task, error, sizeof(diag->message));
+        if (!exists)
+                check_login(task, argv[words.n_items - 1], &hint);
         return diag_set(diag, r, "cannot pull %s%s: %s", argv[words.n_items - 1],
-                        pull_advice(source), error);
+                        *hint.message ? hint.message : pull_advice(source), error);
 }
 
 int task_pull(const Task *task, Diag *diag) {

@@ -90,6 +90,9 @@ class Deploy(PodmanTest):
         wrong = f'{{"auths": {{"{REGISTRY}": {{"auth": "Y2k6d3Jvbmc="}}}}}}'
         self.server.exec("fleetctl", "secret", "set", "registry", stdin=wrong).ok()
         self.assertEqual(self.job(GITHUB, GITHUB_SHA="later").rc, 1)
+        desktop = f'{{"auths": {{"{REGISTRY}": {{}}}}, "credsStore": "desktop"}}'
+        self.assertIn("without its password", self.server.exec("fleetctl", "secret", "set", "registry", stdin=desktop).err)
+        self.assertIn("the secret registry has no password for this registry", self.job(GITHUB, GITHUB_SHA="later").out)
         self.server.fleetctl("secret", "set", "registry", "/root/auth.json").ok()
         self.assertEqual(self.containers(), before)
         self.job(GITHUB, GITHUB_SHA="later").ok()
