@@ -328,6 +328,16 @@ static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char *
                        : WAIT_PENDING;
 }
 
+/* A unit that fits on no machine has not stopped while its last machine still reports it. */
+static WaitOutcome judge_unplaced_stop(const WaitUnit *unit, const char **ret_why) {
+        const StateRecord *stuck = find_stuck(unit);
+
+        if (is_global(unit) || unit->placement.machine || unit->n_states == 0)
+                return WAIT_UNPLACED;
+        *ret_why = stuck ? stuck->why : NULL;
+        return stuck ? WAIT_FAILED : WAIT_PENDING;
+}
+
 WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         const JobState target = unit->wait->target;
         WaitOutcome outcome;
@@ -336,6 +346,8 @@ WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, ret_why)
                                                   : judge_departure(unit, ret_why);
         outcome = time_health(unit, outcome, ret_why);
+        if (outcome == WAIT_UNPLACED && target == JOB_STATE_LOADED)
+                return judge_unplaced_stop(unit, ret_why);
         /* Wait until the old copy has stopped: the next instance may need its machine. */
         if (outcome == WAIT_REACHED && target == JOB_STATE_LAUNCHED && unit->placement.former) {
                 *ret_why = "runs, and waits for its old copy to stop";

@@ -26,7 +26,7 @@ typedef struct TakeDown {
         bool may_run_anyway;   /* can a unit be running although it is already in that state? */
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
-        bool wait_for_globals; /* wait until no machine runs a global unit */
+        bool waits_by_copy; /* the API reports `target` of a global unit only for a named machine */
 } TakeDown;
 
 /* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
@@ -35,6 +35,9 @@ typedef struct Sorted {
         size_t n_changed;
         Unit *awaited; /* the units to wait for; only their names are set */
         size_t n_awaited;
+        StrList globals; /* those of them whose copies are awaited one by one */
+        Unit *leaving;   /* the units that were inactive already, but may still be stopping */
+        size_t n_leaving;
         size_t n_refused;
         Buf triggered; /* the lines to print once the changes are sent */
 } Sorted;
@@ -42,6 +45,8 @@ typedef struct Sorted {
 static void sorted_done(Sorted *sorted) {
         free(sorted->changed);
         free(sorted->awaited);
+        free(sorted->leaving);
+        strlist_done(&sorted->globals);
         buf_done(&sorted->triggered);
 }
 
@@ -60,13 +65,16 @@ static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeD
                 return;
         }
         if (!is_global && !how->may_run_anyway && streq(desired, how->target) &&
-            streq(unit->current_state ?: inactive, how->target))
+            streq(unit->current_state ?: inactive, how->target)) {
+                *XARRAY_APPEND(sorted->leaving, sorted->n_leaving) = (Unit){ .name = unit->name };
                 return;
+        }
 
         *XARRAY_APPEND(sorted->changed, sorted->n_changed) = (Unit){ .name = unit->name,
                                                                      .desired_state = how->target };
-        if (!is_global || how->wait_for_globals)
-                *XARRAY_APPEND(sorted->awaited, sorted->n_awaited) = (Unit){ .name = unit->name };
+        if (is_global && how->waits_by_copy)
+                xstrlist_add(&sorted->globals, unit->name);
+        *XARRAY_APPEND(sorted->awaited, sorted->n_awaited) = (Unit){ .name = unit->name };
         if (is_global || no_block)
                 xbuf_printf(&sorted->triggered, "Triggered %sunit %s %s\n",
                             is_global ? "global " : "", unit->name, how->verb);
@@ -101,14 +109,53 @@ static int send_all(Client *client, const Sorted *sorted, Diag *diag) {
         return r;
 }
 
-static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
-        _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
-        const WaitSpec spec = {
+/* Waits on the machines that are assigned a global unit, and on those that it is leaving. */
+static int wait_for_copies(Client *client, const WaitSpec *spec, char *name, Diag *diag) {
+        _cleanup_(strlist_done) StrList machines = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        _cleanup_(freep) Unit *copies = NULL;
+        const StrList names = { &name, 1 };
+        int r = wait_find_machines(client, spec, name, &machines, diag);
+
+        /* The list by unit has no states of a global unit that fits on no machine any more. */
+        if (r == 0)
+                r = client_list(client, LIST_STATES,
+                                (ListScope){ .units = machines.n_items > 0 ? &names : NULL },
+                                &states, diag);
+        if (r != 0)
+                return r;
+        for (size_t i = 0; i < states.n_states; i++)
+                if (streq(states.states[i].name, name))
+                        xstrlist_add_once(&machines, states.states[i].machine_id);
+        copies = xcalloc(machines.n_items, sizeof(*copies));
+        for (size_t i = 0; i < machines.n_items; i++)
+                copies[i] = (Unit){ .name = name, .machine_id = machines.items[i] };
+        return wait_for_units(client, spec, copies, machines.n_items, diag);
+}
+
+static int wait_for_all(const Cli *cli, const Sorted *sorted, const TakeDown *how, Diag *diag) {
+        _cleanup_(freep) Unit *others = xcalloc(sorted->n_awaited, sizeof(*others));
+        WaitSpec spec = {
                 .state = how->target,
                 .done = how->done,
                 .unplaced_is_done = how->unplaced_is_done,
                 .block_attempts = { cli->options.block_attempts.value, true },
         };
+        size_t n_others = 0;
+        int r;
+
+        for (size_t i = 0; i < sorted->n_awaited; i++)
+                if (!strlist_has(&sorted->globals, sorted->awaited[i].name))
+                        others[n_others++] = sorted->awaited[i];
+        r = wait_for_units(cli->client, &spec, others, n_others, diag);
+        for (size_t i = 0; r == 0 && i < sorted->globals.n_items; i++)
+                r = wait_for_copies(cli->client, &spec, sorted->globals.items[i], diag);
+        spec.voice = WAIT_SAYS_FAILURES;
+        return r ?: wait_for_units(cli->client, &spec, sorted->leaving, sorted->n_leaving, diag);
+}
+
+static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
+        _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
         Diag diag = { 0 };
         int r;
 
@@ -123,7 +170,7 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         if (cli->options.no_block)
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
-        r = wait_for_units(cli->client, &spec, sorted.awaited, sorted.n_awaited, &diag);
+        r = wait_for_all(cli, &sorted, how, &diag);
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -147,6 +194,7 @@ static int run_stop(Cli *cli) {
                 .may_run_anyway = true, /* its timer or socket, or an operator, may start it */
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
+                .waits_by_copy = true,
         };
 
         return take_down(cli, &how);
@@ -170,7 +218,6 @@ static int run_unload(Cli *cli) {
                 .verb = "unload",
                 .done = "unloaded",
                 .target = "inactive",
-                .wait_for_globals = true,
         };
 
         return take_down(cli, &how);

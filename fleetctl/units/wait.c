@@ -461,6 +461,7 @@ static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units
 
         for (size_t i = 0; i < n_units; i++) {
                 items[i].unit = (Unit){ .name = units[i].name, .machine_id = units[i].machine_id };
+                items[i].voice = spec->voice;
                 pointers[i] = &items[i];
         }
 

@@ -64,6 +64,7 @@ typedef struct WaitSpec {
         const char *done;  /* word for finished units in the progress line: "launched", "stopped" */
         uint64_t timeout_ms;   /* if not 0, overrides `block_attempts` */
         StrList *ret_machines; /* see wait_find_machines(); else NULL */
+        WaitVoice voice;       /* for wait_for_units() */
         WaitUntil until;       /* for wait_for_items() */
         uint64_t gather_ms;    /* with WAIT_UNTIL_ANY: how long to wait for more after the first */
         size_t n_before; /* units of earlier waits, which the progress line counts as finished */

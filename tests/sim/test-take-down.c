@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* stop, unload and destroy promise to wait. When they exit with 0, no machine may have a process of the
+ * unit left, whatever its kind, and whatever it was doing. An argument such as stop/global prints that
+ * run. */
+
+#include <check.h>
+
+#include "lib/base/collections/foreach.h"
+#include "tests/sim/site.h"
+#include "tests/unit/fault.h"
+
+enum { LIMIT_MS = 300 * 1000, EARLY_MS = 1500, LATE_MS = 7000 /* a successor is up by then */ };
+
+#define SLOW        "[X-Fake]\nStartDelayMs=3000\nStopDelayMs=10000\n"
+#define SERVICE     SLOW "[Service]\nExecStart=/bin/a\n"
+#define CONTAINER   SLOW "[Container]\nImage=example.org/a:1\n"
+#define GLOBAL      "[X-Fleet]\nGlobal=true\n"
+#define ON(role)    "[X-Fleet]\nMachineMetadata=role=" role "\n"
+#define CHANGED     "[Service]\nEnvironment=A=2\n"
+#define START_FIRST "[X-Fleet]\nUpdateOrder=start-first\n"
+#define TIMER       "[Timer]\nOnCalendar=daily\n"
+#define SOCKET      "[Socket]\nListenStream=80\n"
+
+typedef struct Scene {
+        const char *name;
+        const char *text;
+        const char *next;    /* the content that `command` applies, or NULL */
+        const char *command; /* under way when the unit is taken down, or NULL */
+        const char *activator, *activator_text;
+        bool is_late;
+} Scene;
+
+static const Scene scenes[] = {
+        { "plain", SERVICE },
+        { "exclusive", SERVICE "[X-Fleet]\nExclusive=true\n" },
+        { "container", CONTAINER },
+        { "global", SERVICE GLOBAL },
+        { "global-container", CONTAINER GLOBAL },
+        { "job", SERVICE "Type=oneshot\n", .command = "restart a" },
+        { "global-job", SERVICE "Type=oneshot\n" GLOBAL, .command = "restart a" },
+        { "of-timer", SERVICE "Type=oneshot\n", .activator = "a.timer", TIMER },
+        { "of-global-timer", SERVICE "Type=oneshot\n" GLOBAL, .activator = "a.timer",
+          TIMER GLOBAL },
+        { "of-socket", SERVICE, .activator = "a.socket", SOCKET },
+        { "stopping", SERVICE, .command = "stop a" },
+        { "global-stopping", SERVICE GLOBAL, .command = "stop a" },
+        { "unloading", SERVICE, .command = "unload a" },
+        { "global-unloading", SERVICE GLOBAL, .command = "unload a" },
+        { "draining", SERVICE, .command = "drain host0" },
+        { "updating", SERVICE, SERVICE CHANGED, "apply" },
+        { "starting-first", SERVICE START_FIRST, SERVICE START_FIRST CHANGED, "apply" },
+        { "drained", SERVICE, .command = "drain host0", .is_late = true },
+        { "started-first", SERVICE START_FIRST, SERVICE START_FIRST CHANGED, "apply",
+          .is_late = true },
+        { "global-moved", SERVICE GLOBAL ON("control"), SERVICE GLOBAL ON("worker"),
+          "start --replace --no-block" },
+        { "moving", SERVICE ON("control"), SERVICE ON("worker"), "apply" },
+        { "moving-nowhere", SERVICE, SERVICE ON("none"), "start --replace --no-block" },
+        { "global-updating", SERVICE GLOBAL, SERVICE GLOBAL CHANGED, "apply" },
+        { "global-moving", SERVICE GLOBAL ON("control"), SERVICE GLOBAL ON("worker"), "apply" },
+        { "global-moving-nowhere", SERVICE GLOBAL, SERVICE GLOBAL ON("none"),
+          "start --replace --no-block" },
+};
+
+static Site site; /* large */
+static const char *wanted;
+
+static void begin(const Scene *scene, const char *unit, Ctl *other) {
+        char line[256];
+
+        site_write_file(&site, unit, scene->text);
+        if (scene->activator)
+                site_write_file(&site, scene->activator, scene->activator_text);
+        site_run(&site, "apply %s", site.folder);
+        for (size_t i = 0; scene->activator && i < SITE_MACHINES; i++)
+                (void)fake_machine_trigger(site.sim.machines[i].fake, scene->activator);
+        if (scene->next) {
+                site_write_file(&site, unit, scene->next);
+                (void)snprintf(line, sizeof(line), "%s %s/%s", scene->command, site.folder,
+                               streq(scene->command, "apply") ? "" : unit);
+        }
+        if (scene->command)
+                site_start(&site, other, "other:", scene->next ? line : scene->command);
+        rig_run_ms(&site.sim.rig, scene->is_late ? LATE_MS : EARLY_MS);
+        ck_assert_msg(sim_running(&site.sim, "a.service") > 0, "%s: nothing runs", scene->name);
+}
+
+static bool keeps_promise(const Scene *scene, const char *verb) {
+        const char *unit = begins_with(scene->text, CONTAINER) ? "a.container" : "a.service";
+        Ctl other = { 0 }, ctl = { 0 };
+        char name[64], line[64];
+        unsigned n_left;
+        bool is_right;
+
+        (void)snprintf(name, sizeof(name), "%s/%s", verb, scene->name);
+        site_init(&site, 0, streq_optional(wanted, name));
+        begin(scene, unit, &other);
+        (void)snprintf(line, sizeof(line), "%s %s", verb, unit);
+        site_start(&site, &ctl, "*", line);
+        (void)ctl_wait(&ctl, LIMIT_MS);
+        n_left = sim_running(&site.sim, "a.service");
+        ctl_done(&ctl);
+        ctl_done(&other);
+        site_done(&site);
+
+        /* stop refuses a unit that is meant to be inactive. */
+        is_right = streq(name, "stop/unloading") ? ctl.exit_code == 1
+                                                 : ctl.exit_code == 0 && n_left == 0;
+        if (!is_right)
+                (void)printf("%s: exits with %d, and %u copies run\n", name, ctl.exit_code, n_left);
+        return is_right;
+}
+
+START_TEST(test_no_process_outlasts_the_command) {
+        static const char *const verbs[] = { "stop", "unload", "destroy" };
+        unsigned n_failed = 0;
+
+        FOREACH_IN_ARRAY (const Scene, scene, scenes, ELEMENTSOF(scenes))
+                for (size_t i = 0; i < ELEMENTSOF(verbs); i++)
+                        n_failed += !keeps_promise(scene, verbs[i]);
+        ck_assert_uint_eq(n_failed, 0);
+}
+END_TEST
+
+int main(int argc, char **argv) {
+        const TTest *const tests[] = { test_no_process_outlasts_the_command };
+
+        wanted = argc > 1 ? argv[1] : NULL;
+        return tests_run("sim take-down", tests, ELEMENTSOF(tests));
+}
