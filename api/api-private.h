@@ -197,7 +197,8 @@ struct ApiCall {
         HttpExchange *exchange; /* NULL once it was answered or the client has disconnected */
         uint16_t token_limit;   /* as it was when the call began */
         bool is_cancelled;
-        char user[ACCESS_USER_BYTES]; /* the client's name; kept after it disconnects */
+        char user[ACCESS_USER_BYTES];      /* the client's name; kept after it disconnects */
+        char principal[ACCESS_USER_BYTES]; /* for whom the leader makes this request, or empty */
         char address[ADDRESS_BYTES];
         ApiChange change;
         LogSubject logged;  /* what to log, with `name`, after a write; no action = nothing */
@@ -384,6 +385,9 @@ void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYT
 /* Log what the call has written since the last audit. Ending a call does this too. */
 void api_call_audit(ApiCall *call, bool is_made);
 
+/* Set call->principal from the header Fleet-For, if the daemon's own user has sent it. */
+void api_call_note_principal(ApiCall *call);
+
 /* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
 
@@ -392,12 +396,26 @@ void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
 /* A step: fill in call->scope, refuse a name outside of it, and run the handler's first step. */
 int api_call_enter_scope(ApiCall *call, unsigned route_flags);
 
+/* Does the client have that role? */
+static inline bool api_call_is_confined(const ApiCall *call) {
+        return call->scope.route_flags != 0;
+}
+
 /* May the client see this unit, or this set, which may be NULL? */
 bool api_call_sees_unit(const ApiCall *call, const char *unit);
 bool api_call_sees_set(const ApiCall *call, const char *set);
 
 /* Answer 403 for a unit or set that the client may not see, log that, and end the call. */
 int api_call_refuse_scope(ApiCall *call, const char *name);
+
+/* scope-hide.c: keeps the names of other units from that role */
+
+/* Encode a reply into the empty `ret_body`, without such names. Returns 0 or a negative errno. */
+int api_call_encode(const ApiCall *call, const Schema *schema, const void *value, Buf *ret_body);
+
+/* Copy the last key of a page, which ends in the name at `unit`. If the client may not see that, the
+ * copy is a key just before its next own unit. The caller frees it. NULL if out of memory. */
+char *api_call_hide_key(const ApiCall *call, const char *key, const char *unit);
 
 /* level-check.c: refuses a request that needs a higher feature level than some machines have */
 

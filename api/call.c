@@ -201,6 +201,7 @@ ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handle
         call->name = name ? memcpy((char *)call + size, name, n_name_bytes) : NULL;
         call->token_limit = api->options.token_limit;
         (void)access_user(http_exchange_peer(exchange), call->user);
+        api_call_note_principal(call);
         memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
@@ -276,7 +277,7 @@ int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes) {
 
 int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value) {
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
-        int r = schema_append(schema, value, &body);
+        int r = api_call_encode(call, schema, value, &body);
 
         if (r != 0)
                 return r;

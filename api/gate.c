@@ -143,6 +143,15 @@ void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYT
         text_mask(ret_author);
 }
 
+void api_call_note_principal(ApiCall *call) {
+        const char *name = http_exchange_header(call->exchange, "Fleet-For");
+
+        if (!name || http_exchange_peer(call->exchange)->kind != HTTP_PEER_OWNER)
+                return;
+        (void)snprintf(call->principal, sizeof(call->principal), "%s", name);
+        text_mask(call->principal);
+}
+
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
         char what[LOG_TEXT_BYTES];
         size_t n = (size_t)snprintf(what, sizeof(what), "%s", object ? object : "");
@@ -152,10 +161,10 @@ void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
                                       subject.units[i]);
         text_mask(what);
 
-        subject.user = call->user;
-        log_about(LOG_INFO, &subject, "Request of %s%s%s%s: %s %s", call->user,
-                  *call->address ? " at " : "", call->address,
-                  call->change == API_CHANGE_MADE ? "" : ", perhaps not carried out",
+        subject.user = *call->principal ? call->principal : call->user;
+        log_about(LOG_INFO, &subject, "Request of %s%s%s%s%s%s: %s %s", call->principal,
+                  *call->principal ? " through " : "", call->user, *call->address ? " at " : "",
+                  call->address, call->change == API_CHANGE_MADE ? "" : ", perhaps not carried out",
                   subject.action, what);
 }
 

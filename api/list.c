@@ -151,12 +151,25 @@ static void drop_unseen(const ApiCall *call, Page *page) {
         page->n_states = n_states;
 }
 
+/* A list that is not read by list_read() must itself end its pages at units that the client sees. */
+static char *make_token(const ListCall *list, const char *last) {
+        _cleanup_(freep) char *key = NULL;
+
+        if (list->then && list->kind == RECORD_UNIT)
+                key = api_call_hide_key(&list->call, last, last);
+        else if (list->then && strchr(last, '/'))
+                key = api_call_hide_key(&list->call, last, strchr(last, '/') + 1);
+        else
+                key = strdup(last);
+        return key ? page_token_encode(list->call.token_limit, list->call.revision, key) : NULL;
+}
+
 int list_reply(ListCall *list, Page page, const char *last) {
         _cleanup_(freep) char *token = NULL;
 
         drop_unseen(&list->call, &page);
         if (last)
-                token = page_token_encode(list->call.token_limit, list->call.revision, last);
+                token = make_token(list, last);
         page.next_page_token = token;
         page.is_terse = list->is_terse && page.n_states > 0;
         for (size_t i = 0; !list->wants_facts && i < page.n_states; i++)

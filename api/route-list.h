@@ -19,7 +19,7 @@ ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS
       "Show the epoch, the store's members and the last backup", "200", .reply = { &cluster_record_schema })
 ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
       "Replace that record, if this was its last change", "204", .request = { &cluster_record_schema })
-ROUTE("/deployments/", "{name}", HTTP_POST, ROLE_ADMIN, api_deploy, API_CLASS_SETS, ROUTE_DEPLOY_SET, "deploy",
+ROUTE("/deployments/", "{name}", HTTP_POST, ROLE_ADMIN, api_deploy, API_CLASS_SETS, ROUTE_DEPLOY_SET | ROUTE_DEPLOY_UNITS, "deploy",
       "Have the leader give a set other values of its deployable variables", "200", .request = { &deployment_schema },
       .reply = { &update_record_schema })
 ROUTE("/discard", "", HTTP_POST, ROLE_ADMIN, api_discard, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "discardAccess",
@@ -91,7 +91,7 @@ ROUTE("/reboots/", "{machine}", HTTP_DELETE, ROLE_OPERATE, api_reboot, API_CLASS
 ROUTE("/redemptions", "", HTTP_POST, ROLE_ADMIN, api_redeem, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "redeemToken",
       "Record the key that has redeemed a token", "200", .request = { &key_request_schema },
       .reply = { &key_entry_schema })
-ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, ROUTE_DEPLOY_SET, "listReleases",
+ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, ROUTE_DEPLOY_SET | ROUTE_DEPLOY_UNITS, "listReleases",
       "List the releases of a set", "200", "contents", .reply = { &releases_record_schema })
 ROUTE("/releases/", "{name}", HTTP_PUT, ROLE_ADMIN, api_releases_put, API_CLASS_SETS, 0, "putReleases",
       "Replace that list, if it has the serial before", "204", "update term", .request = { &releases_record_schema })
@@ -154,7 +154,7 @@ ROUTE("/units/", "{name}", HTTP_PUT, ROLE_OPERATE, api_units_write, API_CLASS_UN
       "Create, change or restart a unit", "201 204", .request = { &unit_schema })
 ROUTE("/units/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_unit_delete, API_CLASS_UNIT, 0, "destroyUnit",
       "Destroy a unit", "204", "replaces update term")
-ROUTE("/updates", "", HTTP_GET, ROLE_VIEW, api_updates_list, API_CLASS_SETS, ROUTE_DEPLOY, "listUpdates",
+ROUTE("/updates", "", HTTP_GET, ROLE_VIEW, api_updates_list, API_CLASS_SETS, ROUTE_DEPLOY_UNITS, "listUpdates",
       "List the updates that are under way, and the latest others", "200", .reply = { &update_list_schema })
 ROUTE("/updates", "", HTTP_POST, ROLE_ADMIN, api_updates_begin, API_CLASS_SETS, 0, "beginUpdate",
       "Begin or join an update, and stop those in its way", "200", .request = { &update_record_schema },

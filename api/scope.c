@@ -10,11 +10,11 @@
 enum { PAGE_RECORDS = 256 };
 
 bool api_call_sees_unit(const ApiCall *call, const char *unit) {
-        return !call->scope.route_flags || strlist_has(&call->scope.units, unit);
+        return !api_call_is_confined(call) || strlist_has(&call->scope.units, unit);
 }
 
 bool api_call_sees_set(const ApiCall *call, const char *set) {
-        return !call->scope.route_flags || (set && strlist_has(&call->scope.sets, set));
+        return !api_call_is_confined(call) || (set && strlist_has(&call->scope.sets, set));
 }
 
 int api_call_refuse_scope(ApiCall *call, const char *name) {

@@ -154,7 +154,8 @@ static int on_round(ApiCall *call) {
 static void round_add(StatesCall *states, const char *unit, const char *machine) {
         bool is_before = states->is_resuming && strcmp(machine, states->from_machine) <= 0;
 
-        if (!is_before && begins_with(machine, states->list.machine_prefix))
+        if (!is_before && api_call_sees_unit(&states->list.call, unit) &&
+            begins_with(machine, states->list.machine_prefix))
                 states->pairs[states->n_pairs++] = (StatesPair){ .unit = unit, .machine = machine };
 }
 
@@ -306,7 +307,7 @@ static int on_machine_states(ApiCall *call, const RegistryPage *page) {
         FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
                 _cleanup_(unit_state_done) UnitState state = { 0 };
 
-                if (!record->is_bad &&
+                if (!record->is_bad && api_call_sees_unit(call, record->key.unit) &&
                     (state_copy(record, &state) < 0 || states_add(states, &state) < 0))
                         return -ENOMEM;
         }
@@ -314,13 +315,16 @@ static int on_machine_states(ApiCall *call, const RegistryPage *page) {
 }
 
 static int states_read_machine(StatesCall *states) {
-        const RegistryRange range = {
+        RegistryRange range = {
                 .key = { .kind = RECORD_STATE, .machine = states->machine, .unit = states->unit },
                 .prefix = states->list.unit_prefix,
                 .after = states->unit ? NULL : states->from_unit,
                 .limit = (int64_t)states->list.call.token_limit + 1 + (int64_t)states->n_skip,
         };
 
+        /* Any number of the states may be left out. */
+        if (api_call_is_confined(&states->list.call))
+                range.limit = 0;
         return api_call_read(&states->list.call, &range, on_machine_states);
 }
 

@@ -45,7 +45,7 @@ static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
         entity = list_state_of(record);
         if (!state->wants_facts)
                 entity.facts = (UnitFacts){ 0 };
-        return unit_state_encode(&entity, &state->body);
+        return api_call_encode(call, &unit_state_schema, &entity, &state->body);
 }
 
 /* Looks for the state on call->machines. */

@@ -548,16 +548,23 @@ static int driver_check(const char *driver, Diag *diag) {
         return diag_set(diag, -EINVAL, "unrecognized driver \"%s\": the only one is API", driver);
 }
 
-/* Sends the user's name with changes, for the history of a cluster that cannot identify clients. */
-static void name_author(Client *client) {
-        char header[sizeof("Fleet-Author: ") + VERSION_BY_MAX_BYTES];
+static void add_name_header(Client *client, const char *field, const char *name) {
+        _cleanup_(freep) char *header = xformat("%s: %.*s", field, VERSION_BY_MAX_BYTES, name);
 
-        client->author = author_name();
-        (void)snprintf(header, sizeof(header), "Fleet-Author: %s", client->author);
         for (char *c = header; *c; c++)
                 if (iscntrl((unsigned char)*c))
                         *c = '?';
         http_add_header(client->http, header);
+}
+
+/* Sends the user's name with changes, for the history of a cluster that cannot identify clients. */
+static void name_author(Client *client) {
+        client->author = author_name();
+        add_name_header(client, "Fleet-Author", client->author);
+}
+
+void client_act_for(Client *client, const char *user) {
+        add_name_header(client, "Fleet-For", user);
 }
 
 int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag) {

@@ -149,6 +149,9 @@ static inline int client_waits(const Client *client, Diag *diag) {
         return client->on_wait ? client->on_wait(client->on_wait_userdata, diag) : 0;
 }
 
+/* Have the audit log name this user for all further changes. Only root on the socket may. */
+void client_act_for(Client *client, const char *user);
+
 /* Who runs fleetctl: "anna@laptop". Borrowed; NULL = unknown. */
 static inline const char *client_author(const Client *client) {
         return client->author;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Variables, deployments and their role. tests/containers/test_deploy.py has images and a registry."""
 
+import base64
 import hashlib
 import json
 import shutil
@@ -231,11 +232,42 @@ class Role(UpdateTest):
                                 + [(403, "POST", "/fleet/v1/deployments/site", {"variables": ["V=2", "PATH=2"]})])
         self.assertEqual(self.processes(), before)
 
+    def walk(self, path):
+        """The names on all pages of a list, none of which may give a foreign name away."""
+        names, token = [], ""
+        while token is not None:
+            status, text = self.request("GET", f"/fleet/v1/{path}&nextPageToken={token}")
+            self.assertEqual(status, 200, text)
+            page = json.loads(text)
+            token = page.get("nextPageToken")
+            self.assertNotIn(b"private", text.encode() + base64.urlsafe_b64decode(token or ""), path)
+            names += [entry["name"] for entry in page.get("units", page.get("states", []))]
+        return names
+
+    def test_it_learns_no_other_names(self):
+        self.apply({"fleet.set": "third\n", "z-private.service": server(0), "y-private.service": server(0)}, "--healthy-for=0")
+        self.desk.exec("sh", "-c", "echo token_limit=1 >>/etc/fleet/fleet.conf; systemctl restart fleet").ok()
+        self.addCleanup(self.desk.exec, "sh", "-c", "sed -i /token_limit/d /etc/fleet/fleet.conf; systemctl restart fleet")
+        wait_for(lambda: self.request("GET", "/fleet/v1/units")[0] == 200)
+        placed = ["migrate.service", "web@1.service", "web@2.service"]
+        for path in "state?", "state?order=machine", f"state?machineID={self.desk.id}", f"units?machinePrefix={self.desk.id}":
+            self.assertEqual(self.walk(path), placed, path)
+        self.assertEqual(self.walk("units?"), sorted([*placed, "web@.service"]))
+
+        self.apply({"fleet.set": "fourth\n", "x-private.service": server(0, fleet=["Conflicts=web@3.service"])}, "--healthy-for=0")
+        self.assertIn("x-private.service conflicts", self.fleetctl("scale", "web@.service=3", code=1))
+        self.assertIn("another unit conflicts", self.request("GET", "/fleet/v1/units/web@3.service")[1])
+        self.assertIn("web@3.service", self.walk("units?pages=large"))
+        said = str(self.as_ci("deploy", "--set=site", "V=2"))
+        self.assertIn("another unit conflicts", said)
+        self.assertNotIn("private", said)
+
     def test_its_commands_and_its_end(self):
         self.as_ci("deploy", "--set=site", "V=2").ok()
         self.assert_alive([("private", 1), *replicas(2, 2)])
         self.assertRegex(self.as_ci("history", "--set=site").ok(), r"cert:ci\s+-\s+complete\s+V=2")
         self.assertIn("deploy --set=site V=2", self.desk.exec("journalctl", "FLEET_USER=cert:ci", "FLEET_ACTION=deploy").ok())
+        self.assertIn("cert:ci through user:root: replace web@1", self.desk.exec("journalctl", "FLEET_USER=cert:ci", "FLEET_ACTION=replace").ok())
         for command in ["list-units"], ["list-unit-files"], ["cat", "web@1"], ["journal", "web@1"], ["status", "web@1"], ["history", "web@1"]:
             said = self.as_ci(*command).ok()
             self.assertTrue(said and "private" not in said, said)
