@@ -29,6 +29,7 @@ typedef struct FolderUnit {
         JobState desired;
         bool is_state_given; /* `desired` comes from fleet.states */
         bool keeps_set;      /* it is updated with the folder, but does not join the folder's set */
+        bool is_scaled;      /* an instance that `scale` has made, with a copy of its template */
 } FolderUnit;
 
 /* The folder's content. A zeroed one is empty. */
@@ -102,6 +103,9 @@ int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag)
 
 /* Check and substitute the deployable variables, and note their uses. */
 void variables_finish(Folder *folder, StrList *ret_faults);
+
+/* Substitute them in one unit ahead of that. The "NAME=VALUE" entries of `own` take precedence. */
+void variables_finish_unit(Variables *variables, const StrList *own, FolderUnit *unit);
 
 /* --- faults.c: collects everything that is wrong with a folder, so that it can be fixed in one go. */
 

@@ -254,6 +254,19 @@ int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag)
         return 0;
 }
 
+void variables_finish_unit(Variables *variables, const StrList *own, FolderUnit *unit) {
+        FOREACH_IN_ARRAY (UnitOption, option, unit->file->options, unit->file->n_options) {
+                _cleanup_(freep) char *text = option->value;
+                _cleanup_(freep) char *with_own = variables_expand(text, own, &(StrList){ 0 });
+                _cleanup_(freep) char *use = xformat("%s %s=%s", service_name(unit->name).text,
+                                                     option->name, text);
+
+                option->value = variables_expand(with_own, &variables->values, &(StrList){ 0 });
+                if (!streq(option->value, text))
+                        xstrlist_add_once(&variables->uses, use);
+        }
+}
+
 void variables_finish(Folder *folder, StrList *ret_faults) {
         Variables *variables = &folder->variables;
 
@@ -268,15 +281,6 @@ void variables_finish(Folder *folder, StrList *ret_faults) {
                 else if (variable_check_deployable(*value, &diag) < 0)
                         faults_add(ret_faults, "fleet.set", "%s", diag.message);
         }
-        FOREACH_IN_ARRAY (FolderUnit, unit, folder->units,
-                          variables->deployable.n_items > 0 ? folder->n_units : 0)
-                FOREACH_IN_ARRAY (UnitOption, option, unit->file->options, unit->file->n_options) {
-                        _cleanup_(freep) char *text = option->value;
-                        _cleanup_(freep) char *use = xformat(
-                                "%s %s=%s", service_name(unit->name).text, option->name, text);
-
-                        option->value = variables_expand(text, &variables->values, &(StrList){ 0 });
-                        if (!streq(option->value, text))
-                                xstrlist_add_once(&variables->uses, use);
-                }
+        for (size_t i = 0; variables->deployable.n_items > 0 && i < folder->n_units; i++)
+                variables_finish_unit(variables, &(StrList){ 0 }, &folder->units[i]);
 }

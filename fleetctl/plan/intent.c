@@ -15,6 +15,7 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/contents.h"
+#include "fleetctl/plan/values.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/check.h"
@@ -28,6 +29,7 @@ void intent_done(Intent *intent) {
         page_done(&intent->saved);
         strlist_done(&intent->gone);
         strlist_done(&intent->lost);
+        strlist_done(&intent->kept_by_units);
         free_text(intent->commit);
         update_list_done(&intent->updates);
         *intent = (Intent){ 0 };
@@ -58,26 +60,13 @@ static int read_folder(Cli *cli, Intent *intent) {
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
-/* Deployable variables keep their current values, so that an apply does not undo a deployment. */
-static int finish_variables(Client *client, Intent *intent) {
-        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        _cleanup_(strlist_done) StrList faults = { 0 }, before = { 0 };
-        Folder *folder = &intent->folder;
-        const Release *present;
-        Diag diag = { 0 };
-        int r = 0;
+static int finish_variables(Intent *intent, const ReleasesRecord *releases) {
+        _cleanup_(strlist_done) StrList faults = { 0 }, warnings = { 0 };
 
-        if (folder->variables.deployable.n_items > 0 && *intent->set)
-                r = releases_get(client, intent->set, 0, &record, &diag);
-        if (r < 0 && r != -EOPNOTSUPP)
-                faults_add(&faults, "Error reading the cluster", "%s", diag.message);
-        present = releases_present(&record);
-        must(strlist_copy(&folder->variables.values, &before));
-        if (present)
-                variables_take(&folder->variables, &present->variables.values, &folder->given);
-        if (present && !strlist_equals(&before, &folder->variables.values))
-                intent->kept_from = present->number;
-        variables_finish(folder, &faults);
+        values_finish(intent, releases, &faults);
+        values_find_reset(&intent->folder, releases, &warnings);
+        for (size_t i = 0; i < warnings.n_items; i++)
+                cli_warn("%s", warnings.items[i]);
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
@@ -224,14 +213,10 @@ static bool report_unit_file(const char *path) {
         return true;
 }
 
-/* Reads the cluster, and completes the folder from it. */
-static int read_cluster(Client *client, Intent *intent, bool is_saved, Diag *diag) {
+static int complete_folder(Client *client, Intent *intent, bool is_saved, Diag *diag) {
         _cleanup_(strlist_done) StrList scaled = { 0 };
-        int r = scope_read(client, &intent->folder, &intent->gone, intent->set, &intent->cluster,
-                           diag);
+        int r = check_sets(client, intent, diag);
 
-        if (r == 0)
-                r = check_sets(client, intent, diag);
         if (r == 0)
                 r = pin_secrets(client, &intent->folder, is_saved, diag);
         if (r != 0 || is_saved)
@@ -240,6 +225,28 @@ static int read_cluster(Client *client, Intent *intent, bool is_saved, Diag *dia
         r = contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag);
         if (r == 0)
                 scaled_adopt(&intent->folder, &intent->cluster, intent->set, &scaled);
+        return r;
+}
+
+/* Reads the cluster, and completes the folder from it. Prints any error. The releases come first: units
+ * that are older than those would look as if they had been rolled back. */
+static int read_cluster(Client *client, Intent *intent, bool is_saved) {
+        _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
+        Diag diag = { 0 };
+        int r = 0;
+
+        if (!is_saved && intent->folder.variables.values.n_items > 0 && *intent->set)
+                r = releases_get(client, intent->set, 0, &releases, &diag);
+        if (r == 0 || r == -EOPNOTSUPP)
+                r = scope_read(client, &intent->folder, &intent->gone, intent->set,
+                               &intent->cluster, &diag);
+        if (r == 0 && !is_saved && finish_variables(intent, &releases) < 0)
+                return -EINVAL;
+        r = r ?: complete_folder(client, intent, is_saved, &diag);
+        if (r < 0)
+                (void)cli_fail_because("Error reading the cluster", r, &diag);
+        else if (intent->folder.variables.uses.n_items > 0)
+                values_finish_scaled(intent, &releases);
         return r;
 }
 
@@ -263,18 +270,14 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
                 (void)cli_fail_because(ret_intent->name, r, &diag);
         if (r == 0)
                 r = cli_connect(cli);
-        if (r == 0 && !is_saved)
-                r = finish_variables(cli->client, ret_intent);
         if (r < 0)
                 return r;
 
         if (may_be_saved)
                 intent_read_updates(cli->client, ret_intent);
-        r = read_cluster(cli->client, ret_intent, is_saved, &diag);
-        if (r < 0) {
-                (void)cli_fail_because("Error reading the cluster", r, &diag);
+        r = read_cluster(cli->client, ret_intent, is_saved);
+        if (r < 0)
                 return r;
-        }
         r = compare(cli, ret_intent);
         if (r == 0 &&
             newer_check(cli->client, &ret_intent->changes, &ret_intent->cluster, &diag) < 0) {
@@ -316,6 +319,10 @@ void intent_print(const Cli *cli, const Intent *intent) {
                 (void)printf("The deployable variables keep their values of release %" PRIu64
                              "; --var gives them others.\n",
                              intent->kept_from);
+        FOREACH_IN_ARRAY (char *, kept, intent->kept_by_units.items, intent->kept_by_units.n_items)
+                text_print_line(stdout,
+                                "%s, which it was rolled back to; --var gives it another value.",
+                                *kept);
         show_changes(&intent->changes, &options, &text);
         scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
         (void)fwrite(text.data, 1, text.n_bytes, stdout);

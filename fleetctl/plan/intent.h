@@ -17,10 +17,11 @@ typedef struct Intent {
         StrList lost;     /* rollback: units of the target release that the cluster no longer has */
         uint64_t release; /* rollback: the number of the target release, or 0 */
         bool needs_exact; /* rollback: only --exact would restore all of that release */
-        UpdateList updates;  /* the stored updates, read before `cluster` */
-        uint64_t kept_from;  /* the release whose deployed values override the folder's, or 0 */
-        bool is_partial;     /* deployment: `folder` lacks the units that do not change */
-        bool is_cluster_old; /* the cluster is too old to store updates */
+        UpdateList updates;    /* the stored updates, read before `cluster` */
+        uint64_t kept_from;    /* the release whose deployed values override the folder's, or 0 */
+        bool is_partial;       /* deployment: `folder` lacks the units that do not change */
+        bool is_cluster_old;   /* the cluster is too old to store updates */
+        StrList kept_by_units; /* "UNIT keeps NAME=VALUE", where that is not the set's value */
         Snapshot cluster;
         Changes changes;
 } Intent;

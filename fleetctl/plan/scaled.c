@@ -48,6 +48,7 @@ static void adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
                         continue;
                 folder_add(folder, unit->name, wanted.path, wanted.file, unit_desired(unit));
                 folder->units[folder->n_units - 1].keeps_set = has_number;
+                folder->units[folder->n_units - 1].is_scaled = true;
         }
 }
 

@@ -4,24 +4,21 @@
  * release has deployable variables. So it changes nothing else, even after an apply that has failed. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/plan/values.h"
 #include "fleetctl/release/release.h"
 #include "fleetctl/rollout/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 
-/* The first option that matches `use` ("OPTION=TEXT") expanded with any release's values, or NULL. */
-static UnitOption *find_option(const ReleasesRecord *record, const char *use,
-                               const UnitFile *file) {
+/* The first option that matches `use` ("OPTION=TEXT") expanded with the unit's values, or NULL. */
+static UnitOption *find_option(const StrList *own, const char *use, const UnitFile *file) {
+        _cleanup_(freep) char *then = variables_expand(use, own, &(StrList){ 0 });
+
         FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
                 _cleanup_(freep) char *line = xformat("%s=%s", option->name, option->value);
 
-                FOREACH_IN_ARRAY (const Release, release, record->releases, record->n_releases) {
-                        _cleanup_(freep) char *then = variables_expand(
-                                use, &release->variables.values, &(StrList){ 0 });
-
-                        if (streq(then, line))
-                                return option;
-                }
+                if (streq(then, line))
+                        return option;
         }
         return NULL;
 }
@@ -31,7 +28,9 @@ static void want(const ReleasesRecord *record, const Unit *unit, Folder *folder)
         _cleanup_(freep) char *prefix = xformat("%s ", service_name(unit->name).text);
         const Variables *variables = &folder->variables;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList own = { 0 };
 
+        values_of_content(record, unit->name, unit->options, &own);
         FOREACH_IN_ARRAY (char *, use, variables->uses.items, variables->uses.n_items) {
                 UnitOption *option;
 
@@ -39,7 +38,7 @@ static void want(const ReleasesRecord *record, const Unit *unit, Folder *folder)
                         continue;
                 if (!file)
                         must(unit_file_copy(unit->options, &file));
-                option = find_option(record, *use + strlen(prefix), file);
+                option = find_option(&own, *use + strlen(prefix), file);
                 if (!option) {
                         xstrlist_addf(&folder->warnings,
                                       "%s no longer has %s, and keeps what it has", unit->name,

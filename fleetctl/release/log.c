@@ -227,7 +227,7 @@ char *release_log_advise(const ReleaseLog *log, const char *heading) {
         else if (log->command)
                 (void)snprintf(advice.how, sizeof(advice.how),
                                "to finish it: %.600s; to take it back: fleetctl rollback UNIT...",
-                               log->command);
+                               advice_command(log->command));
         xbuf_printf(&text, "%s; ", heading);
         text_append_flat(&text, advice.how);
         return text.data;

@@ -4,6 +4,7 @@
  * of the changes and count as replicas. It is stored like an attached file. */
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
@@ -16,7 +17,7 @@
 
 static void append_word(Buf *out, const char *prefix, const char *word) {
         static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                    "-_./@+";
+                                    "-_./@+=:,";
 
         if (!word)
                 return;
@@ -37,16 +38,38 @@ static void name(Update *update, const char *set, Buf *command, Buf *request) {
         record->set = set && *set ? xstrdup(set) : NULL;
 }
 
+static bool can_be_read_again(const char *path) {
+        struct stat status;
+
+        return !begins_with(path, "/dev/") && stat(path, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+/* If values have come through a pipe, all are spelled out. */
+static void append_variables(Buf *out, const Options *options, const Folder *folder) {
+        const StrList *files = &options->var_files, *values = &options->vars;
+
+        FOREACH_IN_ARRAY (char *, path, files->items, files->n_items)
+                if (!can_be_read_again(*path))
+                        values = &folder->given;
+        for (size_t i = 0; values == &options->vars && i < files->n_items; i++)
+                append_word(out, " --var-file=", files->items[i]);
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items)
+                append_word(out, " --var ", *value);
+}
+
 void update_name_apply(Update *update, const Intent *intent) {
         _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
         const Options *options = &update->cli->options;
         const Folder *folder = &intent->folder;
 
-        xbuf_append_string(&command, "fleetctl apply");
+        xbuf_append_string(&command, "fleetctl");
+        append_word(&command, " --cluster=", options->cluster);
+        xbuf_append_string(&command, options->no_revert ? " apply --no-revert" : " apply");
         append_word(&command, options->prune && *options->prune ? " --prune=" : " --prune",
                     options->prune);
         append_word(&command, " --set=", options->set);
         append_word(&command, " --take-from=", options->take_from);
+        append_variables(&command, options, folder);
         append_word(&command, " ", intent->name);
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
@@ -309,6 +332,8 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
         if (update->record.kind != UPDATE_DEPLOY)
                 r = r ?: fetch(cli->client, &update->record, &update->description, diag);
         r = r ?: read_flags(&update->description.flags, &cli->options, diag);
+        if (update->record.kind == UPDATE_DEPLOY && update->record.by)
+                client_act_for(cli->client, update->record.by);
         cli->options.by = update->record.by;
         cli->options.set = update->record.set;
         if (r < 0 || update->description.secret)

@@ -48,6 +48,7 @@ static const Field release_fields[] = {
         { "at", MEMBER(Release, at_s) },
         { "by", MEMBER(Release, by) },
         { "commit", MEMBER(Release, commit) },
+        { "defaulted", MEMBER(Release, variables.defaulted) },
         { "deployable", MEMBER(Release, variables.deployable) },
         { "number", MEMBER(Release, number) },
         { "outcome", MEMBER_WORD(Release, outcome), FIELD_ALWAYS },
@@ -188,9 +189,16 @@ int release_append_commit(const Release *release, Buf *out) {
                           commit + n_digits);
 }
 
+const char *advice_command(const char *command) {
+        return strlen(command) <= ADVICE_COMMAND_MAX_BYTES
+                       ? command
+                       : "repeat the apply with all its flags but --canary";
+}
+
 bool releases_advise(const ReleasesRecord *record, const char *set, UpdateAdvice *ret_advice) {
         const Release *before = releases_complete(record, 0);
-        char rollback[UNIT_SET_MAX_BYTES + 64], to[32] = "", back[32] = "";
+        char rollback[UNIT_SET_MAX_BYTES + 192], to[32] = "", back[32] = "";
+        const char *program = record->command ?: "fleetctl";
         const bool has_way_back = before && before->number != record->to;
 
         if (record->services.n_items == 0 ||
@@ -202,13 +210,18 @@ bool releases_advise(const ReleasesRecord *record, const char *set, UpdateAdvice
                        record->outcome == RELEASE_CANARY ? "is waiting as a canary"
                                                          : "was interrupted");
 
-        (void)snprintf(rollback, sizeof(rollback), "fleetctl rollback --set=%s", set);
+        /* The way back must lead to the same cluster. */
+        if (!begins_with(program, "fleetctl --cluster=") || !strstr(program, " apply"))
+                program = "fleetctl apply";
+        (void)snprintf(rollback, sizeof(rollback), "%.*s rollback --set=%s",
+                       (int)(strstr(program, " apply") - program), program, set);
         if (!record->command)
                 (void)snprintf(to, sizeof(to), " --release=%" PRIu64, record->to);
         if (has_way_back && before != releases_complete(record, 1))
                 (void)snprintf(back, sizeof(back), " --release=%" PRIu64, before->number);
         (void)snprintf(ret_advice->how, sizeof(ret_advice->how), "to finish it: %.600s%s%s%s%s",
-                       record->command ?: rollback, to, has_way_back ? "; to take it back: " : "",
-                       has_way_back ? rollback : "", back);
+                       advice_command(record->command ?: rollback), to,
+                       has_way_back ? "; to take it back: " : "", has_way_back ? rollback : "",
+                       back);
         return true;
 }

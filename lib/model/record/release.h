@@ -144,5 +144,10 @@ typedef struct UpdateAdvice {
         char how[1024]; /* the commands that finish the update, and that undo it */
 } UpdateAdvice;
 
+enum { ADVICE_COMMAND_MAX_BYTES = 600 }; /* the longest command that advice quotes */
+
+/* The command, or if it is too long for advice, words in its place: a part of it would lack values. */
+const char *advice_command(const char *command);
+
 /* Fill in `ret_advice` and return true if the latest update was interrupted or waits as a canary. */
 bool releases_advise(const ReleasesRecord *record, const char *set, UpdateAdvice *ret_advice);

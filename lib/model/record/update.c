@@ -82,6 +82,7 @@ const Schema update_list_schema = { SCHEMA(UpdateList, list_fields),
 
 static const Field description_fields[] = {
         { "commit", MEMBER(UpdateDescription, commit) },
+        { "defaulted", MEMBER(UpdateDescription, variables.defaulted) },
         { "deployable", MEMBER(UpdateDescription, variables.deployable) },
         { "flags", MEMBER(UpdateDescription, flags) },
         { "secret", MEMBER(UpdateDescription, secret) },

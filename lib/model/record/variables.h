@@ -11,6 +11,7 @@ typedef struct Variables {
         StrList values;     /* "NAME=VALUE"; or "NAME" while a folder has no value for it */
         StrList deployable; /* the names that a deployment may set */
         StrList uses; /* "SERVICE OPTION=TEXT", unsubstituted, per use of a deployable variable */
+        StrList defaulted; /* the names that are not deployable, and that no flag has set */
 } Variables;
 DECLARE_RECORD(Variables, variables)
 

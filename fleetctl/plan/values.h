@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Decides the values of a folder's variables from its set's releases, so that none changes unasked
+ * (docs/reference/folder.md). Pure. */
+
+#include "fleetctl/plan/intent.h"
+
+/* Give the deployable variables that no flag has set their deployed values, and call
+ * variables_finish(). The intent must have its cluster. Sets `kept_from` and `kept_by_units`. */
+void values_finish(Intent *intent, const ReleasesRecord *releases, StrList *ret_faults);
+
+/* The same for the instances that scaled_adopt() has added since. */
+void values_finish_scaled(Intent *intent, const ReleasesRecord *releases);
+
+/* Append a warning for each variable that the last release was given, and that now has its default. */
+void values_find_reset(const Folder *folder, const ReleasesRecord *releases, StrList *ret_warnings);
+
+/* Append "NAME=VALUE" for each deployable variable whose value can be read from this content of a unit,
+ * by the uses that the releases have recorded. */
+void values_of_content(const ReleasesRecord *releases, const char *unit, const UnitFile *file,
+                       StrList *ret_values);
