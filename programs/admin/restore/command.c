@@ -23,7 +23,6 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/restore/peers.h"
 #include "programs/admin/restore/private.h"
 #include "programs/admin/state/facts.h"
 
@@ -329,10 +328,10 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
 
 /* Saves the other machines' addresses for succession.c: one of them may restore the store again. */
 static int note_peers(const Contents *contents, Diag *diag) {
-        _cleanup_(buf_done) Buf text = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
+        _cleanup_(buf_done) Buf text = buf_make(contents->n_machines * ADDRESS_BYTES + 1);
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < contents->n_machines && i < PEERS_MAX; i++)
+        for (size_t i = 0; r == 0 && i < contents->n_machines; i++)
                 if (contents->machines[i].address &&
                     address_is_reachable(contents->machines[i].address))
                         r = buf_printf(&text, "%s\n", contents->machines[i].address);

@@ -161,7 +161,7 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
         const bool is_forced = setup->options.is_forced;
         const BlockingStore *store = &former->place.blocking;
-        Peers peers = { 0 };
+        _cleanup_(peers_done) Peers peers = { 0 };
         const Peer *latest;
         int r;
 

@@ -4,9 +4,11 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/collections/array.h"
 #include "lib/base/env.h"
 #include "lib/pki/channel.h"
 #include "lib/pki/client.h"
@@ -16,6 +18,7 @@ enum {
         CONNECT_US = 2500 * US_PER_MS, /* long enough for TCP to resend a lost SYN */
         ANSWER_US = 10 * US_PER_S,     /* systemd may have to start the authority */
         POLL_MS = 100,
+        ROUND_MAX = 512, /* each call takes a descriptor */
         REPLY_MAX_BYTES = 4096,
 };
 
@@ -35,16 +38,25 @@ typedef struct Call {
 typedef struct Round {
         PkiSide *side; /* NULL without a pin */
         PkiMessage request;
-        Call calls[PEERS_MAX];
-        struct pollfd fds[PEERS_MAX];
+        Call calls[ROUND_MAX];
+        struct pollfd fds[ROUND_MAX];
 } Round;
 
+void peers_done(Peers *peers) {
+        free(peers->items);
+        *peers = (Peers){ 0 };
+}
+
 void peers_add(Peers *peers, const char *host, uint16_t port) {
-        if (!host || !address_is_reachable(host) || peers->n_items == PEERS_MAX)
+        if (!host || !address_is_reachable(host))
                 return;
         for (size_t i = 0; i < peers->n_items; i++)
                 if (streq(peers->items[i].host, host) && peers->items[i].port == port)
                         return;
+        if (peers->n_items == PEERS_MAX || ARRAY_RESERVE(peers->items, peers->n_items + 1) < 0) {
+                peers->n_left_out++;
+                return;
+        }
         peers->items[peers->n_items] = (Peer){ .port = port };
         (void)snprintf(peers->items[peers->n_items++].host, ADDRESS_BYTES, "%s", host);
 }
@@ -162,15 +174,26 @@ static int round_prepare(Round *round, const char *pin, const char *machine) {
         return r ?: pki_side_new(&round->side, key, certificate, pin);
 }
 
-int peers_ask(Peers *peers, const char *pin) {
+static void round_run(Round *round, Peers *part) {
         const uint64_t began_us = env_system_us();
+
+        for (size_t i = 0; i < part->n_items; i++)
+                call_begin(&round->calls[i], &round->fds[i], &part->items[i]);
+        while (round_turn(round, part, began_us))
+                continue;
+}
+
+int peers_ask(Peers *peers, const char *pin) {
         Round round = { 0 };
         const int r = pin && peers->n_items > 0 ? round_prepare(&round, pin, peers->machine) : 0;
 
-        for (size_t i = 0; r == 0 && i < peers->n_items; i++)
-                call_begin(&round.calls[i], &round.fds[i], &peers->items[i]);
-        while (r == 0 && peers->n_items > 0 && round_turn(&round, peers, began_us))
-                continue;
+        if (peers->n_left_out > 0)
+                (void)fprintf(
+                        stderr,
+                        "Warning: %zu more addresses are not asked whether the store was restored there; check that yourself\n",
+                        peers->n_left_out);
+        for (size_t i = 0; r == 0 && i < peers->n_items; i += ROUND_MAX)
+                round_run(&round, &(Peers){ peers->items + i, MIN(peers->n_items - i, ROUND_MAX) });
         (void)pki_side_free(round.side);
         pki_message_done(&round.request);
         return r < 0 ? -ENOMEM : 0;

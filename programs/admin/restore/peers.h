@@ -6,7 +6,7 @@
 #include "lib/base/address.h"
 #include "lib/base/macro.h"
 
-enum { PEERS_MAX = 512 }; /* each takes a descriptor */
+enum { PEERS_MAX = 8192 }; /* former machines count too, so the list could grow for ever */
 
 /* The result of connecting to a peer. */
 typedef enum PeerAnswer {
@@ -26,16 +26,21 @@ typedef struct Peer {
 
 /* A list of peers; zeroed is empty. */
 typedef struct Peers {
-        Peer items[PEERS_MAX];
+        Peer *items; /* owned */
         size_t n_items;
+        size_t n_left_out;   /* for lack of room or memory */
         const char *machine; /* borrowed: a machine ID for Peer.is_same_machine; or NULL */
 } Peers;
 
-/* Add a peer, unless it is listed, the list is full, or `host` is NULL or not a reachable address. */
+/* Free the list. */
+void peers_done(Peers *peers);
+
+/* Add a peer, unless it is listed, or `host` is NULL or not a reachable address. */
 void peers_add(Peers *peers, const char *host, uint16_t port);
 
-/* Ask all peers, for a few seconds at most. `pin` is the fingerprint of the machines' authority; if it
- * is NULL, only connect, without asking for the epoch. Returns 0 or -ENOMEM. */
+/* Ask all peers, for a few seconds per 512 at most, and warn of those that were left out. `pin` is the
+ * fingerprint of the machines' authority; if it is NULL, only connect, without asking for the epoch.
+ * Returns 0 or -ENOMEM. */
 int peers_ask(Peers *peers, const char *pin);
 
 /* The peer with the highest epoch, or NULL if none has reported one. */

@@ -160,5 +160,6 @@ int command_succession(int argc, char **argv, Diag *diag) {
                 r = ask(&search.peers, diag) ?: conclude(&search, &cluster, diag);
         }
         strlist_done(&search.own);
+        peers_done(&search.peers);
         return r == -EAGAIN ? SUCCESSION_EXIT_UNSURE : r;
 }

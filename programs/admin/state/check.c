@@ -24,7 +24,7 @@ enum { STORE_WAIT_US = 5 * US_PER_S };
 void state_look_for_original(const char *machine) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
-        Peers peers = { .machine = machine };
+        _cleanup_(peers_done) Peers peers = { .machine = machine };
         PkiCertificate own;
 
         if (!authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||

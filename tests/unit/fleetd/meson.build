@@ -14,6 +14,10 @@ test('fleetd join',
   executable('test-fleetd-join', 'test-join.c', dependencies: unit_test, link_with: join_parts),
   suite: 'unit', env: ['CK_FORK=no'])
 
+test('fleetd peers',
+  executable('test-fleetd-peers', 'test-peers.c', dependencies: unit_test, link_with: restore_parts, link_args: '-Wl,--wrap=connect'),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd members',
   executable('test-fleetd-members', 'test-members.c', dependencies: unit_test, link_with: members_parts),
   suite: 'unit', env: ['CK_FORK=no'])
