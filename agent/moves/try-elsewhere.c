@@ -116,7 +116,17 @@ static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {
         r = refusals_set(&agent->refused, unit->name, unit->assignment.generation, history.data);
         if (r == 0)
                 agent->on_refused(agent->userdata);
-        return r == -ENOSPC ? 0 : r;
+        if (r != -ENOSPC)
+                return r;
+
+        buf_clear(&history);
+        r = buf_printf(
+                &history,
+                "systemd gave it up, and it is not tried elsewhere, since this machine has refused %d units already; run 'systemctl restart fleet' there, and start it again",
+                REFUSALS_MAX);
+        if (r == 0)
+                agent_set_done(unit, unit->assignment.generation, history.data);
+        return r;
 }
 
 static void on_written(RegistryWrite *write, int status, int64_t revision) {

@@ -31,7 +31,6 @@ enum {
         LIMIT_US = WAIT_FOR_LIMIT_S * US_PER_S,
         PROGRESS_MAX_US = 5 * LIMIT_US, /* later progress does not extend a wait */
         ALONE_POLL_US = 500 * US_PER_MS,
-        NEEDED_MAX = 32, /* most needed units whose WaitFor= a unit inherits */
         STARTED_RETRY_MIN_US = 200 * US_PER_MS,
         STARTED_RETRY_MAX_US = 10 * US_PER_S,
 };
@@ -265,8 +264,7 @@ static int read_unit(const AgentUnit *unit, StrList *needed, StrList *ret_names)
         r = wait_for_read(file, unit->name, ret_names);
         if (r == 0)
                 r = unit_needs(file, unit->name, &needs);
-        for (size_t i = 0; r == 0 && i < needs.to_start.n_items && needed->n_items < NEEDED_MAX;
-             i++) {
+        for (size_t i = 0; r == 0 && i < needs.to_start.n_items; i++) {
                 const AgentUnit *other = agent_find_meant(unit->agent, needs.to_start.items[i]);
 
                 if (other)

@@ -279,8 +279,29 @@ START_TEST(test_chain_with_a_late_boot) {
 }
 END_TEST
 
+START_TEST(test_wait_for_is_inherited_from_many_units) {
+        _cleanup_(buf_done) Buf text = buf_make(4096);
+
+        begin();
+        ck_assert_int_eq(buf_append_string(&text, ON(1) "[Unit]\n"), 0);
+        for (unsigned i = 1; i <= 33; i++) {
+                char name[32];
+
+                (void)snprintf(name, sizeof(name), "needed%u.service", i);
+                sim_submit(&sim, name, i < 33 ? ON(1) : WEB, JOB_STATE_LOADED);
+                ck_assert_int_eq(buf_printf(&text, "Requires=%s\n", name), 0);
+        }
+        rig_run_ms(&sim.rig, 5000);
+        start(web, text.data);
+        sim_wait_state(&sim, 1, web, "waits for db.service", 5000);
+        ck_assert_uint_eq(web_starts(), 0);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_first_start_waits_without_limit,
+        const TTest *const tests[] = { test_wait_for_is_inherited_from_many_units,
+                                       test_first_start_waits_without_limit,
                                        test_first_start_stays_the_first,
                                        test_boot_waits_two_minutes,
                                        test_version_without_a_restart_has_started,

@@ -25,6 +25,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/host/files/guard.h"
 #include "lib/host/systemd/state.h"
@@ -182,8 +183,15 @@ void systemd_hold(Host *base, const char *name) {
         Hold *hold;
 
         if (unit_name_check(name, NULL) < 0 || !systemd_name_can_be_loaded(name) ||
-            (host->is_bus && host->holds.n_nodes >= BUS_HOLDS_MAX))
+            hold_find(host, name))
                 return;
+        if (host->is_bus && host->holds.n_nodes >= BUS_HOLDS_MAX) {
+                log_unit(
+                        LOG_WARNING, name,
+                        "Another unit may start it too early: over a message bus, fleet can delay only %d starts at a time",
+                        BUS_HOLDS_MAX);
+                return;
+        }
         hold = hash_map_put_new(&host->holds, name, sizeof(*hold));
         if (hold &&
             (host->holds.n_nodes <= UNASKED_HOLDS_MAX || !unit || systemd_unit_is_down(unit)))

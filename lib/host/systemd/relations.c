@@ -6,15 +6,14 @@
  * Each property takes a call, because GetAll makes systemd search its directories of unit files. There
  * is one call at a time, and none while systemd has many of our jobs, so no start is slowed down. */
 
-#include <sys/param.h>
-
 #include "lib/base/collections/foreach.h"
+#include "lib/base/log.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/directive.h"
 
 enum {
-        RELATED_MAX = 32, /* names per list; a unit that is left out lists this one in turn */
+        RELATED_MAX_BYTES = 8192, /* of one list, which goes into each report of the unit */
         BUSY_JOBS = 16,
 };
 
@@ -67,12 +66,22 @@ static void forget_unit(SystemdReading *reading) {
                 strlist_done(&reading->found[i]);
 }
 
-/* Sorts the names, and joins the first RELATED_MAX. Returns NULL if there are none, or no memory. */
-static char *join_first(StrList *names) {
+/* Sorts the names, and joins as many as fit. Returns NULL if there are none, or no memory. */
+static char *join_first(const char *unit, StrList *names) {
         StrList first = *names;
+        size_t n_bytes = 0;
 
         strlist_sort(names);
-        first.n_items = MIN(first.n_items, RELATED_MAX);
+        for (first.n_items = 0; first.n_items < names->n_items; first.n_items++) {
+                n_bytes += strlen(names->items[first.n_items]) + 1;
+                if (n_bytes > RELATED_MAX_BYTES)
+                        break;
+        }
+        if (first.n_items < names->n_items)
+                log_unit(
+                        LOG_WARNING, unit,
+                        "Only %zu of %zu related units are reported, so an update of the others may restart it twice; group them with a target",
+                        first.n_items, names->n_items);
         return first.n_items > 0 ? strlist_join(&first, " ") : NULL;
 }
 
@@ -83,7 +92,7 @@ static void end_unit(HostSystemd *host) {
 
         if (entry) {
                 for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
-                        relations.names[i] = join_first(&reading->found[i]);
+                        relations.names[i] = join_first(reading->name, &reading->found[i]);
                 host_entry_set_relations(&host->base, entry, &relations);
         }
         forget_unit(reading);
@@ -100,7 +109,7 @@ static void on_property(HostSystemd *host, sd_bus_message *reply) {
                 const HostOrigin *origin = host_origin_of(&host->base, name);
 
                 if (host_entry_find(&host->base, name))
-                        (void)strlist_add(found, origin ? origin->unit.name : name);
+                        (void)strlist_add_once(found, origin ? origin->unit.name : name);
         }
         reading->property = next_property(reading->property);
         /* Give up on an error, except for Upholds=, which systemd has only since version 249. */

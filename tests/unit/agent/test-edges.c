@@ -2,6 +2,7 @@
 
 /* Exact times of the agent, and turns of events that stories rarely take. */
 
+#include "agent/core/feature.h"
 #include "lib/registry/write.h"
 #include "tests/unit/agent/fixture.h"
 #include "tests/unit/fault.h"
@@ -173,8 +174,25 @@ START_TEST(test_falls_between_two_looks) {
 }
 END_TEST
 
+START_TEST(test_the_layout_has_room_for_any_number_of_features) {
+        enum { N = 100 };
+        static const AgentFeature feature = { .agent_bytes = 8 };
+        const AgentFeature *features[N + 1] = { 0 };
+        AgentOffsets offsets[N];
+        size_t n_bytes;
+
+        for (size_t i = 0; i < N; i++)
+                features[i] = &feature;
+        n_bytes = agent_layout(features, false, offsets);
+        ck_assert_uint_ge(offsets[0].in_agent, sizeof(Agent) + sizeof(offsets));
+        for (size_t i = 0; i < N; i++)
+                ck_assert_uint_eq(offsets[i].in_agent, n_bytes - (N - i) * 8);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_the_layout_has_room_for_any_number_of_features,
                 test_margins_of_an_exclusive_unit,
                 test_exclusive_unit_ends_before_its_deadline,
                 test_new_request_begins_the_back_off_anew,

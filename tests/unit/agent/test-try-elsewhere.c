@@ -2,6 +2,8 @@
 
 /* Units that are tried on other machines when systemd gives them up. */
 
+#include <stdio.h>
+
 #include "tests/unit/agent/fixture.h"
 #include "tests/unit/fault.h"
 
@@ -115,8 +117,23 @@ START_TEST(test_units_that_are_not_tried_elsewhere) {
 }
 END_TEST
 
+START_TEST(test_a_full_list_of_refusals_is_the_reason) {
+        char other[32];
+
+        begin(1, TRIED DIES);
+        for (unsigned i = 0; i < REFUSALS_MAX; i++) {
+                rig_run_ms(&sim.rig, 10000);
+                (void)snprintf(other, sizeof(other), "u%u.service", i);
+                sim_submit(&sim, other, TRIED DIES, JOB_STATE_LAUNCHED);
+        }
+        sim_wait_state(&sim, 0, other, "has refused 64 units already", 20000);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_three_tries_per_request,
+        const TTest *const tests[] = { test_a_full_list_of_refusals_is_the_reason,
+                                       test_three_tries_per_request,
                                        test_tries_outlive_daemons,
                                        test_try_with_a_lost_answer_counts_once,
                                        test_given_up_later,

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/log.h"
 #include "lib/host/systemd/private.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/fake-private.h"
@@ -283,8 +284,34 @@ START_TEST(test_unload_does_not_wait_for_probes) {
 }
 END_TEST
 
+static unsigned n_warnings;
+
+static void count_warnings(int priority, const LogSubject *subject, const char *text) {
+        (void)subject;
+        n_warnings += priority == LOG_WARNING && strstr(text, "too early");
+}
+
+START_TEST(test_a_hold_beyond_the_limit_of_the_bus_is_logged) {
+        Harness *harness = open_on_a_bus();
+
+        log_set_sink(count_warnings);
+        log_set_max_priority(LOG_WARNING);
+        for (unsigned i = 1; i <= 65; i++) {
+                char name[32];
+
+                (void)snprintf(name, sizeof(name), "u%u.service", i);
+                host_hold(harness->host, name);
+                host_hold(harness->host, "u1.service");
+                ck_assert_uint_eq(n_warnings, i > 64);
+        }
+        log_set_sink(NULL);
+        harness_close(harness);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_a_hold_beyond_the_limit_of_the_bus_is_logged,
                 test_message_bus_as_second_way,
                 test_private_socket_comes_first,
                 test_back_off_from_systemd,

@@ -2,6 +2,9 @@
 
 /* When the host reads how its units depend on each other, and when a batch delays their stops. */
 
+#include <stdio.h>
+
+#include "lib/base/log.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/harness.h"
 
@@ -83,8 +86,43 @@ START_TEST(test_units_stop_although_their_barrier_is_refused) {
 }
 END_TEST
 
+static unsigned n_warnings;
+
+static void count_warnings(int priority, const LogSubject *subject, const char *text) {
+        (void)subject;
+        n_warnings += priority == LOG_WARNING && strstr(text, "Only 32 of 33");
+}
+
+START_TEST(test_many_relations_are_reported_or_logged) {
+        for (int width = 2; width <= 242; width += 240) {
+                _cleanup_(buf_done) Buf text = buf_make(65536);
+                Harness *harness = harness_open(HARNESS_VIRTUAL);
+                const size_t n_fitting = width == 2 ? 33 : 32;
+                char name[256];
+
+                log_set_sink(count_warnings);
+                log_set_max_priority(LOG_WARNING);
+                ck_assert_int_eq(buf_printf(&text, "%s[Unit]\n", plain), 0);
+                for (int i = 0; i < 33; i++) {
+                        (void)snprintf(name, sizeof(name), "%0*d.service", width, i);
+                        ck_assert_int_eq(do_load(harness, name, plain), 0);
+                        ck_assert_int_eq(buf_printf(&text, "Requires=%s\nPartOf=%s\n", name, name),
+                                         0);
+                }
+                ck_assert_int_eq(do_load(harness, "web.service", text.data), 0);
+                ck_assert_int_eq(do_start(harness, "web.service"), 0);
+                ck_assert_uint_eq(strlen(related(harness, "web.service", HOST_NEEDS)) + 1,
+                                  n_fitting * (strlen(name) + 1));
+                ck_assert_int_eq(n_warnings > 0, n_fitting < 33);
+                log_set_sink(NULL);
+                harness_close(harness);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_many_relations_are_reported_or_logged,
                 test_relations_name_only_units_of_fleet_and_follow_the_file,
                 test_a_new_daemon_reads_them_again,
                 test_stops_of_one_turn_wait_for_their_barrier,
