@@ -92,7 +92,8 @@ static bool engine_set_up(void) {
 
 /* Fails the verification if a CRL lists a certificate of the chain. OpenSSL's own check is not used:
  * it demands a current CRL of every authority. A CRL is trusted for being in the CA file, like the
- * authorities, so its signature is not checked. */
+ * authorities, so its signature is not checked. As in lib/pki/crl-check.c, every entry revokes:
+ * removeFromCRL has a meaning only in a delta CRL, and fleet does not combine lists. */
 static bool check_crls(X509_STORE_CTX *verification, const STACK_OF(X509_CRL) * crls) {
         const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(verification);
 
@@ -103,7 +104,7 @@ static bool check_crls(X509_STORE_CTX *verification, const STACK_OF(X509_CRL) * 
                         X509_REVOKED *entry;
 
                         if (X509_CRL_get0_by_cert(sk_X509_CRL_value(crls, i), &entry,
-                                                  certificate) != 1)
+                                                  certificate) == 0)
                                 continue;
                         X509_STORE_CTX_set_current_cert(verification, certificate);
                         X509_STORE_CTX_set_error_depth(verification, depth);
