@@ -250,6 +250,12 @@ static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrLi
         const Flag *flag;
 
         flag = flag_find(parse, name, n_bytes, is_short);
+        /* As in "-n50". Only a number may follow the letter, so a mistyped "-name" stays an error. */
+        if (!flag && is_short && isdigit((unsigned char)name[1])) {
+                flag = flag_find(parse, name, 1, true);
+                flag = flag && flag->kind != FLAG_BOOL ? flag : NULL;
+                value = name + 1;
+        }
         if (!flag)
                 return flag_unknown(parse, word, (size_t)(name - word) + n_bytes, diag);
 
