@@ -157,9 +157,19 @@ char *machines_find_former(Client *client, const char *word) {
 
 int machines_note_former(Client *client, const char *word, int error, Diag *diag) {
         _cleanup_(freep) char *id = error == -ENXIO ? machines_find_former(client, word) : NULL;
+        _cleanup_(page_done) Page present = { 0 };
+        const Machine *renamed;
 
         if (!id)
                 return error;
+        (void)client_list(client, LIST_MACHINES_AND_FACTS,
+                          (ListScope){ .machines = &(StrList){ &id, 1 } }, &present, &(Diag){ 0 });
+        renamed = page_find_machine(&present, id);
+        if (renamed)
+                return diag_set(
+                        diag, error,
+                        "no machine is called %.100s; the one that had this name is now %s: use that name",
+                        word, machine_name(id, machine_hostname(renamed), false).text);
         return diag_set(
                 diag, error,
                 "no machine is called %.100s; it was lost or has left, and its units have moved if they could. See: fleetctl why %.100s",

@@ -76,6 +76,7 @@ static int read_machines(Maintenance *maintenance, const char *route) {
 
 int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         const Count *parallel = &cli->options.parallel;
+        Deadline deadline;
         int r;
 
         if (parallel->is_given &&
@@ -92,7 +93,10 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         maintenance->next_probe = deadline_begin(PROBE_MS);
         maintenance->operations.timeout_ms = maintenance->answer_ms =
                 ANSWER_FACTOR * cli->options.request_timeout_ms;
-        r = read_machines(maintenance, route);
+        deadline = deadline_begin(maintenance->answer_ms + maintenance->lookup_ms);
+        do
+                r = read_machines(maintenance, route);
+        while ((r == -EAGAIN || r == -ETIME) && deadline_pause(&deadline));
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++) {
                 const char *word = cli->args.items[i];
 

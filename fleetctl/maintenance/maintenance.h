@@ -20,6 +20,7 @@ typedef struct Maintenance {
         const Options *options; /* borrowed */
         OperationsClient operations;
         uint64_t answer_ms; /* how long the leader or another daemon may take to answer a request */
+        uint64_t lookup_ms; /* further time for the store in maintenance_begin(); set before that */
         Page machines;      /* all machines that an argument can name */
         StrList chosen;     /* IDs of the machines that the arguments select */
         StrList named;      /* the IDs in `chosen` that were named, not matched by a pattern */

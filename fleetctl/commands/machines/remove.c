@@ -479,13 +479,14 @@ static int run(Cli *cli) {
         int r;
 
         cli->args = (StrList){ 0 };
+        /* The removal of another machine may just have restarted the store. */
+        self.maintenance.lookup_ms = RESTART_MS;
         r = maintenance_begin(&self.maintenance, cli, "drains");
         if (r != EXIT_OK)
                 return r;
         self.client = cli->client;
-        /* Retry, because the removal of another machine may just have restarted the store. */
-        for (const Deadline deadline = answer_deadline(&self);
-             (r = find(&self, words.items[0])) == -EAGAIN && deadline_pause(&deadline);)
+        for (const Deadline deadline = deadline_begin(self.maintenance.answer_ms + RESTART_MS);
+             (r = find(&self, words.items[0])) < 0 && deadline_retries(&deadline, r);)
                 key_list_done(&self.keys);
         if (r < 0)
                 return maintenance_fail(&self.maintenance, "looking for the machine", NULL, r);

@@ -46,6 +46,22 @@ class Care(CommandTest):
         self.fails("drain web1", "too old")
         self.assertEqual(self.sent("PUT"), [])
 
+    def test_a_former_name_leads_to_the_present_one(self):
+        self.cluster.history = lambda _query: [{"kind": "member", "machine": self.ids[0], "machineID": self.ids[0], "revision": 3}]
+        self.fails("drain old", "the one that had this name is now web1")
+        del self.cluster.machines[0]
+        self.fails("drain old", "it was lost or has left")
+
+    def test_remove_looks_for_its_machine_until_the_store_is_back(self):
+        self.serve("keys", {})
+        self.cluster.trouble.update({("GET", V1 + path): ["503"] * 8 for path in ("machines", "keys")})
+        self.fails("--request-timeout=0.1 remove nobody", "no machine is called nobody")
+
+    def test_exec_takes_no_unit_whose_name_only_begins_alike(self):
+        self.cluster.states = [{"name": "web2.service", "machineID": self.ids[2], "systemdSubState": "running"}]
+        for word in "web", "web.service", "web@1":
+            self.fails(f"exec {word} true", "no running")
+
     def test_drained_machines_are_named_beside_the_table(self):
         table = self.run_raw("list-machines").stdout
         self.cluster.machines[1]["drained"] = True
