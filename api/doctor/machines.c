@@ -9,6 +9,11 @@
 
 /* Machines and their daemons */
 
+/* Are all of its keys revoked, as by fleetctl remove? */
+static bool is_removed(const DoctorView *view, const char *id) {
+        return strlist_has(&view->revoked, id) && !strlist_has(&view->admitted, id);
+}
+
 static void check_absent(Findings *findings, const DoctorView *view, const DoctorMachine *machine) {
         if (machine->is_retained)
                 findings_add(
@@ -31,7 +36,7 @@ static void check_absent(Findings *findings, const DoctorView *view, const Docto
                         "bring it back, or give the units another machine that fits",
                         "the machine is not there, and %zu units that fit nowhere else stay scheduled to it",
                         machine->n_singles);
-        else if (machine->n_assignments > 0)
+        else if (machine->n_assignments > 0 && !is_removed(view, machine->id))
                 findings_add(
                         findings, machine->id, NULL,
                         "the machine is not there; %zu global unit%s %s scheduled to it until it is back, or for an hour",
@@ -68,9 +73,7 @@ static void check_losses(Findings *findings, const DoctorView *view) {
         FOREACH_IN_ARRAY (const Event, loss, view->losses, view->n_losses) {
                 const DoctorMachine *machine = doctor_machine(view, loss->machine);
 
-                /* Skip a machine whose keys are all revoked: fleetctl remove has removed it. */
-                if (strlist_has(&view->revoked, loss->machine) &&
-                    !strlist_has(&view->admitted, loss->machine))
+                if (is_removed(view, loss->machine))
                         continue;
                 if (!machine || (!machine->is_retained && machine->n_assignments == 0))
                         findings_add(
