@@ -202,6 +202,15 @@ class Overviews(Watching):
         wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep \(other versions in web@.service\) +shop.test\n\+ web@\* 2/2 +mixed ")
         home.fleetctl("apply", "--canary=1", "--var", "PROGRAM=/bin/../bin/sleep", "shop").ok()
         wait_match(lambda: browser.text("#problems"), r"\Aset shop\s+update stopped\s+update \d+ .* after its canaries")
+
+        # A domain is a filter, and goes with the last instance that has it.
+        home.exec("tmux", "-L", "sets", "send-keys", "/shop.test", "Enter").ok()
+        wait_for(lambda: "web@*" in (text := screen()) and "other.service" not in text, what="only the domain's set is shown")
+        (folder / "web@.service").write_text(service(fleet_lines=["Instances=2", "Port=800%i", "Domain=n%i.shop.test"]))
+        home.fleetctl("apply", "--var", "PROGRAM=none", "shop").ok()
+        wait_match(screen, r"^set shop .*n2.shop.test")
+        home.fleetctl("scale", "web@*=1").ok()
+        wait_match(screen, r"^set shop .* n1.shop.test$")
         self.assertEqual(browser.exceptions, [])
 
     def test_the_page_serves_no_stranger(self):

@@ -26,6 +26,7 @@ test('builtin oom',
   executable('test-builtin-oom', 'test-oom.c', sqlite_file, sqlite_sources,
     c_args: sqlite_file_args,
     dependencies: [unit_test, sqlite],
+    link_args: '-Wl,--wrap=sqlite3_step',
     link_with: [builtin, store, loop, base],
     include_directories: root),
   suite: 'contract', timeout: 120, depends: [sqlite_module, sqlite_fault])

@@ -7,6 +7,7 @@
  */
 
 #include <errno.h>
+#include <sqlite3.h>
 #include <stdio.h>
 
 #include "lib/builtin-store/maintenance.h"
@@ -227,6 +228,26 @@ START_TEST(test_oom_requests) {
 }
 END_TEST
 
+static const char *unreadable; /* the statement that gets an I/O error, or NULL */
+
+int __real_sqlite3_step(sqlite3_stmt *statement);
+int __wrap_sqlite3_step(sqlite3_stmt *statement);
+int __wrap_sqlite3_step(sqlite3_stmt *statement) {
+        return streq_optional(unreadable, sqlite3_sql(statement)) ? SQLITE_IOERR
+                                                                  : __real_sqlite3_step(statement);
+}
+
+START_TEST(test_a_check_that_cannot_read_the_revisions_fails) {
+        SqliteSummary summary;
+
+        engine->close(make_file());
+        ck_assert_int_eq(engine->check(file.path, on_finding, NULL, &summary, NULL), 1);
+        unreadable = "SELECT max(id) FROM change";
+        ck_assert_int_eq(engine->check(file.path, on_finding, NULL, &summary, NULL), -EIO);
+        unreadable = NULL;
+}
+END_TEST
+
 int main(void) {
         Suite *suite = suite_create("sqlite-oom");
         TCase *cases = tcase_create("sqlite-oom");
@@ -238,6 +259,7 @@ int main(void) {
         tcase_add_loop_test(cases, test_commands, 0, ELEMENTSOF(commands));
         tcase_add_loop_test(cases, test_care, 0, ELEMENTSOF(uses));
         tcase_add_test(cases, test_oom_requests);
+        tcase_add_test(cases, test_a_check_that_cannot_read_the_revisions_fails);
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
         srunner_run_all(runner, CK_NORMAL);
