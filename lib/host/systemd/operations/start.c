@@ -16,19 +16,33 @@
  * may have other content loaded than the file. A start then has systemd reload first, so that it never
  * runs the old content under the new hash. timer.c says why timers need the same. */
 
+#include "lib/host/files/unit-directory.h"
 #include "lib/host/systemd/steps.h"
 #include "lib/unit/active-state.h"
+
+/* systemd stops a unit with StopWhenUnneeded= as soon as it is active, unless another unit needs it.
+ * Its check cannot pass then, but the start has not failed. */
+static bool is_unneeded(const SystemdOp *op, const HostUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return STREQ_ANY(unit->active, "deactivating", "inactive") &&
+               unit_directory_parse(&systemd_of_op(op)->directory, unit->name, &file) == 0 &&
+               unit_file_is_true(file, "Unit", "StopWhenUnneeded");
+}
 
 static void on_check(LoopTimer *timer) {
         SystemdOp *op = container_of(timer, SystemdOp, proof);
         HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
         const HostUnit *unit = host_entry_unit(&host->base, name);
+        bool may_stop;
 
         systemd_checks_read(host, name);
-        if (unit && active_state_is_up(unit->active))
+        may_stop = unit && is_unneeded(op, unit);
+        if (unit &&
+            (active_state_is_up(unit->active) || (may_stop && streq(unit->active, "inactive"))))
                 host_op_end(&op->base, 0, NULL);
-        else if (!unit || !systemd_checks_is_starting(host, name) ||
+        else if (!unit || !(may_stop || systemd_checks_is_starting(host, name)) ||
                  unit->n_auto_restarts != op->n_auto_restarts)
                 systemd_explain(op, "failed");
         else if (loop_now_us(host->base.loop) >= op->proof_until_us)
