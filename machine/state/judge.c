@@ -67,7 +67,7 @@ static StateVerdict judge_rest(const StateFacts *facts) {
         if (facts->is_restoring)
                 return VERDICT_RESTORE_UNFINISHED;
         if (facts->is_joining)
-                return VERDICT_JOIN_UNFINISHED;
+                return facts->was_restored ? VERDICT_FORMER_MEMBER : VERDICT_JOIN_UNFINISHED;
         return facts->is_replacing ? VERDICT_REPLACEMENT_UNFINISHED : VERDICT_SOUND;
 }
 
@@ -121,7 +121,9 @@ static const struct Explanation {
         [VERDICT_SECRETS_KEY_DAMAGED] = { DAMAGED,
                                           "run 'fleetd secrets-key import' here, with that file of another machine as its input. If all lack the key, import your copy of a former one, or set the secrets again" },
         [VERDICT_JOIN_UNFINISHED] = { "it has the keys of the authorities, but is no member of the store",
-                                      "repeat the 'fleetd join --store' that was interrupted here. If the store was restored since this machine was a member, run 'fleetd follow ADDRESS' here" },
+                                      "repeat the 'fleetd join --store' that was interrupted here." },
+        [VERDICT_FORMER_MEMBER] = { "it has the keys of the authorities, but is no member of the store, which has been restored",
+                                    "run 'fleetd follow ADDRESS' here, with the address of a member. To make it a member, run 'fleetd join --store' afterwards" },
         [VERDICT_RESTORE_UNFINISHED] = { "'fleetd restore' has not finished",
                                          "repeat that command here" },
         [VERDICT_REPLACEMENT_UNFINISHED] = { "the authorities are being replaced, and the former ones still count",

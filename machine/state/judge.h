@@ -26,6 +26,7 @@ typedef enum StateVerdict {
         VERDICT_OTHER_ADDRESS,
         VERDICT_SECRETS_KEY_DAMAGED,
         VERDICT_JOIN_UNFINISHED, /* from here on: a command was interrupted, or needs another */
+        VERDICT_FORMER_MEMBER,
         VERDICT_RESTORE_UNFINISHED,
         VERDICT_REPLACEMENT_UNFINISHED,
         VERDICT_SOUND,
@@ -70,7 +71,8 @@ typedef struct StateFacts {
         bool is_member_elsewhere; /* no interface has the member's address */
 
         /* Commands that have not finished. */
-        bool is_joining; /* it has a store member's keys, but is not listed as a member */
+        bool is_joining;   /* it has a store member's keys, but is not listed as a member */
+        bool was_restored; /* the cluster has had a restore */
         bool is_restoring, is_replacing;
 
         /* What the store and the authority have said. */

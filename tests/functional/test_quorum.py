@@ -89,6 +89,20 @@ class Procedures(RecoveryTest):
         wait_for(lambda: not (m1.root / "var/lib/fleet/pki/etcd.env").exists(), 120, "the former member has retired")
         self.assertEqual(m2.fleetctl("list-machines", "--no-legend", "--fields=hostname").ok().split(), ["m2"])
 
+    def test_a_former_member_with_a_quorum_of_its_own_is_told_to_follow(self):
+        m1, m2 = self.begin(2, "--replicated")
+        path = re.search(r"Wrote /(\S+):", m1.exec("fleetd", "backup", timeout_s=SLOW_S).ok())[1]
+        wait_for((m2.root / path).exists, 60, "m2 has a copy of the backup")
+        m1.power_off()
+        m2.exec("fleetd", "restore", "--replicated", timeout_s=SLOW_S).ok()
+        m1.power_on()
+        wait_for(lambda: "so the one here is closed" in m1.journal(), 90, "m1 has heard of the restore")
+
+        join = "fleetd", "join", "--store", "--timeout=60s", *store_arguments(m2.fleetctl("--request-timeout=30", "create-token", "--store").ok())
+        advice = re.search(r"was restored .*: run '(fleetd follow \S+)' here", m1.exec(*join, timeout_s=SLOW_S).err)
+        m1.exec(*advice[1].split(), timeout_s=SLOW_S).ok()
+        self.assertIn("promoted the learner", m1.exec(*join, timeout_s=SLOW_S).ok())
+
     def test_a_dropped_member_returns_with_its_local_data(self):
         m1, m2 = self.begin(2, "--replicated")
         arguments = store_arguments(m1.fleetctl("--request-timeout=30", "create-token", "--store").ok())

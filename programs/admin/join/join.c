@@ -465,6 +465,25 @@ static bool has_keys_of_store(const Setup *setup, const Join *join) {
                (known.epoch == 0 || cluster_record_member(&known, setup->identity.machine));
 }
 
+/* Refuses if the store was restored since this machine was one of its members. Its etcd then belongs
+ * to the former store, and a join would wait for that in vain. */
+static int check_epoch(const Setup *setup, const Join *join, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(join_done) Join probe = { 0 };
+
+        if (!join->has_member || join->credentials != CREDENTIALS_VALID ||
+            join->listed == LISTED_YES || setup->options.is_forced ||
+            ask(setup, &probe, (PkiRequest){ 0 }, &(Diag){ 0 }) < 0)
+                return 0;
+        (void)cluster_record_load(&known, NULL);
+        if (strtoull(pki_message_get(&probe.grant.reply, "epoch") ?: "0", NULL, 10) <= known.epoch)
+                return 0;
+        return diag_set(
+                diag, -EALREADY,
+                "the store was restored since this machine was a member: run 'fleetd follow %s' here, then repeat this command",
+                setup->options.authority);
+}
+
 static int obtain(Setup *setup, Join *join, Diag *diag) {
         int r;
 
@@ -474,7 +493,7 @@ static int obtain(Setup *setup, Join *join, Diag *diag) {
                 read_own_settings(join);
         join->listed = find_token(&join->token);
         join->uses_builtin = configure_uses_builtin(setup);
-        r = check_machine(setup, join, diag);
+        r = check_machine(setup, join, diag) ?: check_epoch(setup, join, diag);
         if (r < 0)
                 return r;
         if (join->credentials != CREDENTIALS_VALID || !join->settings.text ||

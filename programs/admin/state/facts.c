@@ -229,6 +229,7 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
                                 state_is_path(STATE_MACHINE_CERTIFICATE, config->store_certfile));
         facts->is_replacing = texts.of[STATE_AUTHORITY_REPLACED_PIN];
         facts->is_restoring = is_restore_unfinished(cluster.epoch);
+        facts->was_restored = cluster.epoch > 0;
         facts->is_joining = cluster.n_members > 0 && !cluster_record_member(&cluster, machine) &&
                             !strlist_has(&cluster.removed, machine) && authority_is_here();
         if (facts->has_authority && !is_changing)
