@@ -555,8 +555,32 @@ START_TEST(test_a_machine_that_was_just_lost_is_named) {
 }
 END_TEST
 
+START_TEST(test_a_removed_machine_with_global_units_is_not_named) {
+        static const char text[] = "[X-Fleet]\nGlobal=true\n";
+
+        for (unsigned revoked_s = 0; revoked_s < 2; revoked_s++) {
+                char hash[UNIT_HASH_BYTES], key[128], value[256];
+                _cleanup_(freep) char *body = NULL;
+                Fixture *f = healthy();
+
+                unit_text_hash(text, strlen(text), hash);
+                (void)snprintf(key, sizeof(key), "/fleet/file/%s", hash);
+                put(f, key, text);
+                (void)snprintf(value, sizeof(value),
+                               "{\"desired\":\"launched\",\"file\":\"%s\",\"generation\":4}", hash);
+                put(f, "/fleet/unit/g.service", value);
+                put(f, "/fleet/schedule/gone/g.service", value);
+                put_key(f, 1, "gone", revoked_s);
+                body = doctor(f);
+                ck_assert_msg(!strstr(body, "until it is back") == (revoked_s > 0), "%s", body);
+                fixture_free(f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_a_removed_machine_with_global_units_is_not_named,
                 test_healthy,
                 test_finished_job,
                 test_finished_job_with_new_content,

@@ -47,7 +47,7 @@ class Care(CommandTest):
         self.assertEqual(self.sent("PUT"), [])
 
     def test_a_former_name_leads_to_the_present_one(self):
-        self.cluster.history = lambda _query: [{"kind": "member", "machine": self.ids[0], "machineID": self.ids[0], "revision": 3}]
+        self.cluster.history = lambda _query: [{"event": "member", "atMs": 1000, "hostname": "old", "machineID": self.ids[0], "revision": 3}]
         self.fails("drain old", "the one that had this name is now web1")
         del self.cluster.machines[0]
         self.fails("drain old", "it was lost or has left")
@@ -60,7 +60,7 @@ class Care(CommandTest):
     def test_exec_takes_no_unit_whose_name_only_begins_alike(self):
         self.cluster.states = [{"name": "web2.service", "machineID": self.ids[2], "systemdSubState": "running"}]
         for word in "web", "web.service", "web@1":
-            self.fails(f"exec {word} true", "no running")
+            self.fails(f"exec {word} true", f"No service or container {word} is running")
 
     def test_drained_machines_are_named_beside_the_table(self):
         table = self.run_raw("list-machines").stdout

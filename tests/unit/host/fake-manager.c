@@ -272,14 +272,25 @@ static unsigned number_of(const FakeUnit *unit, const char *setting, unsigned ot
         return line ? (unsigned)strtoul(line + strlen(setting), NULL, 10) : otherwise;
 }
 
-/* The unit that the file's first line with this key names, and one of the machine's own. */
+/* One unit of the machine's own, and those that the file's lines with this key name, one each. */
 static void do_get_related(const FakeUnit *unit, sd_bus_message *call, const char *key) {
-        _cleanup_(freep) char *prefix = text_format("\n%s=", key), *name = NULL;
-        const char *line = unit->text ? strstr(unit->text, prefix) : NULL;
+        _cleanup_(freep) char *prefix = text_format("\n%s=", key);
+        sd_bus_message *reply;
 
-        if (line)
-                name = strndup(line + strlen(prefix), strcspn(line + strlen(prefix), "\n"));
-        fake_answer(unit->systemd, call, "v", "as", name ? 2 : 1, "sysinit.target", name);
+        ck_assert_int_ge(sd_bus_message_new_method_return(call, &reply), 0);
+        ck_assert_int_ge(sd_bus_message_open_container(reply, 'v', "as"), 0);
+        ck_assert_int_ge(sd_bus_message_open_container(reply, 'a', "s"), 0);
+        ck_assert_int_ge(sd_bus_message_append(reply, "s", "sysinit.target"), 0);
+        for (const char *line = unit->text ?: ""; (line = strstr(line, prefix));) {
+                _cleanup_(freep) char *name = NULL;
+
+                line += strlen(prefix);
+                name = strndup(line, strcspn(line, "\n"));
+                ck_assert_int_ge(sd_bus_message_append(reply, "s", name), 0);
+        }
+        ck_assert_int_ge(sd_bus_message_close_container(reply), 0);
+        ck_assert_int_ge(sd_bus_message_close_container(reply), 0);
+        fake_answer_with(unit->systemd, call, reply);
 }
 
 bool fake_manager_answer_relation(FakeSystemd *systemd, sd_bus_message *call) {

@@ -16,7 +16,7 @@
 #include "lib/host/bus/bus-glue.h"
 #include "tests/unit/host/fake-systemd.h"
 
-enum { FAKE_HELD_MAX = 4096, FAKE_FILE_MAX_BYTES = 4096 };
+enum { FAKE_HELD_MAX = 4096, FAKE_FILE_MAX_BYTES = 32768 };
 
 static const char fake_manager_path[] = "/org/freedesktop/systemd1";
 static const char fake_manager_interface[] = "org.freedesktop.systemd1.Manager";
