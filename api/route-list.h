@@ -19,6 +19,10 @@ ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS
       "Show the epoch, the store's members and the last backup", "200", .reply = { &cluster_record_schema })
 ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
       "Replace that record, if this was its last change", "204", .request = { &cluster_record_schema })
+ROUTE("/data", "", HTTP_GET, ROLE_VIEW, api_data_list, API_CLASS_OPERATIONS, 0, "listData",
+      "List the local data of units, also of those that no longer exist", "200", .reply = { &data_list_schema })
+ROUTE("/data/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_data_forget, API_CLASS_OPERATIONS, 0, "forgetData",
+      "Let a unit begin without its data", "204")
 ROUTE("/deployments/", "{name}", HTTP_POST, ROLE_ADMIN, api_deploy, API_CLASS_SETS, ROUTE_DEPLOY_SET | ROUTE_DEPLOY_UNITS, "deploy",
       "Have the leader give a set other values of its deployable variables", "200", .request = { &deployment_schema },
       .reply = { &update_record_schema })

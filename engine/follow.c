@@ -262,6 +262,7 @@ static void on_relist(LoopTimer *timer) {
  * be counted only once. */
 static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_PAUSE }, .is_list_only = true },
+        { .key = { .kind = RECORD_DATA } },
         { .key = { .kind = RECORD_EVICT } },
         { .key = { .kind = RECORD_FILE } },
         { .key = { .kind = RECORD_LOCK } },

@@ -22,6 +22,7 @@
 #include "engine/schedule/placement.h"
 #include "engine/standby.h"
 #include "engine/state.h"
+#include "engine/view/cluster-data.h"
 #include "engine/view/cluster-refresh.h"
 #include "lib/base/log.h"
 #include "lib/store/load.h"
@@ -40,6 +41,7 @@ static void engine_take_back_commit(Engine *engine) {
 
 static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         Engine *engine = container_of(write, Engine, commit);
+        const bool had_data = cluster_data_end_commit(&engine->cluster, revision);
 
         operations_committed(&engine->operations, status == 0);
         if (engine->commit_kind == COMMIT_MARKS)
@@ -72,7 +74,12 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
                 election_resign(&engine->election);
                 break;
         case REGISTRY_E_CONFLICT:
-                election_doubt(&engine->election);
+                /* An agent or the API may have changed a record of data. If we are deposed instead,
+                 * the election's watch will say so. */
+                if (had_data)
+                        engine_take_back_commit(engine);
+                else
+                        election_doubt(&engine->election);
                 break;
         default:
                 engine_take_back_commit(engine);

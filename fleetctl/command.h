@@ -103,7 +103,7 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
         cmd_apply, cmd_deploy, cmd_exec, cmd_export, cmd_history, cmd_diff, cmd_rollback,
         cmd_events, cmd_top, cmd_ui, cmd_why, cmd_help, cmd_resume_update;
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
-        cmd_secrets_key;
+        cmd_secrets_key, cmd_data;
 
 /* The commands that are defined in commands/access/. */
 extern const Command cmd_login, cmd_logout, cmd_list_clusters, cmd_use_cluster, cmd_whoami,

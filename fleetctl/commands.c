@@ -53,6 +53,7 @@ const Command *const commands[] = {
 
         &cmd_secret,
         &cmd_secrets_key,
+        &cmd_data,
         &cmd_backup,
 
         &cmd_invite,

@@ -30,6 +30,8 @@ static bool instance_is_plain(const char *name) {
 const char *unit_write_beyond_operate(const UnitWrite *change, const Record *model) {
         if (change->asked.set)
                 return "changing the set of";
+        if (change->asked.data_of.n_items > 0)
+                return "giving the data of another unit to";
         if (unit_rollout_is_asked(&change->asked))
                 return "changing the content of";
         if (change->text.n_bytes == 0)

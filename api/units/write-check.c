@@ -18,6 +18,7 @@
 
 #include "api/units/write.h"
 
+#include "lib/unit/options/data.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
@@ -170,7 +171,7 @@ static int decide_restart(UnitWrite *change, const UnitRecord *stored) {
         return 0;
 }
 
-/* Are `set`, `by`, `home` and `replaces` well-formed? Returns 0 or an HTTP status. */
+/* Are `set`, `by`, `home`, `dataOf` and `replaces` well-formed? Returns 0 or an HTTP status. */
 static int check_origin(const Unit *asked, Diag *diag) {
         if (asked->set && *asked->set && !unit_set_is_valid(asked->set))
                 return diag_set(
@@ -181,6 +182,10 @@ static int check_origin(const Unit *asked, Diag *diag) {
                 return diag_set(diag, 400, "\"by\" is longer than %d bytes", VERSION_BY_MAX_BYTES);
         if (asked->home && !record_machine_id_is_valid(asked->home))
                 return diag_set(diag, 400, "\"home\" must be the ID of a machine");
+        for (size_t i = 0; i < asked->data_of.n_items; i++)
+                if (i == DATA_OF_MAX || unit_name_check(asked->data_of.items[i], NULL) < 0)
+                        return diag_set(diag, 400, "\"dataOf\" must be at most %d names of units",
+                                        DATA_OF_MAX);
         if (asked->replaces && !streq(asked->replaces, "none") &&
             !unit_hash_is_valid(asked->replaces))
                 return diag_set(diag, 400, "\"replaces\" must be a hash or \"none\"");
@@ -279,6 +284,11 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
         if (has_content && !streq(change->hash, stored->file)) {
                 memcpy(change->former, stored->file, sizeof(change->former));
                 free_text(TAKE(change->record.home));
+                /* An update changes a unit's content a second time only to revert it. */
+                change->record.is_taken_back = !stored->is_taken_back && change->asked.update > 0 &&
+                                               change->asked.update == stored->update &&
+                                               change->asked.options &&
+                                               unit_data_is_local(change->asked.options);
                 return decide_content(change, otherwise, diag);
         }
 

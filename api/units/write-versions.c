@@ -246,7 +246,7 @@ static int on_versions(ApiCall *call) {
                     decide_versions(change, api_call_wall_s(call)) < 0)
                         return -ENOMEM;
         }
-        return write_check_domains(write);
+        return write_find_renames(write, write_check_domains);
 }
 
 int write_read_versions(ApiCall *call) {

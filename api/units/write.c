@@ -26,6 +26,7 @@ static void unit_write_done(UnitWrite *change) {
         unit_record_done(&change->sent);
         versions_record_done(&change->versions);
         domain_claims_done(&change->domains);
+        strlist_done(&change->data_names);
         buf_done(&change->text);
         free_text(change->fault);
         free(change->template);
@@ -37,6 +38,7 @@ static void write_done(ApiCall *call) {
 
         free(write->conflicts.items);
         circles_done(&write->circles);
+        renames_done(&write->renames);
         domain_claims_done(&write->contested);
         versions_read_done(&write->versions);
         for (size_t i = 0; i < write->n_changes; i++)

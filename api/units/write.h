@@ -34,6 +34,7 @@ typedef struct UnitWrite {
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
         VersionsRecord versions;      /* owned: the unit's versions */
         DomainClaims domains;         /* owned: the Domain= values of its new content */
+        StrList data_names;           /* owned: of its data, if it may be a renamed unit */
         bool puts_versions;
         bool changes_set;          /* the request puts it into another set, or into none */
         const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
@@ -125,14 +126,26 @@ typedef struct Circles {
         size_t n_read; /* units found in all rounds together */
 } Circles;
 
+typedef struct WriteCall WriteCall;
+
+/* One request's search for the units that its new ones replace. A zeroed one is empty. */
+typedef struct Renames {
+        const char *set; /* borrowed from a change; NULL if there is nothing to search for */
+        char number[SECRET_VERSION_BYTES]; /* of the release that is being rolled out */
+        StrList released;                  /* the units of that release, sorted */
+        DataList candidates;               /* the data of other units that a new one has, too */
+        int (*then)(WriteCall *write);
+} Renames;
+
 /* The state of one PUT units/NAME or POST units. */
-typedef struct WriteCall {
+struct WriteCall {
         ApiCall call;
         UnitWrite *changes; /* owned, in byte order of the names */
         size_t n_changes;
         VersionsRead versions;
         NameConflicts conflicts;
         Circles circles;
+        Renames renames;
         DomainClaims contested; /* owned: claims of other services to the domains of the changes */
         const DomainClaim *taken; /* an entry of `contested` that refuses the request, or NULL */
         size_t n_claims_read;     /* how many changes have their `domains` filled in */
@@ -154,7 +167,7 @@ typedef struct WriteCall {
         size_t n_texts_done;  /* contents that have been written */
         bool splits_texts;    /* contents get transactions of their own */
         uint64_t deadline_us; /* loop_now_us() until which a batch is retried after conflicts */
-} WriteCall;
+};
 
 /* The WriteCall that contains `call`. */
 static inline WriteCall *write_of(ApiCall *call) {
@@ -218,7 +231,7 @@ void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revisio
 
 /* write-versions.c */
 
-/* A step: read and decide the versions of the units, then continue with write_check_domains(). */
+/* A step: read and decide the versions of the units, then continue with write_find_renames(). */
 int write_read_versions(ApiCall *call);
 
 /* Free everything; it is empty afterwards. */
@@ -228,6 +241,14 @@ void versions_read_done(VersionsRead *read);
 static inline RecordKey needed_secret_key(const NeededSecret *needed) {
         return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
 }
+
+/* renames.c */
+
+/* A step: decide whose data each unit takes over, and continue with `then`. */
+int write_find_renames(WriteCall *write, int (*then)(WriteCall *write));
+
+/* Free everything; it is empty afterwards. */
+void renames_done(Renames *renames);
 
 /* domains.c */
 

@@ -19,6 +19,7 @@
 
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
+#include "engine/view/data-rename.h"
 #include "engine/view/memory.h"
 #include "lib/unit/unit-name.h"
 
@@ -252,7 +253,7 @@ static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
 
         return !(assignment && assignment->is_stored) &&
                !streq_optional(stored->machine, machine->id) &&
-               !streq_optional(stored->from, machine->id);
+               !streq_optional(stored->from, machine->id) && !affinity_returns_to(unit, machine);
 }
 
 /* A drained machine takes no new units, except global ones. It keeps the units that it has until they
@@ -305,14 +306,15 @@ bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine) {
                is_new_to(unit, machine) && !streq_optional(unit->stored.home, machine->id);
 }
 
-/* The rules that do not depend on other units. A pool has only machines with the right metadata. */
+/* The rules that no move of others can meet. A pool has only machines with the right metadata. */
 static Misfit check_alone(const ClusterUnit *unit, const ClusterMachine *machine, bool is_in_pool) {
         const Requirements *requirements = unit->requirements;
         const char *key;
 
         if (!machine->is_present)
                 return (Misfit){ .kind = MISFIT_ABSENT };
-        if (!requirements_allow_machine(requirements, machine->id))
+        if (!requirements_allow_machine(requirements, machine->id) &&
+            !affinity_overrules_machine_id(unit))
                 return (Misfit){ .kind = MISFIT_MACHINE_ID };
         if (!affinity_allows(unit, machine))
                 return (Misfit){ .kind = MISFIT_HOME };
@@ -328,6 +330,8 @@ static Misfit check_alone(const ClusterUnit *unit, const ClusterMachine *machine
                 return (Misfit){ .kind = MISFIT_PODMAN };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
+        if (unit->extra->data && rename_rival(unit, machine))
+                return (Misfit){ .kind = MISFIT_DATA_IN_USE, .other = rename_rival(unit, machine) };
         return (Misfit){ .kind = MISFIT_NONE };
 }
 

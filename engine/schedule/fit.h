@@ -11,7 +11,8 @@ typedef enum MisfitKind {
         MISFIT_NONE, /* the unit fits */
         MISFIT_ABSENT,
         MISFIT_MACHINE_ID,
-        MISFIT_HOME, /* the unit's data is elsewhere (engine/view/data-affinity.h) */
+        MISFIT_HOME,        /* the unit's data is elsewhere (engine/view/data-affinity.h) */
+        MISFIT_DATA_IN_USE, /* `other` has its data (engine/view/data-rename.h) */
         MISFIT_METADATA,
         MISFIT_DRAINED,
         MISFIT_LEVEL,   /* the machine's fleetd is too old for the unit (lib/model/level.h) */

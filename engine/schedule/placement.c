@@ -265,7 +265,7 @@ static int settle_single(Round *round, ClusterUnit *unit) {
         r = current ? start_first_plan(&round->candidates, current) : 0;
         if (r != 0)
                 return r < 0 ? r : place_on(cluster, unit, current_assignment(unit)->machine);
-        if (current && !current->machine->is_present &&
+        if (current && !current->machine->is_present && !affinity_is_given_up(unit) &&
             (current->machine->is_retained || cluster_awaits_update(current)))
                 return keep_retained(cluster, unit, current);
 
@@ -424,6 +424,14 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
         return stay;
 }
 
+/* The machine on which a destroyed unit has left this one's data, if it fits there; or NULL. */
+static ClusterMachine *place_of_data(Cluster *cluster, const ClusterUnit *unit) {
+        const char *id = affinity_preferred(unit);
+        ClusterMachine *machine = id ? cluster_find_machine(cluster, id) : NULL;
+
+        return machine && fit_holds(cluster, unit, machine) ? machine : NULL;
+}
+
 static ClusterMachine *place_of_pair(Cluster *cluster, const ClusterUnit *unit) {
         ClusterMachine *machine = pair_machine(cluster, unit);
 
@@ -504,7 +512,7 @@ static int place_single(Round *round, ClusterUnit *unit) {
                         return place_group(round, unit, &group);
         }
 
-        machine = place_to_stay(cluster, unit);
+        machine = place_to_stay(cluster, unit) ?: place_of_data(cluster, unit);
         if (!machine && unit->requirements->ports.n_ranges > 0 && !is_placed(unit) &&
             (!list_is_empty(&unit->extra->follows) || !place_of_pair(cluster, unit))) {
                 r = place_apart_from_idle_ports(round, unit);

@@ -181,6 +181,11 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
                 clause->has_names_last = true;
                 APPENDF(out, "replaced by %s", misfit.other->name);
                 break;
+        case MISFIT_DATA_IN_USE:
+                APPENDF(out,
+                        "%s uses that data (after a rename, unload it or apply with --prune; to share the data, name it in MachineOf=)",
+                        misfit.other->name);
+                break;
         case MISFIT_MACHINE_ID:
                 APPENDF(out, "MachineID=%s", unit->requirements->machine_id);
                 break;
@@ -455,10 +460,14 @@ static void write_home(Reason *reason, DataAffinity home, Text *out) {
         else
                 APPENDF(out, "the data of %s", home.owner->name);
         APPENDF(out, " is on machine %s", cluster_name_of(reason->cluster, home.machine).text);
+        if (machine && machine->is_leaving) {
+                append(out, ", which is leaving; it starts when the machine is back");
+                return;
+        }
         if (!machine || !machine->is_present) {
                 APPENDF(out,
-                        ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
-                        machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
+                        ", which is not there; it starts when the machine is back. Only if the data is lost for good: fleetctl data forget %s",
+                        home.recorded);
                 return;
         }
 

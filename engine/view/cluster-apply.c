@@ -2,6 +2,7 @@
 
 /* Applying records to the view. Each change marks the units that it concerns. */
 
+#include "engine/view/cluster-data.h"
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
@@ -134,6 +135,8 @@ static int unit_take_requirements(ClusterUnit *unit) {
 /* Reads the unit's requirements from its file. */
 static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         cluster_forget_requirements(cluster, unit);
+        if (cluster_data_take_content(cluster, unit) < 0)
+                return -ENOMEM;
 
         if (unit->file && unit->file->fleet) {
                 int r = unit_take_requirements(unit);
@@ -184,7 +187,7 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
 }
 
 /* `parsed` is NULL if the file is missing or bad. */
-static void file_take_properties(ClusterFile *file, const UnitFile *parsed) {
+static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         UpdateOptions update = { 0 };
 
         /* An invalid stop time means that the file bypassed the API: assume the longest. */
@@ -200,6 +203,10 @@ static void file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         file->runs_once = parsed && unit_runs_once(parsed);
         file->has_wait_for = parsed && wait_for_is_used(parsed);
         file->has_secrets = parsed && secret_is_used(parsed);
+        file->declares_data = parsed && unit_data_is_declared(parsed);
+        file->waives_data = parsed && unit_data_is_waived(parsed);
+        strlist_done(&file->data_names);
+        return parsed && !file->waives_data ? unit_data_list(parsed, NULL, &file->data_names) : 0;
 }
 
 static int cluster_apply_file(Cluster *cluster, const Record *record) {
@@ -218,7 +225,8 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
                         return r;
         }
 
-        file_take_properties(file, fleet ? parsed : NULL);
+        if (file_take_properties(file, fleet ? parsed : NULL) < 0)
+                return -ENOMEM;
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
         file->is_missing &= !fleet;
         file_touch(file);
@@ -263,8 +271,11 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .desired = record->desired,
                                          .starts_once = record->starts_once,
                                          .starts_first = record->starts_first,
+                                         .is_taken_back = record->is_taken_back,
                                          .follows_job = record->follows_job,
                                          .has_run = record->has_run };
+        if (cluster_data_take_request(cluster, unit, record) < 0)
+                return -ENOMEM;
         if (!rollout && !unit->extra->rollout && !record->home && !unit->extra->home &&
             record->restarts.n_entries + unit->extra->restarts.n_entries == 0)
                 return 0;
@@ -421,17 +432,8 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
 
 /* A new leader learns the host name of an absent machine from the placements on it. */
 static int take_placed_hostname(Cluster *cluster, const PlacementRecord *placement) {
-        const char *id = placement->machine ?: placement->home;
-        ClusterMachine *machine;
-
-        if (!id || !placement->hostname)
-                return 0;
-        machine = cluster_machine(cluster, id);
-        if (!machine)
-                return -ENOMEM;
-        return machine->hostname || machine->has_record
-                       ? 0
-                       : cluster_set_hostname(cluster, machine, placement->hostname);
+        return cluster_learn_hostname(cluster, placement->machine ?: placement->home,
+                                      placement->hostname);
 }
 
 static int cluster_apply_placement(Cluster *cluster, const Record *record) {
@@ -464,6 +466,8 @@ int cluster_apply(Cluster *cluster, const Record *record) {
         cluster->is_settled = false;
 
         switch (record->key.kind) {
+        case RECORD_DATA:
+                return cluster_data_apply(cluster, record);
         case RECORD_FILE:
                 return cluster_apply_file(cluster, record);
         case RECORD_MACHINE:

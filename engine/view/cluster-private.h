@@ -15,6 +15,9 @@ ClusterUnit *cluster_unit(Cluster *cluster, const char *name);
 /* Note a machine's host name; NULL forgets it. Returns 0 or -ENOMEM. */
 int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname);
 
+/* Note the host name of an absent machine, unless it is known. Both may be NULL. Returns as above. */
+int cluster_learn_hostname(Cluster *cluster, const char *id, const char *hostname);
+
 /* Drop what the view has copied from a machine's record, except its host name and its level. */
 void cluster_forget_machine_record(ClusterMachine *machine);
 

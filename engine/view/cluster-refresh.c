@@ -17,6 +17,7 @@
 
 #include <sys/param.h>
 
+#include "engine/view/cluster-data.h"
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/text.h"
@@ -60,6 +61,7 @@ int cluster_revert(Cluster *cluster) {
 /* Files and machines */
 
 void cluster_refresh_begin(Cluster *cluster) {
+        cluster_data_refresh_begin(cluster);
         FOREACH_IN_MAP (ClusterFile, file, &cluster->files, node) {
                 file->is_listed = false;
                 file->is_expected = true;
@@ -103,6 +105,8 @@ static int refresh_machine(Cluster *cluster, const Record *record) {
 int cluster_refresh(Cluster *cluster, const Record *record) {
         const RecordKind kind = record->key.kind;
 
+        if (kind == RECORD_DATA)
+                return cluster_data_apply(cluster, record);
         if (kind == RECORD_FILE)
                 return refresh_file(cluster, record);
         if (kind == RECORD_MACHINE || kind == RECORD_METADATA ||
@@ -143,6 +147,7 @@ int cluster_refresh_end(Cluster *cluster) {
         /* Uncommitted decisions may be based on the machines as they were before an outage. */
         int r = cluster_revert(cluster);
 
+        cluster_data_refresh_end(cluster);
         FOREACH_IN_MAP_SAFE (ClusterFile, file, &cluster->files, node)
                 r = r ?: sweep_file(cluster, file);
         FOREACH_IN_MAP_SAFE (ClusterMachine, machine, &cluster->machines, node)

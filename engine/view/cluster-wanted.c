@@ -12,6 +12,8 @@
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
+#include "engine/view/data-record.h"
+#include "engine/view/data-rename.h"
 #include "engine/view/memory.h"
 
 static const ClusterSchedule no_schedule = { .file = "" };
@@ -246,6 +248,16 @@ static void assignment_set_content_flags(const Cluster *cluster, ClusterAssignme
         assignment->wanted.has_secrets = file->has_secrets;
 }
 
+static void assignment_set_data(ClusterAssignment *assignment) {
+        DataIdentity identity;
+
+        if (!assignment->unit->requirements)
+                return;
+        identity = data_identity_on(assignment->unit, assignment->machine->id);
+        assignment->wanted.data_id = identity.id;
+        assignment->wanted.data_use = identity.use;
+}
+
 /* The hash of the content that the unit is to have on the machine. Borrowed. */
 static const char *file_on(const ClusterUnit *unit, const ClusterMachine *machine,
                            AssignmentRole role) {
@@ -363,6 +375,7 @@ int cluster_want_assignment_as(Cluster *cluster, ClusterUnit *unit, ClusterMachi
                 assignment_set_aside(cluster, assignment);
         assignment_set_wanted(assignment, role, file);
         assignment_set_content_flags(cluster, assignment);
+        assignment_set_data(assignment);
         if (cluster_assignment_differs(assignment))
                 cluster_mark_uncommitted(cluster, unit);
         else
@@ -591,6 +604,17 @@ static void note_placement(Cluster *cluster, ClusterUnit *unit) {
                 cluster_mark_uncommitted(cluster, unit);
 }
 
+/* The record of the unit's data may need a commit even if the placement does not. */
+static int note_data(Cluster *cluster, ClusterUnit *unit) {
+        _cleanup_(data_change_done) DataChange change = { 0 };
+        const int r = data_change_find(unit, &change);
+
+        if (r < 0 || !change.record.machine)
+                return r;
+        cluster_mark_uncommitted(cluster, unit);
+        return rename_claim(unit);
+}
+
 /* PlacementRecord.found: 7 digits of the content's hash. The whole would cost each unit a pointer. */
 static uint32_t found_mark(const ClusterUnit *unit) {
         char digits[8] = "";
@@ -621,7 +645,7 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
                 return -ENOMEM;
 
         note_placement(cluster, unit);
-        return 0;
+        return unit->extra->data ? note_data(cluster, unit) : 0;
 }
 
 bool cluster_stays_where_found(const ClusterUnit *unit) {

@@ -11,6 +11,7 @@
 #include <ctype.h>
 
 #include "engine/keyed.h"
+#include "engine/view/cluster-data.h"
 #include "engine/view/cluster-private.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
@@ -34,6 +35,7 @@ static void cluster_file_free(Cluster *cluster, ClusterFile *file) {
         unit_file_free(file->fleet);
         requirements_free(file->shared);
         free(file->shared_by);
+        strlist_done(&file->data_names);
         keyed_free(&cluster->files, file);
 }
 
@@ -110,6 +112,19 @@ MachineName cluster_name_of(const Cluster *cluster, const char *id) {
         const ClusterMachine *machine = cluster_find_machine(cluster, id);
 
         return machine ? cluster_machine_name(machine) : machine_name(id, NULL, false);
+}
+
+int cluster_learn_hostname(Cluster *cluster, const char *id, const char *hostname) {
+        ClusterMachine *machine;
+
+        if (!id || !hostname)
+                return 0;
+        machine = cluster_machine(cluster, id);
+        if (!machine)
+                return -ENOMEM;
+        return machine->hostname || machine->has_record
+                       ? 0
+                       : cluster_set_hostname(cluster, machine, hostname);
 }
 
 void cluster_forget_machine_record(ClusterMachine *machine) {
@@ -237,8 +252,30 @@ int cluster_extend_unit(ClusterUnit *unit) {
         return 0;
 }
 
+static void cluster_data_free(ClusterData *data) {
+        if (!data)
+                return;
+        if (data->written)
+                data_record_done(data->written);
+        free(data->written);
+        list_remove(&data->written_node);
+        list_remove(&data->node);
+        list_remove(&data->open_node);
+        strlist_done(&data->names);
+        strlist_done(&data->of);
+        data_record_done(&data->record);
+        shared_text_unref(data->heir);
+        free(data);
+}
+
+static bool cluster_data_is_needed(const ClusterData *data) {
+        return data && (data->revision > 0 || data->written || data->of.n_items > 0 ||
+                        (data->unit->file && data->unit->file->has_local_data));
+}
+
 static bool extra_is_empty(const ClusterUnitExtra *extra) {
-        return !extra->own && !extra->rollout && !extra->home && extra->restarts.n_entries == 0 &&
+        return !extra->own && !extra->rollout && !extra->home &&
+               !cluster_data_is_needed(extra->data) && extra->restarts.n_entries == 0 &&
                extra->left.n_items == 0 && list_is_empty(&extra->companions) &&
                list_is_empty(&extra->follows) && !extra->activated &&
                list_is_empty(&extra->activators) && !list_node_is_linked(&extra->global_node) &&
@@ -263,6 +300,7 @@ static void drop_extra(ClusterUnit *unit) {
         list_remove(&extra->replacer_node);
         list_remove(&extra->unplaced_node);
         list_remove(&extra->waiting_node);
+        cluster_data_free(extra->data);
         requirements_free(extra->own);
         free(extra->rollout);
         shared_text_unref(extra->former);
@@ -343,8 +381,9 @@ static void cluster_unit_free(Cluster *cluster, ClusterUnit *unit) {
 void cluster_collect_unit(Cluster *cluster, ClusterUnit *unit) {
         if (cluster->is_comparing || unit->is_known || unit->is_bad || unit->has_stored ||
             unit->has_wanted || !list_is_empty(&unit->assignments) ||
-            !list_is_empty(&unit->extra->companions) || !list_is_empty(&unit->extra->activators) ||
-            list_node_is_linked(&unit->dirty_node) || list_node_is_linked(&unit->commit_node))
+            cluster_data_is_needed(unit->extra->data) || !list_is_empty(&unit->extra->companions) ||
+            !list_is_empty(&unit->extra->activators) || list_node_is_linked(&unit->dirty_node) ||
+            list_node_is_linked(&unit->commit_node))
                 return;
 
         cluster_unit_free(cluster, unit);

@@ -22,6 +22,7 @@
 enum { CLUSTER_UPDATE_WAIT_US = 10 * US_PER_S };
 
 typedef struct Cluster Cluster;
+typedef struct ClusterData ClusterData;
 typedef struct ClusterFile ClusterFile;
 typedef struct ClusterMachine ClusterMachine;
 typedef struct ClusterUnit ClusterUnit;
@@ -37,10 +38,13 @@ struct ClusterFile {
         uint32_t stop_s;     /* for Exclusive units: how long systemd may take to stop it */
         uint32_t healthy_ms; /* how long a new copy must be healthy (lib/unit/options/update.h) */
         bool has_local_data; /* see lib/unit/options/data.h */
+        bool declares_data;  /* the result of unit_data_is_declared() */
+        bool waives_data;    /* the result of unit_data_is_waived() */
         bool runs_once;      /* the result of unit_runs_once() */
         bool has_wait_for;   /* see lib/unit/options/wait-for.h */
         bool has_secrets;    /* see lib/unit/options/secret.h */
         Feature feature;     /* the feature that a fleetd needs to run this content */
+        StrList data_names;  /* unless it is waived: from unit_data_list(), not expanded */
         PodmanNeed podman;
         int64_t mod_revision;     /* 0 while the record is missing */
         List units;               /* ClusterUnit.file_node: units that refer to it */
@@ -117,6 +121,7 @@ typedef struct ClusterUnitExtra {
         const char *former;   /* shared text of rollout->former; keeps that file in the store */
         Restarts restarts;    /* restarts on single machines, from its record */
         const char *home;     /* UnitRecord.home as a shared text, or NULL */
+        ClusterData *data;    /* owned: see engine/view/cluster-data.h; or NULL */
         /* While it has no machine: the machines that it was taken from (PlacementRecord.left). */
         StrList left;
         List companions;        /* ClusterLink.peer_node: units whose MachineOf names this one */
@@ -218,6 +223,9 @@ struct Cluster {
         List unplaced;           /* units that found no machine in this round and need a reason */
         List unused;             /* files to remove (engine/gc/gc.h) */
         List moving;             /* units whose wanted placement has `from` */
+        List data;               /* every ClusterData */
+        List open_data;          /* those with a record whose unit is gone, or that has `from` */
+        List written_data;       /* those whose record the pending commit writes */
         uint64_t wall_s;         /* seconds since the epoch; the caller sets it before planning */
         uint64_t restored_below; /* lower generations are from a backup; the caller sets it */
         uint64_t n_work;         /* machines, assignments and pairs of units examined so far */

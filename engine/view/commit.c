@@ -13,6 +13,8 @@
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-refresh.h"
 #include "engine/view/cluster-wanted.h"
+#include "engine/view/data-affinity.h"
+#include "engine/view/data-record.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 
@@ -23,6 +25,7 @@ enum {
         /* No further assignment of the current unit goes in at this size: leaves room for its
          * placement. */
         COMMIT_ASSIGNMENTS_MAX = STORE_TXN_OPS_MAX - 1,
+        COMMIT_DATA_OPS = 2, /* the records of data that one unit can change */
         COMMIT_BYTES_MAX = STORE_REQUEST_MAX_BYTES / 2,
         /* With this many machines, one transaction cannot bring each machine a unit. */
         COMMIT_MANY_MACHINES = STORE_TXN_OPS_MAX / 2,
@@ -206,7 +209,7 @@ static const char *rule_of(const Cluster *cluster, const ClusterUnit *unit) {
                 return "it was running there already";
         if (requirements && requirements->machine_id)
                 return "MachineID= names this machine";
-        if (streq_optional(unit->stored.home, unit->wanted->machine))
+        if (requirements && affinity_of(unit).owner == unit)
                 return "its data is there";
         if (machine && list_node_is_linked(&machine->unhealthy_node))
                 return "no healthy machine fitted";
@@ -277,10 +280,51 @@ static int commit_placement(Fill *fill, ClusterUnit *unit) {
         return 0;
 }
 
+/* A zeroed record is deleted. Returns 0 or -ENOMEM. */
+static int put_data(Fill *fill, ClusterData *data, const DataRecord *record) {
+        const RecordKey key = { RECORD_DATA, .unit = data->unit->name };
+
+        registry_write_if_modified_at(fill->write, key, data->is_stored ? data->revision : 0);
+        if (record->machine)
+                registry_write_put(fill->write, &(Record){ key, .data = *record });
+        else
+                registry_write_delete(fill->write, key);
+        return cluster_data_note_written(data, record);
+}
+
+/* Leaves the whole unit to the next transaction if this one is too full, or has one of its records. */
+static int commit_data(Fill *fill, const ClusterUnit *unit) {
+        _cleanup_(data_change_done) DataChange change = { 0 };
+        ClusterData *own = unit->extra->data;
+        const DataRecord *former;
+        int r = data_change_find(unit, &change);
+
+        if (r < 0 || !change.record.machine)
+                return r;
+        fill->is_cut = own->written || (change.source && change.source->written) ||
+                       registry_write_size(fill->write) + COMMIT_DATA_OPS >= COMMIT_OPS_MAX ||
+                       registry_write_bytes(fill->write) >= COMMIT_BYTES_MAX / 2;
+        if (fill->is_cut)
+                return 0;
+
+        former = affinity_record(unit);
+        if (former && !streq(former->machine, change.record.machine) &&
+            !data_record_way_back(former))
+                log_unit(LOG_WARNING, unit->name,
+                         "%s goes to machine %s, and leaves its data on machine %s", unit->name,
+                         cluster_name_of(fill->cluster, change.record.machine).text,
+                         cluster_name_of(fill->cluster, former->machine).text);
+        if (change.source)
+                r = put_data(fill, change.source, &change.rest);
+        return r ?: put_data(fill, own, &change.record);
+}
+
 /* Returns 0 or -ENOMEM. */
 static int commit_unit(Fill *fill, ClusterUnit *unit) {
-        int r = unit->extra->rollout ? commit_assignments(fill, unit, false) : 0;
+        int r = unit->extra->data ? commit_data(fill, unit) : 0;
 
+        if (r == 0 && !fill->is_cut && unit->extra->rollout)
+                r = commit_assignments(fill, unit, false);
         if (r == 0 && !fill->is_cut)
                 r = commit_assignments(fill, unit, true);
         if (r < 0 || fill->is_cut)

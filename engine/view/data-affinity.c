@@ -6,24 +6,120 @@
 #include "engine/view/data-affinity.h"
 
 #include "engine/view/cluster-wanted.h"
+#include "engine/view/data-rename.h"
 
-static bool has_local_data(const ClusterUnit *unit) {
-        return unit->file->has_local_data && !unit->requirements->global;
+static const DataRecord *own_record(const ClusterUnit *unit) {
+        return cluster_data_record(unit->extra->data);
+}
+
+/* A service can go on using its data after its file has ceased to say so. A container cannot. */
+bool affinity_has_local_data(const ClusterUnit *unit) {
+        const DataRecord *record;
+
+        if (unit->requirements->global)
+                return false;
+        if (unit->file->has_local_data || !unit->extra->data)
+                return unit->file->has_local_data;
+        record = affinity_record(unit);
+        return record && !record->is_forgotten && record->destroyed == 0 &&
+               !unit->file->waives_data && quadlet_kind(unit->name) == QUADLET_NONE;
+}
+
+const DataRecord *affinity_record(const ClusterUnit *unit) {
+        return cluster_data_record(rename_source(unit) ?: unit->extra->data);
+}
+
+/* The record may arrive before the unit's deletion. An older leader may have placed a later unit. */
+bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record) {
+        return record && record->destroyed > 0 && unit->record.generation > record->destroyed &&
+               !(unit->stored.home && unit->stored.generation > record->destroyed);
+}
+
+/* A machine that is away may have run the unit without being able to say so. */
+static const char *recorded_home(const ClusterUnit *unit, const DataRecord *record) {
+        const DataCopy *back = data_record_way_back(record);
+
+        return back && cluster_has_machine(unit->extra->data->cluster, record->machine)
+                       ? back->machine
+                       : record->machine;
+}
+
+/* If only the new content declares the unit's data, that is where the old content runs. */
+static const char *newly_declared_home(const ClusterUnit *unit) {
+        if (!unit->file->declares_data)
+                return NULL;
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node) {
+                const ClusterFile *old = cluster_find_file(unit->extra->data->cluster,
+                                                           assignment->stored->file);
+
+                if (old && !old->has_local_data)
+                        return unit->stored.machine;
+        }
+        return NULL;
 }
 
 /* A home that was found after a restore is binding even before the commit: the data is there. */
 static const char *binding_home(const ClusterUnit *unit) {
         const ClusterPlacement *known = cluster_placement(unit);
+        const DataRecord *record = affinity_record(unit);
+        const char *placed = unit->stored.home;
 
+        if (record && record->is_forgotten)
+                return NULL;
         if (known->found)
                 return known->home;
-        return unit->stored.home ?: unit->extra->home;
+        if (!record)
+                return placed ?: newly_declared_home(unit) ?: unit->extra->home;
+        if (affinity_is_preference(unit, record))
+                return NULL;
+        if (placed && record == own_record(unit) && !streq(placed, record->machine))
+                return placed;
+        return recorded_home(unit, record);
 }
 
 static DataAffinity own_affinity(const ClusterUnit *unit) {
-        const char *home = has_local_data(unit) ? binding_home(unit) : NULL;
+        const char *home = affinity_has_local_data(unit) ? binding_home(unit) : NULL;
+        const ClusterData *source = home ? rename_source(unit) : NULL;
 
-        return home ? (DataAffinity){ .machine = home, .owner = unit } : (DataAffinity){ 0 };
+        if (!home)
+                return (DataAffinity){ 0 };
+        return (DataAffinity){ home, unit, source ? source->unit->name : unit->name };
+}
+
+static const char *own_preference(const ClusterUnit *unit) {
+        const DataRecord *record = affinity_has_local_data(unit) ? affinity_record(unit) : NULL;
+
+        return affinity_is_preference(unit, record) && !record->is_forgotten
+                       ? recorded_home(unit, record)
+                       : NULL;
+}
+
+const char *affinity_preferred(const ClusterUnit *unit) {
+        const char *machine = own_preference(unit);
+
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
+                machine = machine ?: own_preference(link->companion);
+        return machine;
+}
+
+bool affinity_overrules_machine_id(const ClusterUnit *unit) {
+        const DataRecord *record = own_record(unit);
+
+        if (!record || !streq_optional(own_affinity(unit).machine, record->machine) ||
+            requirements_allow_machine(unit->requirements, record->machine))
+                return false;
+        return streq_optional(record->overruled, unit->requirements->machine_id) ||
+               (unit->record.is_taken_back && (record->use == DATA_USED || record->may_return));
+}
+
+bool affinity_returns_to(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const DataCopy *back = own_record(unit) ? data_record_way_back(own_record(unit)) : NULL;
+
+        return back && streq(back->machine, machine->id);
+}
+
+bool affinity_is_given_up(const ClusterUnit *unit) {
+        return own_record(unit) && own_record(unit)->is_forgotten && unit->file->has_local_data;
 }
 
 /* If several companions have a home, the first by name wins, so that all leaders agree. */
@@ -43,7 +139,8 @@ DataAffinity affinity_of(const ClusterUnit *unit) {
         DataAffinity home;
 
         if (unit->requirements->global ||
-            (unit->requirements->machine_id && !cluster_stays_where_found(unit)))
+            (unit->requirements->machine_id && !cluster_stays_where_found(unit) &&
+             !affinity_overrules_machine_id(unit)))
                 return (DataAffinity){ 0 };
         home = own_affinity(unit);
         return home.machine ? home : affinity_of_companions(unit);
@@ -60,10 +157,21 @@ bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
 }
 
 const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, const char *machine) {
-        /* Without requirements, the unit's file has not arrived or is broken, so the home is kept. */
-        if (!unit->is_known || (unit->requirements && !has_local_data(unit)))
+        const char *home;
+
+        if (!unit->is_known || (unit->requirements && !affinity_has_local_data(unit)))
                 return NULL;
-        return machine && cluster_has_machine(cluster, machine) ? machine : binding_home(unit);
+        if (machine && cluster_has_machine(cluster, machine))
+                return machine;
+        if (cluster_placement(unit)->found)
+                return cluster_placement(unit)->home;
+        /* Without requirements, the unit's file has not arrived or is broken, so the home is kept. */
+        if (!unit->requirements)
+                return unit->stored.home;
+
+        /* What only a record says is not copied: the placement would outlast a change of the record. */
+        home = binding_home(unit);
+        return home && affinity_record(unit) ? unit->stored.home : home;
 }
 
 void affinity_forget(ClusterUnit *unit) {

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A unit with local data (lib/unit/options/data.h) has a home: the machine that it was placed on.
- * The unit fits on no other machine until it is destroyed, names a machine in MachineID, or has no
- * local data any more. The home is part of its placement, so it is written together with the first
- * schedule assignment, and every later leader knows it. */
+/* A unit with local data (lib/unit/options/data.h) has a home: the machine with that data. It fits on
+ * no other machine, unless a person asks for that: by MachineID=, Data=shared or disposable, or
+ * `fleetctl data forget`. After `fleetctl destroy`, the home is only a preference.
+ *
+ * The home is in the unit's placement, which leaders of older releases keep up to date, too. A unit
+ * without a placement finds it in the record of its data, or in that of the unit which it replaces
+ * (data-rename.h). */
 
 #include "engine/view/cluster.h"
 
@@ -12,11 +15,34 @@
 typedef struct DataAffinity {
         const char *machine;      /* its ID; NULL if the unit may go anywhere */
         const ClusterUnit *owner; /* whose data is there: the unit itself, or a companion */
+        const char *recorded;     /* the unit under whose name the data is recorded */
 } DataAffinity;
 
 /* The unit's own home, or else that of a companion: if a pod moved away, its database container could
  * run nowhere. The unit must have requirements. */
 DataAffinity affinity_of(const ClusterUnit *unit);
+
+/* Must the unit stay with its data? It must have requirements. */
+bool affinity_has_local_data(const ClusterUnit *unit);
+
+/* The record that says where the unit's data is: that of its source, else its own, else NULL. */
+const DataRecord *affinity_record(const ClusterUnit *unit);
+
+/* Is that record only a preference, because its unit was destroyed? */
+bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record);
+
+/* The machine to try first, since the unit or a companion has such a preference for it; or NULL. */
+const char *affinity_preferred(const ClusterUnit *unit);
+
+/* Does the unit stay with its data against its MachineID=? It does if that is from the revert of an
+ * update which has moved the unit, and it may have written on the new machine. */
+bool affinity_overrules_machine_id(const ClusterUnit *unit);
+
+/* Would a placement on this machine undo a move, after which the unit has never been active? */
+bool affinity_returns_to(const ClusterUnit *unit, const ClusterMachine *machine);
+
+/* Has an admin given the unit's local data up, so that it need not wait for its machine? */
+bool affinity_is_given_up(const ClusterUnit *unit);
 
 /* Does local data allow the unit on this machine? A companion's data never moves a placed unit. */
 bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine);

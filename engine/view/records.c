@@ -6,6 +6,7 @@
 
 #include "engine/keyed.h"
 #include "lib/base/buf.h"
+#include "lib/unit/options/exclusive.h"
 
 #define SEPARATOR "/" /* no machine ID has it */
 
@@ -71,14 +72,16 @@ void shared_text_unref(const char *shared) {
                 keyed_free(entry->texts, entry);
 }
 
-/* Numbers are capped at 32 bits. No leader writes larger ones, so a capped one is still repaired. */
+/* Numbers are capped to fit. No leader writes larger ones, so a capped one is still repaired. */
 int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                                  ClusterSchedule *ret_schedule) {
         *ret_schedule = (ClusterSchedule){
                 .generation = record->generation,
                 .keeps = record->keeps,
                 .restart = record->restart,
-                .exclusive_s = (uint32_t)MIN(record->exclusive_s, UINT32_MAX),
+                .exclusive_s = (uint32_t)MIN(record->exclusive_s, EXCLUSIVE_STOP_MAX_S + 1),
+                .data_id = record->data_id,
+                .data_use = record->data_use,
                 .healthy_ms = record->healthy_ms,
                 .memory_mib = (uint32_t)MIN(record->memory_mib, UINT32_MAX),
                 .desired = record->desired,
@@ -103,6 +106,8 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .keeps = schedule->keeps,
                 .restart = schedule->restart,
                 .exclusive_s = schedule->exclusive_s,
+                .data_id = schedule->data_id,
+                .data_use = schedule->data_use,
                 .healthy_ms = schedule->healthy_ms,
                 .memory_mib = schedule->memory_mib,
                 .desired = schedule->desired,
@@ -129,14 +134,15 @@ ClusterSchedule cluster_schedule_copy(const ClusterSchedule *schedule) {
 
 bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b) {
         return streq(a->file, b->file) && a->after == b->after && a->generation == b->generation &&
-               a->keeps == b->keeps && a->restart == b->restart &&
-               a->exclusive_s == b->exclusive_s && a->healthy_ms == b->healthy_ms &&
-               a->memory_mib == b->memory_mib && a->desired == b->desired &&
-               a->has_secrets == b->has_secrets && a->has_wait_for == b->has_wait_for &&
-               a->is_leaving == b->is_leaving && a->is_outgoing == b->is_outgoing &&
-               a->is_short == b->is_short && a->is_unconfirmed == b->is_unconfirmed &&
-               a->starts_once == b->starts_once && a->follows_job == b->follows_job &&
-               a->has_run == b->has_run && a->is_on_trial == b->is_on_trial;
+               a->keeps == b->keeps && a->restart == b->restart && a->data_id == b->data_id &&
+               a->data_use == b->data_use && a->exclusive_s == b->exclusive_s &&
+               a->healthy_ms == b->healthy_ms && a->memory_mib == b->memory_mib &&
+               a->desired == b->desired && a->has_secrets == b->has_secrets &&
+               a->has_wait_for == b->has_wait_for && a->is_leaving == b->is_leaving &&
+               a->is_outgoing == b->is_outgoing && a->is_short == b->is_short &&
+               a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
+               a->follows_job == b->follows_job && a->has_run == b->has_run &&
+               a->is_on_trial == b->is_on_trial;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

@@ -41,6 +41,7 @@ typedef struct ClusterRequest {
         JobState desired : 8;
         bool starts_once : 1;
         bool starts_first : 1;
+        bool is_taken_back : 1;
         bool follows_job : 1;
         bool has_run : 1;
 } ClusterRequest;
@@ -52,10 +53,12 @@ typedef struct ClusterSchedule {
         uint64_t generation;
         uint64_t keeps;
         uint64_t restart;
-        uint32_t exclusive_s;
-        uint32_t healthy_ms;
         uint32_t memory_mib;
-        JobState desired : 8;
+        uint32_t data_id;
+        uint64_t healthy_ms : 27;
+        uint64_t exclusive_s : 17;
+        JobState desired : 6;
+        DataUse data_use : 2;
         bool has_secrets : 1;
         bool has_wait_for : 1;
         bool is_leaving : 1;

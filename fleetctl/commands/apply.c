@@ -112,6 +112,7 @@ static int check_flags(const Options *options, Diag *diag) {
 static int apply_once(Update *update) {
         Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { 0 };
+        Diag diag = { 0 };
         int code;
 
         if (intent_read(cli, true, &intent) < 0)
@@ -119,6 +120,10 @@ static int apply_once(Update *update) {
 
         if (cli->options.canary.is_given)
                 canaries_choose(&intent.changes, cli->options.canary.value);
+        if (forecast_check_stops(&intent.changes, &diag) < 0) {
+                intent_print(cli, &intent);
+                return cli_fail_because("Nothing was changed", -EBUSY, &diag);
+        }
         update_name_apply(update, &intent);
         code = update_begin(update, &intent);
         if (code != EXIT_OK)

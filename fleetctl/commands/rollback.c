@@ -172,7 +172,7 @@ static const char *remedy(const Intent *intent) {
 
 /* Refuses a rollback that would stop a running unit whose earlier version then could not start. */
 static int check_starts(Client *client, Intent *intent, Diag *diag) {
-        forecast_placement(client, &intent->changes, &intent->cluster);
+        forecast_placement(client, intent);
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
                 const char *lost;
 

@@ -16,6 +16,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/plan/data.h"
 #include "fleetctl/predict/predict.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
@@ -35,6 +36,7 @@ enum {
 typedef struct Sample {
         Client *client;
         const Snapshot *part;
+        const DataList *data;
         const Page *machines;
         Prediction *items;
         size_t n_items;
@@ -81,9 +83,13 @@ static void take_machine_of(Sample *sample, const char *name) {
 /* Adds to the sample the machines of item `i`, of its MachineOf= units and of the unit it activates. */
 static void take_own_machines(Sample *sample, size_t i) {
         const Prediction *item = &sample->items[i];
+        const DataRecord *record = data_list_find(sample->data, item->name);
+        const Machine *home = record ? page_find_machine(sample->machines, record->machine) : NULL;
         _cleanup_(freep) char *activated = NULL;
 
         take_machine_of(sample, item->name);
+        if (home)
+                take(sample, home);
         if (!item->file || item->desired == JOB_STATE_INACTIVE)
                 return;
         must(requirements_new(&sample->requirements[i], item->file, item->name));
@@ -178,7 +184,8 @@ static int predict_known(const Sample *sample, bool has_outside) {
                         machines[known.n_machines++] = sample->machines->machines[m];
         sort_page(&known);
         forget_predictions(sample);
-        return predict_placement(&known, &known, &known, sample->items, sample->n_items);
+        return predict_placement(&known, &known, &known, sample->data, sample->items,
+                                 sample->n_items);
 }
 
 static bool lacks_room(const Prediction *item) {
@@ -240,11 +247,12 @@ static int predict_by_samples(Sample *sample, size_t n_rounds) {
         return r < 0 ? r : 0;
 }
 
-/* As predict_placement(), where `part` is from scope_read(). Also returns the errors of
+/* As predict_placement(), for a cluster from scope_read(). Also returns the errors of
  * snapshot_read(). */
-static int sample_predict(Client *client, const Snapshot *part, const Page *machines,
+static int sample_predict(Client *client, const Intent *intent, const Page *machines,
                           Prediction *items, size_t n_items, Diag *diag) {
-        _cleanup_(sample_done) Sample sample = { client, part, machines, items, n_items, diag };
+        _cleanup_(sample_done) Sample sample = { client, &intent->cluster, &intent->data, machines,
+                                                 items,  n_items,          diag };
         _cleanup_(snapshot_done) Snapshot whole = { 0 };
         int r;
 
@@ -257,7 +265,9 @@ static int sample_predict(Client *client, const Snapshot *part, const Page *mach
         forget_predictions(&sample);
         if (r == SELECTION_E_WHOLE)
                 r = snapshot_read(client, NULL, &whole, diag);
-        return r < 0 ? r : predict_placement(&whole.units, &whole.states, machines, items, n_items);
+        return r < 0 ? r
+                     : predict_placement(&whole.units, &whole.states, machines, &intent->data,
+                                         items, n_items);
 }
 
 /* Reads the machines whose IDs begin with 0, and those of the units in `part`, which would otherwise
@@ -278,10 +288,12 @@ static int read_some_machines(Client *client, const Snapshot *part, Page *ret_ma
 
 /* Like sample_predict(), but without listing all machines. Returns 1 if every item fits, 0 if
  * sample_predict() must decide, or a negative errno. The items are left without predictions. */
-static int sample_fits_all(Client *client, const Snapshot *part, Prediction *items, size_t n_items,
+static int sample_fits_all(Client *client, const Intent *intent, Prediction *items, size_t n_items,
                            Diag *diag) {
         _cleanup_(page_done) Page machines = { 0 };
-        _cleanup_(sample_done) Sample sample = { client, part, &machines, items, n_items, diag };
+        const Snapshot *part = &intent->cluster;
+        _cleanup_(sample_done)
+                Sample sample = { client, part, &intent->data, &machines, items, n_items, diag };
         int r;
 
         if (n_items == 0 || part->states.n_states > PART_STATES_MAX)
@@ -341,8 +353,9 @@ static void warn_of_podman(const Page *machines, const Change *change, const Sna
 }
 
 /* With `needs_podman`, all machines are listed at once, since warn_of_podman() needs them anyway. */
-static int predict(Client *client, Changes *changes, const Snapshot *cluster, bool needs_podman,
-                   Diag *diag) {
+static int predict(Client *client, Intent *intent, bool needs_podman, Diag *diag) {
+        const Snapshot *cluster = &intent->cluster;
+        Changes *changes = &intent->changes;
         _cleanup_(freep) Prediction *items = xcalloc(changes->n_items, sizeof(*items));
         _cleanup_(page_done) Page machines = { 0 };
         size_t n_items = 0;
@@ -350,20 +363,24 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
-                        items[n_items++] = (Prediction){ change->name, change->file,
-                                                         change->desired, change->starts_first };
+                        items[n_items++] = (Prediction){ change->name,
+                                                         change->file,
+                                                         change->desired,
+                                                         change->starts_first,
+                                                         .data_of = change->data_of,
+                                                         .home = change->home };
 
         if (cluster->is_part && !needs_podman)
-                r = sample_fits_all(client, cluster, items, n_items, diag);
+                r = sample_fits_all(client, intent, items, n_items, diag);
         if (r != 0)
                 return r < 0 ? r : 0;
 
         r = machines_read_all(client, &machines, diag);
         if (r < 0)
                 return r;
-        r = cluster->is_part ? sample_predict(client, cluster, &machines, items, n_items, diag)
+        r = cluster->is_part ? sample_predict(client, intent, &machines, items, n_items, diag)
                              : predict_placement(&cluster->units, &cluster->states, &machines,
-                                                 items, n_items);
+                                                 &intent->data, items, n_items);
         for (size_t i = 0; r == 0 && i < n_items; i++) {
                 Change *change = changes_get(changes, items[i].name);
 
@@ -397,7 +414,8 @@ static void resume_swaps(Changes *changes) {
         }
 }
 
-void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster) {
+void forecast_placement(Client *client, Intent *intent) {
+        Changes *changes = &intent->changes;
         bool is_needed = false, needs_podman = false;
         Diag diag = { 0 };
         int r;
@@ -406,10 +424,26 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
                 is_needed |= needs_machine(&changes->items[i]) || changes->items[i].starts_first;
                 needs_podman |= need_of(&changes->items[i]).version != NULL;
         }
-        r = is_needed || needs_podman ? predict(client, changes, cluster, needs_podman, &diag) : 0;
+        r = data_find_renames(client, intent, &diag);
+        if (r == 0 && (is_needed || needs_podman))
+                r = predict(client, intent, needs_podman, &diag);
+        data_order_renames(changes);
+        data_add_notes(intent);
         if (r == 0)
                 resume_swaps(changes);
         if (r < 0)
                 (void)cli_fail_because("Cannot tell whether the units fit on the machines", r,
                                        &diag);
+}
+
+/* The rollout of a global unit keeps the old copies by itself. */
+int forecast_check_stops(const Changes *changes, Diag *diag) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind == CHANGE_CONTENT && change->why_unplaced && change->has_state &&
+                    change->runs && !change->is_by_machine)
+                        return diag_set(
+                                diag, -EBUSY,
+                                "%s would be stopped for a version that no machine can take. Correct its file, or make room for it",
+                                change->name);
+        return 0;
 }

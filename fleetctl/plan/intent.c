@@ -25,6 +25,7 @@
 void intent_done(Intent *intent) {
         changes_done(&intent->changes);
         snapshot_done(&intent->cluster);
+        data_list_done(&intent->data);
         folder_done(&intent->folder);
         page_done(&intent->saved);
         strlist_done(&intent->gone);
@@ -287,7 +288,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r == 0 && !is_saved && *ret_intent->set && !changes_are_none(&ret_intent->changes))
                 ret_intent->commit = checkout_commit(ret_intent->name);
         if (r == 0)
-                forecast_placement(cli->client, &ret_intent->changes, &ret_intent->cluster);
+                forecast_placement(cli->client, ret_intent);
         return r == 0 && is_saved ? plan_file_check(ret_intent) : r;
 }
 

@@ -5,6 +5,7 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/plan/changes.h"
+#include "lib/model/record/data.h"
 
 /* A zeroed Intent is empty. */
 typedef struct Intent {
@@ -23,6 +24,7 @@ typedef struct Intent {
         bool is_cluster_old;   /* the cluster is too old to store updates */
         StrList kept_by_units; /* "UNIT keeps NAME=VALUE", where that is not the set's value */
         Snapshot cluster;
+        DataList data; /* the records of data, if the changes can concern them */
         Changes changes;
 } Intent;
 
@@ -85,10 +87,14 @@ void intent_print(const Cli *cli, const Intent *intent);
 int scope_read(Client *client, const Folder *folder, const StrList *gone, const char *set,
                Snapshot *ret_snapshot, Diag *diag);
 
-/* Predict where placement will fail (fleetctl/predict), and set `why_unplaced` and `predecessors`
- * in the changes. `cluster` is from scope_read(). If the prediction fails, this only warns, since
- * the engine decides in any case. */
-void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster);
+/* Predict where placement will fail (fleetctl/predict) and what happens to local data (data.h), and
+ * note that in the changes. If the prediction fails, this only warns, since the engine decides in any
+ * case. */
+void forecast_placement(Client *client, Intent *intent);
+
+/* Returns -EBUSY with a message if a change would stop a unit for content that is known to fit on no
+ * machine; else 0. */
+int forecast_check_stops(const Changes *changes, Diag *diag);
 
 /* --- linked.c */
 

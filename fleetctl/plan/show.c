@@ -60,6 +60,7 @@ static bool is_alike(const Row *row, const Change *change, const Difference *dif
                 other->why_in_place == change->why_in_place &&
                 other->repeated_job == change->repeated_job &&
                 other->is_stopped == change->is_stopped &&
+                strlist_equals(&other->data_notes, &change->data_notes) &&
                 other->predecessors.n_items + change->predecessors.n_items == 0 &&
                 other->desired == change->desired);
 }
@@ -240,6 +241,11 @@ static char mark_of(const Change *change) {
 static void print_obstacles(const Change *change, const char *indent, Buf *out) {
         const StrList *predecessors = &change->predecessors;
 
+        for (size_t i = 0; i < change->data_notes.n_items; i++) {
+                xbuf_append_string(out, indent);
+                text_append_flat(out, change->data_notes.items[i]);
+                xbuf_append_string(out, "\n");
+        }
         if (change->why_unplaced) {
                 xbuf_printf(out, "%sfits on no machine: ", indent);
                 text_append(out, change->why_unplaced, strlen(change->why_unplaced), "");
@@ -380,6 +386,7 @@ static void append_change(const Change *change, bool with_values, Buf *out) {
                 .desired_state = change->file ? job_state_to_string(change->desired) : NULL,
                 .replaces = change->replaces,
                 .why = change->why_unplaced,
+                .data_of = change->data_of,
         };
 
         xbuf_append_string(out, "{");

@@ -132,6 +132,8 @@ static bool add_entry(Predictor *p, Prediction *item) {
         if (item->file) {
                 entry->after = simulation_request(&p->simulation, item->name, item->file,
                                                   item->desired);
+                entry->after.data_of = item->data_of;
+                entry->after.home = item->home;
         } else {
                 entry->stage = STAGE_STAYS;
                 if (unit && (fit_is_placeable(unit) || unit->n_assignments > 0))
@@ -469,7 +471,7 @@ static void explain(Predictor *p) {
 }
 
 int predict_placement(const Page *units, const Page *states, const Page *machines,
-                      Prediction *items, size_t n_items) {
+                      const DataList *data, Prediction *items, size_t n_items) {
         _cleanup_(predictor_done) Predictor p = { .entries = xcalloc(n_items, sizeof(Entry)),
                                                   .pruned = xcalloc(n_items, sizeof(Entry *)),
                                                   .ranked = xcalloc(n_items, sizeof(Entry *)),
@@ -478,7 +480,7 @@ int predict_placement(const Page *units, const Page *states, const Page *machine
         if (machines->n_machines == 0 || n_items == 0)
                 return 0;
 
-        simulation_load(&p.simulation, units, states, machines);
+        simulation_load(&p.simulation, units, states, machines, data);
         for (size_t i = 0; i < n_items; i++)
                 if (!add_entry(&p, &items[i]))
                         return -EEXIST;

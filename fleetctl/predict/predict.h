@@ -2,10 +2,11 @@
 #pragma once
 
 /* Predicts which units will fit on no machine, by running the engine's own placement on the API's
- * lists. Pure. It cannot foresee what the lists omit: that a machine refuses a unit, where the data of
- * a unit without a machine is, and that a fact was removed from a machine's metadata. */
+ * lists. Pure. It cannot foresee what the lists omit: that a machine refuses a unit, and that
+ * a fact was removed from a machine's metadata. */
 
 #include "lib/model/entity/entity.h"
+#include "lib/model/record/data.h"
 
 /* A unit that is created, changed, started or pruned, or that has no machine yet. */
 typedef struct Prediction {
@@ -22,6 +23,8 @@ typedef struct Prediction {
          * MachineOf= places together have the same list; other units share a predecessor only if no
          * other pruned unit makes room. */
         StrList predecessors;
+        StrList data_of;  /* in, borrowed: as in UnitRecord */
+        const char *home; /* in, borrowed: as in UnitRecord */
 } Prediction;
 
 /* Free the outputs and zero them. */
@@ -30,6 +33,7 @@ void prediction_done(Prediction *prediction);
 /* Fill in the items, whose outputs must be zeroed; all other units keep their content and desired
  * state. `units` is the list of the whole cluster; `states` shows where global units are; `machines`
  * is LIST_MACHINES_AND_FACTS, best with machines_add_missing(). Without machines, nothing is
- * predicted. Returns 0, or -EEXIST if two items have one name; then all outputs are empty. */
+ * predicted. Returns 0, or -EEXIST if two items have one name; then all outputs are empty.
+ * `data` has the records of data, or is NULL. */
 int predict_placement(const Page *units, const Page *states, const Page *machines,
-                      Prediction *items, size_t n_items);
+                      const DataList *data, Prediction *items, size_t n_items);

@@ -59,7 +59,7 @@ static void add_assignment(Cluster *cluster, const ClusterUnit *unit, const char
         must(cluster_apply(cluster, &record));
 }
 
-/* The API does not list a unit's home (the machine with its local data), so assume `machine`. */
+/* A placed unit has its local data on its machine. */
 static void add_placement(Cluster *cluster, const ClusterUnit *unit, const char *machine) {
         const Record record = {
                 .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
@@ -148,6 +148,20 @@ static void add_units(Simulation *simulation, const Page *units) {
         }
 }
 
+/* The data of a unit that exists but was not read is left out: it would look unused. */
+static void add_data(Cluster *cluster, const DataRecord *listed) {
+        const ClusterUnit *unit = cluster_find_unit(cluster, listed->unit);
+        Record record = { { RECORD_DATA, .unit = listed->unit },
+                          .mod_revision = 1,
+                          .data = *listed };
+
+        if (listed->has_unit && !(unit && unit->is_known))
+                return;
+        if (listed->destroyed > 0)
+                record.data.destroyed = GENERATION_LISTED;
+        must(cluster_apply(cluster, &record));
+}
+
 static void add_global_assignments(Cluster *cluster, const Page *states) {
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                 const ClusterUnit *unit = state->name ? cluster_find_unit(cluster, state->name)
@@ -169,7 +183,7 @@ static bool is_at_rest(const ClusterUnit *unit) {
 }
 
 void simulation_load(Simulation *simulation, const Page *units, const Page *states,
-                     const Page *machines) {
+                     const Page *machines, const DataList *data) {
         Cluster *cluster = &simulation->cluster;
 
         cluster_init(cluster, 0);
@@ -179,6 +193,8 @@ void simulation_load(Simulation *simulation, const Page *units, const Page *stat
                 add_machine(cluster, machine);
         }
         add_units(simulation, units);
+        for (size_t i = 0; data && i < data->n_items; i++)
+                add_data(cluster, &data->items[i]);
         if (!list_is_empty(&cluster->globals))
                 add_global_assignments(cluster, states);
 

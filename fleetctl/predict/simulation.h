@@ -14,7 +14,7 @@ typedef struct Simulation {
 
 /* Fill a zeroed simulation from the lists, borrowing nothing. simulation_done() frees it. */
 void simulation_load(Simulation *simulation, const Page *units, const Page *states,
-                     const Page *machines);
+                     const Page *machines, const DataList *data);
 void simulation_done(Simulation *simulation);
 
 /* The unit's current record, which needs no freeing. Its `file` is empty if missing or unreadable. */

@@ -19,6 +19,8 @@ void changes_done(Changes *changes) {
         for (size_t i = 0; i < changes->n_items; i++) {
                 strlist_done(&changes->items[i].containers);
                 strlist_done(&changes->items[i].predecessors);
+                strlist_done(&changes->items[i].data_of);
+                strlist_done(&changes->items[i].data_notes);
                 free(changes->items[i].why_unplaced);
                 free(changes->items[i].why_waits);
         }

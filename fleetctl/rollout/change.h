@@ -73,6 +73,9 @@ typedef struct Change {
         char *why_unplaced;         /* owned; why it will fit on no machine, or NULL */
         char *why_waits;            /* owned; why its WaitFor= will not be satisfied, or NULL */
         StrList predecessors;       /* owned; pruned units that must make room for this unit */
+        bool stays_with_data;       /* it stays on its machine, although MachineID= names another */
+        StrList data_of;            /* owned; the units whose local data it takes over */
+        StrList data_notes;         /* owned; what happens to its data, in words */
 
         /* Set for a stored update. */
         uint64_t seen_generation; /* the unit's generation when the update began */

@@ -140,7 +140,7 @@ bool newer_has_data(const Change *change) {
 bool newer_leaves_data(const Change *change, const UnitFile *file, const char *machine) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
 
-        if (!machine || !newer_has_data(change))
+        if (!machine || !newer_has_data(change) || change->stays_with_data)
                 return false;
         must(requirements_new(&requirements, file, change->name));
         return !requirements_allow_machine(requirements, machine);

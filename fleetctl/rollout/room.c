@@ -23,7 +23,9 @@ static int predict(Client *client, Prediction *items, size_t n_items) {
         int r = snapshot_read(client, NULL, &cluster, &diag);
 
         r = r ?: machines_read_all(client, &machines, &diag);
-        return r ?: predict_placement(&cluster.units, &cluster.states, &machines, items, n_items);
+        return r
+                       ?: predict_placement(&cluster.units, &cluster.states, &machines, NULL, items,
+                                            n_items);
 }
 
 void run_make_room(Run *run, const Step *step) {

@@ -8,6 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/tail.h"
+#include "fleetctl/rollout/data.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
@@ -446,6 +447,7 @@ static int conclude(Run *run) {
                 print_failure(run);
         else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
                 print_summary(run, prunes);
+        data_report_copies(run->cli->client, rollout->changes);
         return is_ok && others_run ? code : EXIT_FAILED;
 }
 

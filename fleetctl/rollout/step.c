@@ -120,6 +120,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .seen_generation = change->seen_generation,
                 .has_run = change->has_run,
                 .home = change->home,
+                .data_of = change->data_of,
         };
 
         if (change->kind != CHANGE_SET && !unit.restart)
@@ -372,7 +373,8 @@ void step_take_former(Step *step, UnitFile *former, JobState desired) {
 static JobState former_desired(const Step *step) {
         const Change *change = step->change;
 
-        if (is_swap(step) && (change->kind != CHANGE_CONTENT || !change->runs))
+        if (is_swap(step) &&
+            (change->kind != CHANGE_CONTENT || !change->runs || change->data_of.n_items > 0))
                 return JOB_STATE_INACTIVE;
         return change->kind == CHANGE_CONTENT ? unit_desired(change->current) : change->desired;
 }

@@ -159,6 +159,8 @@ static Unit describe_unit(const Intent *intent, const Change *change, const Chan
         const FolderUnit *wanted = folder_find(&intent->folder, change->name);
         Unit unit = { .name = change->name,
                       .replaces = change->replaces,
+                      .data_of = change->data_of,
+                      .home = change->home,
                       .generation = change->current ? change->current->generation : 0 };
 
         if (!wanted)
@@ -281,6 +283,18 @@ static void check_later_requests(Update *update, Changes *changes) {
         }
 }
 
+/* Only the first plan had the whole folder, which shows what is a rename. */
+static void restore_renames(const UpdateDescription *description, Changes *changes) {
+        FOREACH_IN_ARRAY (const Unit, unit, description->units, description->n_units) {
+                Change *change = changes_get(changes, unit->name);
+
+                if (!change || unit->data_of.n_items == 0)
+                        continue;
+                must(strlist_copy(&unit->data_of, &change->data_of));
+                change->home = unit->home;
+        }
+}
+
 static int compare(Update *update, Intent *intent, Diag *diag) {
         const UpdateDescription *description = &update->description;
         const bool is_apply = update->record.kind == UPDATE_APPLY;
@@ -306,6 +320,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         if (r < 0)
                 return r;
 
+        restore_renames(description, &intent->changes);
         if (options->canary.is_given)
                 canaries_choose(&intent->changes, options->canary.value);
         update_adapt_changes(update, &intent->changes);

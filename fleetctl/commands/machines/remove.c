@@ -437,7 +437,7 @@ static void report_removed(const Remove *self) {
         if (self->removal.n_data > 0)
                 text_print_line(
                         stdout,
-                        "Units whose data is there run nowhere until you destroy them and start them again, without the data");
+                        "Units whose data is there run nowhere until it returns, or 'fleetctl data forget UNIT' lets them start empty");
         report_access(self);
 }
 

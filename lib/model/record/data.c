@@ -21,6 +21,7 @@ const Schema data_copy_schema = { SCHEMA(DataCopy, copy_fields), "a copy of data
 
 static const Field data_fields[] = {
         { "destroyed", MEMBER(DataRecord, destroyed) },
+        { "dropped", MEMBER(DataRecord, is_dropped) },
         { "forgotten", MEMBER(DataRecord, is_forgotten) },
         { "from", MEMBER(DataRecord, from) },
         { "hasUnit", MEMBER(DataRecord, has_unit) },
@@ -30,6 +31,7 @@ static const Field data_fields[] = {
         { "machine", MEMBER(DataRecord, machine), FIELD_REQUIRED },
         { "mayReturn", MEMBER(DataRecord, may_return) },
         { "names", MEMBER(DataRecord, names) },
+        { "overruled", MEMBER(DataRecord, overruled) },
         { "unit", MEMBER(DataRecord, unit) },
         { "use", MEMBER_WORD(DataRecord, use) },
 };

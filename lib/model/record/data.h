@@ -44,10 +44,13 @@ typedef struct DataRecord {
         uint32_t id;
         DataUse use;
         const char *from; /* the unit that had the data before a rename, or NULL */
+        /* A MachineID= that a revert has brought back, and that leads to older data; or NULL. */
+        const char *overruled;
         /* The unit's last generation when it was destroyed; else 0. For a later unit, `machine` is
          * only a preference. */
         uint64_t destroyed;
         bool is_forgotten; /* the record binds the unit no longer; it may begin empty anywhere */
+        bool is_dropped;   /* the unit is a container that mounts no data for now */
         /* MachineID= took the unit here from the last of `left`. It can return while DATA_UNUSED. */
         bool may_return;
         DataCopy *left; /* owned array, the newest last */

@@ -25,9 +25,10 @@ START_TEST(test_data_waits_for_its_machine) {
         ck_assert_str_eq(view_row_text(&cluster, "m2", "db"), "g1 leaving");
         view_machine_gone(&cluster, "m2");
         EXPECT(&cluster, "db=m2");
-        ck_assert_str_eq(view_why(&cluster, "db"),
-                         "its data is on machine m2, which is not there; to begin elsewhere "
-                         "without the data, destroy db.service and start it again");
+        ck_assert_str_eq(
+                view_why(&cluster, "db"),
+                "its data is on machine m2, which is not there; it starts when the machine is back. "
+                "Only if the data is lost for good: fleetctl data forget db.service");
 
         view_unit(&cluster, "db", LOCAL, JOB_STATE_INACTIVE, 2);
         EXPECT(&cluster, "db=-");

@@ -81,8 +81,8 @@ static void list_item(Lists *lists, const char *name, const char *options, JobSt
 }
 
 static int predict(Lists *lists) {
-        return predict_placement(&lists->units, &lists->states, &lists->machines, lists->items,
-                                 lists->n_items);
+        return predict_placement(&lists->units, &lists->states, &lists->machines, NULL,
+                                 lists->items, lists->n_items);
 }
 
 /* Given situations */
@@ -168,19 +168,20 @@ static const Situation situations[] = {
               "m1: Memory=3G wanted, has 2G left of 2G" },
             { "c.service", "Memory=3G" },
             { "d.service", "Data=local",
-              "its data is on machine m9, which is not there; to begin elsewhere without the "
-              "data, destroy d.service and start it again" } } },
+              "its data is on machine m9, which is not there; it starts when the machine is back. "
+              "Only if the data is lost for good: fleetctl data forget d.service" } } },
         { "an overfull machine keeps its units",
           { G2 },
           { { "a.service", "Memory=2G", "m1" }, { "b.service", "Memory=2G", "m1" } },
           { { "a.service", "Memory=2G\nSpread=x" },
             { "c.service", "Memory=1G", "m1: Memory=1G wanted, has 0M left of 2G" } } },
-        { "data binds once it is there",
+        { "the old or the new content makes data local",
           { "n=1", "n=2" },
           { { "a.service", "Data=local", "m1" }, { "b.service", "", "m1" } },
           { { "a.service", "Data=local\nMachineMetadata=n=2",
               "its data is on machine m1; m1: metadata n=2 wanted, has n=1" },
-            { "b.service", "Data=local\nMachineMetadata=n=2" } } },
+            { "b.service", "Data=local\nMachineMetadata=n=2",
+              "its data is on machine m1; m1: metadata n=2 wanted, has n=1" } } },
         { "a chain over a waiting unit",
           { G2 },
           { { "b.service", "MachineOf=a.service" } },
@@ -535,9 +536,9 @@ static bool check_predecessors(World *world, Lists *lists, uint64_t seed, size_t
         for (size_t i = 0; i < UNITS_MAX; i++)
                 if (!world->after[i])
                         items[n_items++] = *world->items[i];
-        ck_assert_int_eq(
-                predict_placement(&lists->units, &lists->states, &lists->machines, items, n_items),
-                0);
+        ck_assert_int_eq(predict_placement(&lists->units, &lists->states, &lists->machines, NULL,
+                                           items, n_items),
+                         0);
         /* One that fits beside a pruned peer loses its machine in the end. */
         ck_assert_msg(items[0].why ? !fits_without(seed, new, NULL, NULL) ||
                                              strstr(world->after[new], "MachineOf")

@@ -120,11 +120,28 @@ START_TEST(test_a_data_path_is_one_lasting_absolute_path) {
 }
 END_TEST
 
+START_TEST(test_data_has_limits) {
+        _cleanup_(unit_file_freep) UnitFile *file = parse("[X-Fleet]\nData=local");
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        for (int i = 0; i <= DATA_NAMES_MAX; i++) {
+                const char path[] = { '/', (char)('a' + i / 10), (char)('0' + i % 10), '\0' };
+
+                ck_assert_int_eq(unit_data_check_paths(file, NULL), 0);
+                ck_assert_int_eq(unit_file_add(file, "X-Fleet", "DataPath", path), 0);
+        }
+        ck_assert_int_eq(unit_data_check_paths(file, NULL), -EINVAL);
+        ck_assert_int_eq(unit_data_list(file, NULL, &names), 0);
+        ck_assert_uint_eq(names.n_items, DATA_NAMES_MAX);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_data_that_is_local,
                 test_data_that_is_not_local,
                 test_data_has_names,
+                test_data_has_limits,
                 test_a_data_path_is_one_lasting_absolute_path,
                 test_a_misspelt_kind_of_data_is_refused,
         };

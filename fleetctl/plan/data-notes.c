@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Says in words on which data each unit will start. Pure. */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/plan/data.h"
+#include "fleetctl/rollout/data.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/machine-name.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/quadlet.h"
+
+#define NOTE(change, ...) xstrlist_addf(&(change)->data_notes, __VA_ARGS__)
+
+static MachineName place_of(const DataRecord *record) {
+        return machine_name(record->machine, record->hostname, false);
+}
+
+/* The unit's record, unless it has none that binds it. */
+static const DataRecord *record_of(const Intent *intent, const char *unit) {
+        const DataRecord *record = data_list_find(&intent->data, unit);
+
+        return record && !record->is_forgotten ? record : NULL;
+}
+
+/* The `names` that `others` lacks, as a text that the caller frees. */
+static char *join_missing(const StrList *names, const StrList *others) {
+        _cleanup_(strlist_done) StrList missing = { 0 };
+
+        for (size_t i = 0; i < names->n_items; i++)
+                if (!unit_data_has(others, names->items[i]))
+                        xstrlist_add(&missing, names->items[i]);
+        return must_have(strlist_join(&missing, ", "));
+}
+
+/* Does the new content name data that the unit has left on its present machine? */
+static bool names_left_data(const DataRecord *record, const Change *change) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_data_list(change->file, change->name, &names));
+        FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
+                if (streq(copy->machine, record->machine) &&
+                    unit_data_overlaps(&copy->names, &names))
+                        return true;
+        return false;
+}
+
+static void note_names(const DataRecord *record, const StrList *before, const StrList *after,
+                       Change *change) {
+        _cleanup_(freep) char *dropped = join_missing(before, after),
+                              *added = join_missing(after, before);
+
+        if (*added && record && names_left_data(record, change))
+                NOTE(change, "starts on older data: %s is as the unit has left it earlier", added);
+        else if (*added && *dropped)
+                NOTE(change, "starts on empty data, unless you have filled %s", added);
+        if (*dropped)
+                NOTE(change, "no longer names %s; that data is not copied or deleted", dropped);
+}
+
+/* Returns whether MachineID= takes the unit from the machine with this data. */
+static bool note_move(const DataRecord *record, Change *change) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        const DataCopy *older = NULL;
+
+        must(requirements_new(&requirements, change->file, change->name));
+        if (requirements_allow_machine(requirements, record->machine))
+                return false;
+        change->stays_with_data = streq_optional(record->overruled, requirements->machine_id);
+        if (change->stays_with_data) {
+                NOTE(change,
+                     "stays with its data on machine %s, since its MachineID= leads to older data",
+                     place_of(record).text);
+                return false;
+        }
+        FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
+                if (requirements_allow_machine(requirements, copy->machine))
+                        older = copy;
+
+        if (!older)
+                NOTE(change,
+                     "starts on empty data, unless you have copied its data from machine %s",
+                     place_of(record).text);
+        else if (older != data_record_way_back(record))
+                NOTE(change,
+                     "starts on older data, which it has left on machine %s, unless you have copied the newer data from machine %s",
+                     machine_name(older->machine, older->hostname, false).text,
+                     place_of(record).text);
+        return true;
+}
+
+static void note_content(const Intent *intent, Change *change) {
+        const DataRecord *record = record_of(intent, change->name);
+        _cleanup_(strlist_done) StrList before = { 0 }, after = { 0 };
+
+        if (change->is_global || unit_data_is_waived(change->file)) {
+                if (record)
+                        NOTE(change,
+                             "no longer stays with its data on machine %s, so it may start on empty data",
+                             place_of(record).text);
+                return;
+        }
+        if (!record && !change_has_local_data(change) &&
+            quadlet_kind(change->name) != QUADLET_VOLUME)
+                return;
+        if (record && note_move(record, change))
+                return;
+
+        data_names_before(intent, change->current->options, change->name, &before);
+        data_names_after(intent, change->file, change->name, &after);
+        note_names(record, &before, &after, change);
+        if (record && !unit_data_is_local(change->file) &&
+            quadlet_kind(change->name) == QUADLET_NONE)
+                NOTE(change,
+                     "still stays with its data on machine %s; Data=shared or Data=disposable lets it move",
+                     place_of(record).text);
+}
+
+static void note_rename(const Intent *intent, Change *change) {
+        _cleanup_(strlist_done) StrList after = { 0 };
+
+        data_names_after(intent, change->file, change->name, &after);
+        for (size_t i = 0; i < change->data_of.n_items; i++) {
+                const Unit *old = snapshot_unit(&intent->cluster, change->data_of.items[i]);
+                _cleanup_(strlist_done) StrList before = { 0 };
+
+                if (changes_get(&intent->changes, old->name) || !old->machine_id)
+                        NOTE(change, "takes over the data of %s", old->name);
+                else
+                        NOTE(change, "has the data of %s, and waits until that has gone: %s",
+                             old->name,
+                             old->set && *old->set
+                                     ? "add --prune"
+                                     : "destroy it, since --prune leaves what scale has added");
+                data_names_before(intent, old->options, old->name, &before);
+                note_names(NULL, &before, &after, change);
+        }
+}
+
+/* Is the unit pruned, and does no other unit take its data? */
+static bool leaves_data_unused(const Intent *intent, const Change *pruned) {
+        if (pruned->kind != CHANGE_PRUNE || !record_of(intent, pruned->name))
+                return false;
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
+                if (strlist_has(&change->data_of, pruned->name))
+                        return false;
+        return true;
+}
+
+static const DataRecord *find_unused(const Intent *intent, const char *unit, const StrList *names) {
+        FOREACH_IN_ARRAY (const DataRecord, record, intent->data.items, intent->data.n_items)
+                if (!record->has_unit && !record->is_forgotten &&
+                    unit_data_overlaps(names, &record->names) &&
+                    unit_data_may_be_renamed(record->unit, unit))
+                        return record;
+        return NULL;
+}
+
+/* `is_doubtful`: the plan leaves other data unused, so this may be meant as a rename. */
+static void note_creation(const Intent *intent, Change *change, bool is_doubtful) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const DataRecord *record;
+
+        must(unit_data_list(change->file, change->name, &names));
+        record = record_of(intent, change->name) ?: find_unused(intent, change->name, &names);
+        if (!record && is_doubtful)
+                NOTE(change, "starts on empty data: it takes over none from the destroyed units");
+        if (!record || note_move(record, change))
+                return;
+
+        NOTE(change, "goes to the data that %s has left on machine %s%s",
+             streq(record->unit, change->name) ? "it" : record->unit, place_of(record).text,
+             record->destroyed > 0
+                     ? "; it starts on empty data if that machine is absent or does not fit"
+                     : "");
+        note_names(record, &record->names, &names, change);
+}
+
+void data_add_notes(Intent *intent) {
+        bool has_unused = false;
+
+        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
+                if (leaves_data_unused(intent, change)) {
+                        NOTE(change, "its data stays on machine %s",
+                             place_of(record_of(intent, change->name)).text);
+                        has_unused = true;
+                }
+        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
+                if (change->data_of.n_items > 0)
+                        note_rename(intent, change);
+                else if (change->kind == CHANGE_CONTENT)
+                        note_content(intent, change);
+                else if (change->kind == CHANGE_CREATE && change_has_local_data(change))
+                        note_creation(intent, change, has_unused);
+}

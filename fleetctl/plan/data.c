@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/plan/data.h"
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/data.h"
+#include "fleetctl/rollout/data.h"
+#include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/quadlet.h"
+
+/* --- names --- */
+
+/* The content of a .volume file, or NULL. `folder`, which may be NULL, takes precedence. */
+static const UnitFile *find_volume(const Snapshot *cluster, const Folder *folder,
+                                   const char *name) {
+        const FolderUnit *wanted = folder ? folder_find(folder, name) : NULL;
+        const Unit *unit = snapshot_unit(cluster, name);
+
+        if (wanted)
+                return wanted->file;
+        return unit ? unit->options : NULL;
+}
+
+static void list_names(const Snapshot *cluster, const Folder *folder, const UnitFile *file,
+                       const char *unit, StrList *ret_names) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (quadlet_kind(unit) == QUADLET_VOLUME)
+                xstrlist_addf(&names, "volume:%s", unit);
+        else if (file)
+                must(unit_data_list(file, unit, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
+                _cleanup_(freep) char *resolved = NULL;
+                const UnitFile *volume = NULL;
+                const char *rest;
+
+                if (unit_data_kind(names.items[i], &rest) == DATA_VOLUME &&
+                    quadlet_kind(rest) == QUADLET_VOLUME)
+                        volume = find_volume(cluster, folder, rest);
+                if (volume) {
+                        must(unit_data_resolve_volume(volume, rest, &resolved));
+                        xstrlist_addf(ret_names, "volume:%s", resolved);
+                } else
+                        xstrlist_add(ret_names, names.items[i]);
+        }
+}
+
+void data_names_before(const Intent *intent, const UnitFile *file, const char *unit,
+                       StrList *ret_names) {
+        list_names(&intent->cluster, NULL, file, unit, ret_names);
+}
+
+void data_names_after(const Intent *intent, const UnitFile *file, const char *unit,
+                      StrList *ret_names) {
+        list_names(&intent->cluster, &intent->folder, file, unit, ret_names);
+}
+
+/* --- renames --- */
+
+/* Is the unit pruned, or would --prune destroy it? An instance without a set goes with its template. */
+static bool is_outgoing(const Intent *intent, const Unit *unit) {
+        const Change *change = changes_get(&intent->changes, unit->name);
+
+        if (change)
+                return change->kind == CHANGE_PRUNE;
+        if (!intent->name || !intent->set || !*intent->set || intent->saved.n_units > 0 ||
+            intent->is_partial)
+                return false;
+        if (!unit->set || !*unit->set)
+                unit = snapshot_unit(&intent->cluster, service_name(unit->name).text);
+        return unit && streq_optional(unit->set, intent->set) &&
+               !folder_find(&intent->folder, unit->name);
+}
+
+/* A unit that exists already may be left from a rename that has failed, or has lacked --prune. */
+static bool may_take_data(const Change *change) {
+        return change->file && change->kind > CHANGE_SET && !change->is_global &&
+               !(change->current && change->current->machine_id) &&
+               !unit_data_is_waived(change->file);
+}
+
+static void consider_rename(const Intent *intent, const Unit *old, const StrList *old_names,
+                            Change *change) {
+        const DataRecord *record = data_list_find(&intent->data, old->name);
+        const char *machine = record ? record->machine : old->machine_id;
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (!machine || change->data_of.n_items == DATA_OF_MAX ||
+            !unit_data_may_be_renamed(old->name, change->name) ||
+            !(record || unit_data_is_local(old->options) || unit_data_is_local(change->file)))
+                return;
+        data_names_after(intent, change->file, change->name, &names);
+        must(requirements_new(&requirements, change->file, change->name));
+        if (!unit_data_overlaps(&names, old_names) ||
+            !requirements_allow_machine(requirements, machine) ||
+            strlist_has(&requirements->machine_of, old->name))
+                return;
+
+        xstrlist_add(&change->data_of, old->name);
+        /* There is no record under an older leader, or if only the new content makes the data local. */
+        if (!record && !intent->is_cluster_old && change->kind == CHANGE_CREATE &&
+            (unit_name_is_instance(old->name) || !unit_name_is_instance(change->name)))
+                change->home = machine;
+}
+
+static bool names_data(const UnitFile *file) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (file)
+                must(unit_data_list(file, NULL, &names));
+        return names.n_items > 0;
+}
+
+/* A service stays with its data after its file has lost Data=local. */
+static bool needs_records(const Changes *changes) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind > CHANGE_SET &&
+                    (change_has_local_data(change) || names_data(change->file) ||
+                     (change->may_move && change->runs && !change->is_global)))
+                        return true;
+        return false;
+}
+
+int data_find_renames(Client *client, Intent *intent, Diag *diag) {
+        const Page *units = &intent->cluster.units;
+        int r;
+
+        if (!needs_records(&intent->changes))
+                return 0;
+        r = client_list_data(client, &intent->data, diag);
+
+        FOREACH_IN_ARRAY (const Unit, old, units->units, units->n_units) {
+                _cleanup_(strlist_done) StrList names = { 0 };
+
+                if (!old->options || !is_outgoing(intent, old) || found_is_global(old) ||
+                    unit_data_is_waived(old->options) || quadlet_kind(old->name) == QUADLET_VOLUME)
+                        continue;
+                data_names_before(intent, old->options, old->name, &names);
+                for (size_t i = 0; names.n_items > 0 && i < intent->changes.n_items; i++) {
+                        Change *change = &intent->changes.items[i];
+
+                        if (may_take_data(change) && quadlet_kind(change->name) != QUADLET_VOLUME)
+                                consider_rename(intent, old, &names, change);
+                }
+        }
+        return r == -EOPNOTSUPP ? 0 : r;
+}
+
+static bool is_ordered(const Change *change) {
+        for (size_t i = 0; i < change->data_of.n_items; i++)
+                if (strlist_has(&change->predecessors, change->data_of.items[i]))
+                        return true;
+        return false;
+}
+
+void data_order_renames(Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                if (change->why_unplaced || change->desired == JOB_STATE_INACTIVE ||
+                    is_ordered(change))
+                        continue;
+                for (size_t i = 0; i < change->data_of.n_items; i++)
+                        if (changes_get(changes, change->data_of.items[i]))
+                                xstrlist_add(&change->predecessors, change->data_of.items[i]);
+        }
+}

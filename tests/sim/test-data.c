@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Local data, as users of fleetctl see it in a simulated cluster. The services a and b are one database
+ * under two names. The machines are the oracle: it must begin only where its data is, and never twice.
+ *
+ * With an argument, the tests print what happens. */
+
+#include "tests/sim/site.h"
+#include "tests/unit/fault.h"
+
+#define LOCAL "Data=local\n"
+#define ID_1  "MachineID=11111111111111111111111111111111\n"
+#define ID_4  "MachineID=44444444444444444444444444444444\n"
+
+enum { GOOD = 1, NEWER, NEVER_STARTS, CRASHES };
+enum { HOME = 4, ANYWHERE = 0, LIMIT_MS = 600 * 1000, SETTLE_MS = 5 * 1000, LOSS_MS = 60 * 1000 };
+
+static Site site;
+static Ctl ctl;
+static bool is_traced;
+static size_t allowed; /* the machine on which the database may begin */
+static unsigned n_begun;
+
+static bool runs(Copy copy) {
+        const Process *process = site_process(&site, copy);
+
+        return process->program > 0 &&
+               (process->event == FAKE_BEGAN || process->event == FAKE_READY);
+}
+
+static void on_event(Site *unused, Copy copy, FakeEvent event, const Process *before) {
+        (void)unused;
+        (void)before;
+        if (event != FAKE_BEGAN || copy.service > 1)
+                return;
+        n_begun++;
+        ck_assert_msg(allowed == ANYWHERE || copy.machine == allowed, "it begins on machine %zu",
+                      copy.machine);
+        ck_assert_msg(!runs((Copy){ 1 - copy.service, copy.replica, copy.machine }),
+                      "it runs twice");
+}
+
+/* The machine on which the unit is active, or 0. */
+static size_t machine_of(char letter, size_t replica) {
+        for (size_t i = 1; i < SITE_MACHINES; i++)
+                if (site_is_alive(&site, (Copy){ (size_t)(letter - 'a'), replica, i }))
+                        return i;
+        return 0;
+}
+
+static void add(const char *name, unsigned program, const char *folder, const char *lines) {
+        FILE *file = site_open_file(&site, name);
+
+        (void)fprintf(
+                file,
+                "[Service]\nExecStart=/bin/program %u\nStateDirectory=%s\n[X-Fake]\nProgram=%u\n"
+                "[X-Fleet]\nMachineMetadata=role=worker\n%s",
+                program, folder, program, lines);
+        ck_assert_int_eq(fclose(file), 0);
+}
+
+/* Makes this the folder's only unit. */
+static void put(const char *name, unsigned program, const char *lines) {
+        site_write_folder(&site);
+        add(name, program, "db", lines);
+}
+
+/* Starts fleetctl. The commands plan and apply get the folder. */
+static void start(const char *command) {
+        const bool has_folder = begins_with(command, "apply") || begins_with(command, "plan");
+        char line[256];
+
+        (void)snprintf(line, sizeof(line), "%s %s", command, has_folder ? site.folder : "");
+        ctl_done(&ctl);
+        ctl = (Ctl){ 0 };
+        site_start(&site, &ctl, "*", line);
+}
+
+static void expect(const char *command, int exit_code, const char *text) {
+        start(command);
+        ck_assert(ctl_wait(&ctl, LIMIT_MS));
+        ck_assert_msg(ctl.exit_code == exit_code && strstr(ctl.output.data ?: "", text),
+                      "%s: wanted %d and \"%s\", got %d and: %.1500s", command, exit_code, text,
+                      ctl.exit_code, ctl.output.data);
+        rig_run_ms(&site.sim.rig, SETTLE_MS);
+}
+
+/* The database a has its data on HOME, the last machine that a new unit would get. */
+static void begin_with(const char *lines) {
+        site_init(&site, 1, is_traced);
+        site.programs[GOOD] = site.programs[NEWER] = (FakeProgram){ FAKE_RUNS, 100 };
+        site.programs[NEVER_STARTS] = (FakeProgram){ FAKE_IS_MISSING };
+        site.programs[CRASHES] = (FakeProgram){ FAKE_EXITS_1, 100, 1500 };
+        site.on_event = on_event;
+        allowed = HOME;
+        put("a.service", GOOD, lines);
+        for (size_t i = 1; i < HOME; i++)
+                site_run(&site, "drain %s", site.sim.machines[i].id);
+        expect("apply", 0, "");
+        for (size_t i = 1; i < HOME; i++)
+                site_run(&site, "undrain %s", site.sim.machines[i].id);
+        n_begun = 0;
+}
+
+static void end(void) {
+        ctl_done(&ctl);
+        ctl = (Ctl){ 0 };
+        site_done(&site);
+}
+
+static void prune(void) {
+        site_write_folder(&site);
+        add("f.service", GOOD, "other", "Data=disposable\n");
+        expect("apply --prune=all", 0, "its data stays on machine");
+}
+
+static void change_leader(void) {
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                sim_stop(&site.sim, i);
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                sim_start(&site.sim, i);
+        rig_run_ms(&site.sim.rig, SETTLE_MS);
+}
+
+static void lose_home(void) {
+        sim_power_off(&site.sim, HOME);
+        rig_run_ms(&site.sim.rig, LOSS_MS);
+}
+
+START_TEST(test_a_pruned_unit_returns_to_its_data) {
+        static const char *const names[] = { "a.service", "b.service", "a.service" };
+
+        begin_with(LOCAL);
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                prune();
+                expect("data list", 0, "unused\tstate:db");
+                change_leader();
+                put(names[i], GOOD, LOCAL);
+                expect("apply", 0, "goes to the data that");
+                ck_assert_uint_eq(machine_of(names[i][0], 0), HOME);
+        }
+        expect("data list --output=json", 0, "\"names\":[\"state:db\"],\"unit\":\"a.service\"");
+        end();
+}
+END_TEST
+
+START_TEST(test_each_replica_keeps_its_own_data) {
+        size_t homes[3];
+
+        begin_with(LOCAL);
+        allowed = ANYWHERE;
+        put("a@.service", GOOD, LOCAL "Instances=3\n");
+        expect("apply --prune=all", 0, "takes over the data of a.service");
+        for (size_t i = 0; i < ELEMENTSOF(homes); i++)
+                homes[i] = machine_of('a', i);
+        ck_assert(homes[0] == HOME && homes[1] != HOME && homes[2] != HOME);
+
+        expect("scale a@.service=1", 0, "");
+        add("c@.service", GOOD, "other", "Data=disposable\nInstances=2\n");
+        site_run(&site, "start %s/c@1.service %s/c@2.service", site.folder, site.folder);
+        expect("scale a@.service=3", 0, "");
+        put("a@.service", GOOD, LOCAL "Instances=3\n");
+        expect("apply", 0, "");
+        put("b@.service", GOOD, LOCAL "Instances=3\n");
+        expect("apply --prune=all", 0, "takes over the data of a@3.service");
+        for (size_t i = 0; i < ELEMENTSOF(homes); i++)
+                ck_assert_uint_eq(machine_of('b', i), homes[i]);
+        end();
+}
+END_TEST
+
+START_TEST(test_a_rename_waits_for_prune_and_can_be_undone) {
+        begin_with(LOCAL);
+        put("b.service", GOOD, LOCAL);
+        expect("apply", 1, "add --prune");
+        ck_assert_uint_eq(n_begun, 0);
+
+        put("b.service", CRASHES, LOCAL);
+        expect("apply --prune=all", 1, "takes over the data of a.service");
+        ck_assert_uint_eq(machine_of('a', 0), HOME);
+        expect("start b.service", 1, "a.service uses that data");
+
+        put("b.service", GOOD, LOCAL);
+        expect("apply --prune=all", 0, "");
+        ck_assert_uint_eq(machine_of('b', 0), HOME);
+        expect("rollback --set=site --exact --release=1", 0, "");
+        ck_assert_uint_eq(machine_of('a', 0), HOME);
+        end();
+}
+END_TEST
+
+START_TEST(test_a_rename_may_add_or_drop_the_word_local) {
+        for (int adds = 0; adds < 2; adds++) {
+                begin_with(adds ? "" : LOCAL);
+                put("b.service", GOOD, adds ? LOCAL : "");
+                expect("apply --prune=all", 0, "takes over the data of a.service");
+                lose_home();
+                ck_assert_uint_eq(n_begun, 1);
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_a_rename_outlives_its_client_and_its_leader) {
+        for (unsigned i = 0; i < 24; i++) {
+                const bool fails = i % 2;
+
+                begin_with(LOCAL);
+                put("b.service", fails ? CRASHES : GOOD, LOCAL);
+                start("apply --prune=all");
+                while (!site_update_has(&site, 2, "running"))
+                        rig_run_ms(&site.sim.rig, 1);
+                rig_run_ms(&site.sim.rig, (uint64_t)i * i * i / 6);
+                ctl_kill(&ctl);
+                if (i % 3 == 0)
+                        change_leader();
+                ck_assert(site_await_updates(&site));
+                rig_run_ms(&site.sim.rig, SETTLE_MS);
+                ck_assert_msg(machine_of(fails ? 'a' : 'b', 0) == HOME, "run %u", i);
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_units_share_data_on_purpose) {
+        begin_with(LOCAL);
+        add("c.service", GOOD, "db", LOCAL "MachineOf=a.service\n");
+        add("d.service", GOOD, "db", LOCAL ID_4);
+        add("e.service", GOOD, "db", LOCAL);
+        expect("apply", 0, "");
+        ck_assert(machine_of('c', 0) == HOME && machine_of('d', 0) == HOME &&
+                  machine_of('e', 0) == 1);
+        ck_assert_uint_eq(n_begun, 0);
+        end();
+}
+END_TEST
+
+START_TEST(test_a_revert_returns_to_the_data_that_it_left) {
+        for (int is_pinned = 0; is_pinned < 2; is_pinned++) {
+                begin_with(is_pinned ? LOCAL ID_4 : LOCAL);
+                allowed = ANYWHERE;
+                put("a.service", NEVER_STARTS, LOCAL ID_1);
+                expect("apply", 1, "starts on empty data");
+                ck_assert_uint_eq(machine_of('a', 0), HOME);
+                expect("data list", 0, "current");
+                ck_assert_ptr_null(strstr(ctl.output.data, "stale"));
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_either_content_makes_data_local) {
+        for (int adds = 0; adds < 2; adds++) {
+                begin_with(adds ? "" : LOCAL);
+                put("a.service", NEWER,
+                    adds ? LOCAL "UpdateOrder=start-first\n" : "UpdateOrder=start-first\n");
+                expect("apply", 0, "");
+                lose_home();
+                ck_assert_uint_eq(n_begun, 1);
+
+                allowed = ANYWHERE;
+                put("a.service", NEWER, "Data=disposable\n");
+                expect("apply", 0, "no longer stays with its data");
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_apply_stops_nothing_for_what_fits_nowhere) {
+        for (int has_data = 0; has_data < 2; has_data++) {
+                begin_with(has_data ? LOCAL : "");
+                put("a.service", NEWER, "MachineMetadata=hostnme=x\n");
+                expect("apply", 1, "Nothing was changed");
+                ck_assert(n_begun == 0 && machine_of('a', 0) == HOME);
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_plan_names_a_renamed_folder_or_volume) {
+        static const char container[] =
+                "[Container]\nImage=example.org/db:1\nVolume=c.volume:/data\n";
+
+        begin_with(LOCAL);
+        add("a.service", GOOD, "new", LOCAL);
+        expect("apply", 0, "starts on empty data, unless you have filled state:new");
+        add("a.service", GOOD, "db", LOCAL);
+        site_write_file(&site, "c.container", container);
+        site_write_file(&site, "c.volume", "[Volume]\nLabel=a=b\n");
+        expect("apply", 0, "starts on older data: state:db");
+
+        site_write_file(&site, "c.volume", "[Volume]\nVolumeName=other\n");
+        expect("plan", 0, "unless you have filled volume:other");
+        put("a.service", GOOD, LOCAL);
+        site_write_file(&site, "d.container",
+                        "[Container]\nImage=example.org/db:1\nVolume=d.volume:/data\n");
+        site_write_file(&site, "d.volume", "[Volume]\nLabel=a=b\n");
+        expect("plan --prune=all", 0, "starts on empty data");
+        site_write_file(&site, "d.volume", "[Volume]\nVolumeName=systemd-c\n");
+        expect("apply --prune=all", 0, "takes over the data of c.container");
+        expect("data list --output=json", 0, "\"from\":\"c.container\"");
+        end();
+}
+END_TEST
+
+START_TEST(test_destroy_leaves_only_a_preference) {
+        begin_with(LOCAL);
+        expect("destroy a.service", 0, "");
+        expect("apply", 0, "");
+        lose_home();
+        ck_assert_uint_eq(n_begun, 1);
+
+        allowed = ANYWHERE;
+        expect("destroy --no-block a.service", 0, "");
+        expect("apply", 0, "has data on two machines");
+        end();
+}
+END_TEST
+
+START_TEST(test_only_forget_gives_a_lost_machines_data_up) {
+        for (int is_pruned = 0; is_pruned < 2; is_pruned++) {
+                begin_with(LOCAL);
+                if (is_pruned)
+                        prune();
+                lose_home();
+                put(is_pruned ? "b.service" : "a.service", GOOD, LOCAL);
+                expect("apply", 1, "fleetctl data forget a.service");
+                expect("data forget z", 1, "knows no data of z.service");
+                allowed = ANYWHERE;
+                expect("data forget a", 0, "Nothing was deleted");
+                expect("apply", 0, "");
+                sim_start(&site.sim, HOME);
+                rig_run_ms(&site.sim.rig, LOSS_MS);
+                ck_assert_uint_eq(n_begun, 1);
+                end();
+        }
+}
+END_TEST
+
+int main(int argc, char **argv) {
+        const TTest *const tests[] = {
+                test_a_pruned_unit_returns_to_its_data,
+                test_each_replica_keeps_its_own_data,
+                test_a_rename_waits_for_prune_and_can_be_undone,
+                test_a_rename_may_add_or_drop_the_word_local,
+                test_a_rename_outlives_its_client_and_its_leader,
+                test_units_share_data_on_purpose,
+                test_a_revert_returns_to_the_data_that_it_left,
+                test_either_content_makes_data_local,
+                test_apply_stops_nothing_for_what_fits_nowhere,
+                test_plan_names_a_renamed_folder_or_volume,
+                test_destroy_leaves_only_a_preference,
+                test_only_forget_gives_a_lost_machines_data_up,
+        };
+
+        (void)argv;
+        is_traced = argc > 1;
+        return tests_run("sim data", tests, ELEMENTSOF(tests));
+}
