@@ -52,3 +52,4 @@ configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service', con
 configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true, install_dir: unitdir)
 install_subdir('entry', install_dir: get_option('datadir') / 'fleet', exclude_directories: ['__pycache__'])
+install_subdir('examples/address', install_dir: get_option('datadir') / 'doc' / 'fleet' / 'examples')

@@ -139,6 +139,7 @@ static int compare(const Cli *cli, Intent *intent) {
                 return report_faults(&faults);
         warn(&intent->changes);
         warn_of_others(intent);
+        entry_rules_warn(cli->client, &intent->changes);
         return 0;
 }
 

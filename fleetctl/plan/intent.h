@@ -102,6 +102,9 @@ int forecast_check_stops(const Changes *changes, Diag *diag);
  * staging, but which still uses a secret, a unit or a DNS name of another set. */
 void linked_find_shared(const Intent *intent, StrList *ret_warnings);
 
+/* Print a warning if the changes replace an admin's local.cfg of the entry by one without rules. */
+void entry_rules_warn(Client *client, const Changes *changes);
+
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
 
 /* Write the changes to the file at `path`, which only its owner can read afterwards. Returns 0, or a

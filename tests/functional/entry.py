@@ -48,18 +48,36 @@ def make_brief_certificate(path, name, begins, expires):
     return (folder / "brief.key").read_text() + path.read_text()
 
 
+def make_chain(folder, name):
+    """Return a key with its certificate, and that of its issuer. The issuer's own is by folder/root.pem."""
+    if not (folder / "root.pem").exists():
+        make_certificate(folder / "root.pem", "DNS:root.test")
+    for own, issuer in ("middle", "root"), ("leaf", "middle"):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", own + ".pem", "-out",
+                        own + ".pem", "-subj", "/CN=" + own, "-CA", issuer + ".pem", "-addext", "subjectAltName=DNS:" + name],
+                       cwd=folder, check=True, capture_output=True)
+    return (folder / "leaf.pem").read_text(), (folder / "middle.pem").read_text().partition("END PRIVATE KEY-----\n")[2]
+
+
+def find_pebble():
+    """Return the folder of its programs, and the flags for its DNS server. tests/soak/entry-newest has a later one than the host."""
+    if os.environ.get("LAB_RELEASE") == "newest":
+        return "/var/cache/fleet-lab/newest/usr/bin/", ["-doh", "", "-dnsserver"]
+    return "", ["-dns01"]
+
+
 class Entry:
-    """`door` is the address that the names lead to."""
+    """`door` is the address that the names lead to. With `bindings`, keys by their IDs, the authority demands an external account binding."""
 
     suffix, text = "service", PLAIN
 
-    def __init__(self, cluster, door=None, validity_s=90 * 86400):
+    def __init__(self, cluster, door=None, validity_s=90 * 86400, bindings=None):
         self.cluster, self.admin = cluster, cluster.machines[0]
         self.door = door or cluster.machines[-1].address
         self.folder = Path(tempfile.mkdtemp(prefix="fleet-entry-"))
         self.authority = self.folder / "authority.pem"
         self.processes = []
-        self.start_pebble(validity_s)
+        self.start_pebble(validity_s, bindings or {})
         for machine in cluster.machines:
             with open(machine.root / "etc/ssl/certs/ca-certificates.crt", "a") as trusted:
                 trusted.write((self.folder / "pebble.pem").read_text().partition("END PRIVATE KEY-----\n")[2])
@@ -76,16 +94,19 @@ class Entry:
         self.processes.append(process)
         return process
 
-    def start_pebble(self, validity_s):
+    def start_pebble(self, validity_s, bindings):
+        programs, dns_flags = find_pebble()
         own = self.folder / "pebble.pem"
         make_certificate(own, "IP:" + OUTSIDE)
         (self.folder / "pebble.json").write_text(json.dumps({"pebble": {
             "listenAddress": OUTSIDE + ":14000", "managementListenAddress": OUTSIDE + ":15000", "certificate": str(own), "privateKey": str(own),
-            "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": validity_s}}))
+            "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": validity_s,
+            "externalAccountBindingRequired": bool(bindings), "externalAccountMACKeys": bindings}}))
         with open(self.folder / "pebble.log", "w") as log:
-            self.spawn("pebble-challtestsrv", "-defaultIPv4", self.door, "-defaultIPv6", "", "-dns01", "127.0.0.1:8053", "-http01", "", "-https01", "",
-                       "-tlsalpn01", "", "-management", "127.0.0.1:8055", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            self.spawn("pebble", "-config", self.folder / "pebble.json", "-dnsserver", "127.0.0.1:8053", env={"PEBBLE_VA_NOSLEEP": "1"}, stdout=log, stderr=log)
+            self.spawn(programs + "pebble-challtestsrv", "-defaultIPv4", self.door, "-defaultIPv6", "", *dns_flags, "127.0.0.1:8053", "-http01", "",
+                       "-https01", "", "-tlsalpn01", "", "-management", "127.0.0.1:8055", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            self.spawn(programs + "pebble", "-config", self.folder / "pebble.json", "-dnsserver", "127.0.0.1:8053", env={"PEBBLE_VA_NOSLEEP": "1"},
+                       stdout=log, stderr=log)
         wait_for(lambda: self.host("curl", "-sf", "--cacert", own, "-o", self.authority, f"https://{OUTSIDE}:15000/roots/0").rc == 0, what="pebble answers")
 
     def close(self):
@@ -98,6 +119,17 @@ class Entry:
     def count_orders(self):
         return (self.folder / "pebble.log").read_text().count("Added order")
 
+    def count_accounts(self):
+        return (self.folder / "pebble.log").read_text().count("accounts in memory")
+
+    def set_secret(self, name, value):
+        self.admin.exec("fleetctl", "secret", "set", name, stdin=value).ok()
+
+    def remove_secrets(self):
+        self.fleetctl("destroy", "entry-certificates.service")
+        for line in self.fleetctl("secret", "list").ok().splitlines()[1:]:
+            self.fleetctl("secret", "remove", line.split()[0]).ok()
+
     def point(self, *hosts):
         """Have these names lead to the door, for the machines."""
         for machine in self.cluster.running():
@@ -107,8 +139,8 @@ class Entry:
     def fleetctl(self, *words):
         return self.admin.fleetctl(*words, timeout_s=300)
 
-    def apply(self, *flags, folder=FOLDER):
-        return self.fleetctl("apply", "--var", "EMAIL=admin@example.com", "--var", "ACME=" + ACME, *flags, folder)
+    def apply(self, *flags, folder=FOLDER, command="apply"):
+        return self.fleetctl(command, "--var", "EMAIL=admin@example.com", "--var", "ACME=" + ACME, *flags, folder)
 
     def write(self, name, version, port, *lines, instances=0, folder=None):
         """Write a service into a folder and set of its name, or into `folder`."""
@@ -152,6 +184,12 @@ class Entry:
             shown = machine.exec("systemctl", "show", "--value", "-p", "MainPID", f"{name}.service", f"{name}@*.service").ok()
             found |= {(machine, int(pid)) for pid in shown.split() if pid != "0"}
         return found
+
+    @contextlib.contextmanager
+    def kept_connection(self, host):
+        """Yield functions that send a request such as "GET /", and that return the next answer."""
+        with self.spawn("python3", TOP / "tests/functional/entry_client.py", self.door, host, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
+            yield lambda request: print(request, file=client.stdin, flush=True), lambda: client.stdout.readline().strip()
 
     @contextlib.contextmanager
     def visitors(self, rate, host, *socket_hosts):

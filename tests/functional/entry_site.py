@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """entry_site.py NAME VERSION PORT: the web server behind the entry in its tests. The versions "crash", "sick" and "late" fail: at the start, in
-the health check, and one second after the start."""
+the health check, and one second after the start. The version "tls" speaks HTTPS, with /root/site.pem."""
 
 import base64
 import hashlib
 import json
 import os
+import ssl
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -41,6 +42,14 @@ class Handler(BaseHTTPRequestHandler):
             self.echo()
         elif self.path == "/stream":
             self.stream()
+        elif self.path == "/wait":
+            open("/run/site-waits", "w").close()
+            released.wait()
+            self.answer("released")
+        elif self.path == "/fail":
+            self.answer("failed", 500)
+        elif self.path == "/where":
+            self.answer(os.uname().nodename)
         elif self.path == "/headers":
             self.answer(json.dumps([f"{name.lower()}: {value}" for name, value in self.headers.items()]))
         else:
@@ -71,4 +80,9 @@ if VERSION == "crash":
     sys.exit(3)
 if VERSION == "late":
     threading.Timer(1, os._exit, [3]).start()
-Server(("", int(PORT)), Handler).serve_forever()
+server = Server(("", int(PORT)), Handler)
+if VERSION == "tls":
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("/root/site.pem")
+    server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+server.serve_forever()

@@ -2,13 +2,14 @@
 """docs/guides/entry.md: Domain=, the entry with Debian's HAProxy and uacme, and UpdateOrder=start-first. tests/soak/entry sends 200 requests a second."""
 
 import json
+import re
 import shutil
 import subprocess
 import time
 
 import tiers
-from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate
-from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, wait_for
+from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate, make_chain
+from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
 from joined import JoinedTest
 
 RATE = 40
@@ -20,22 +21,21 @@ class EntryTest(ClusterTest):
 
     ttl_s = 15
 
-    def begin(self, *flags, **how):
+    def prepare(self, **how):
         self.entry = Entry(self.cluster, **how)
         self.addCleanup(self.entry.close)
-        self.addCleanup(self.remove_secrets)
+        self.addCleanup(self.entry.remove_secrets)
         if not isinstance(self, JoinedTest):
             self.entry.share_key()
+        return self.entry
+
+    def begin(self, *flags, **how):
+        self.prepare(**how)
         self.entry.point("shop.test", "chat.test")
         self.entry.apply(*flags).ok()
         self.entry.publish("shop", 1, 8080, "Domain=Shop.test", START_FIRST).ok()
         self.entry.publish("chat", 1, 8081, "Domain=chat.test shop.test/api/").ok()
         return self.entry
-
-    def remove_secrets(self):
-        self.entry.fleetctl("destroy", "entry-certificates.service")
-        for line in self.entry.fleetctl("secret", "list").ok().splitlines()[1:]:
-            self.entry.fleetctl("secret", "remove", line.split()[0]).ok()
 
     def await_certificates(self):
         self.entry.wait_for_page("https://shop.test/", "shop 1")
@@ -59,6 +59,7 @@ class Serving(JoinedTest, EntryTest):
         self.check_protocols()
         self.check_claims()
         self.check_keys_are_hidden()
+        self.check_no_interpreter_stays()
         with entry.visitors(RATE, "shop.test", "chat.test") as outcome:
             self.check_updates()
         self.assertEqual(outcome["failures"], [])
@@ -109,6 +110,11 @@ class Serving(JoinedTest, EntryTest):
         for worker in machine.exec("pgrep", "-P", str(machine.main_pid("entry.service"))).ok().split():
             self.assertEqual(machine.exec("ps", "-o", "user=", worker).ok(), "haproxy\n")
             self.assertNotEqual(machine.exec("test", "-e", f"/proc/{worker}/root/run/fleet.sock").rc, 0)
+
+    def check_no_interpreter_stays(self):
+        for machine, pid in self.entry.processes_of("entry-sync") | self.entry.processes_of("entry-certificates"):
+            self.assertRegex(machine.exec("readlink", f"/proc/{pid}/exe").ok(), "/fleet-entry-watch$")
+            wait_for(lambda: machine.exec("pgrep", "-P", str(pid)).rc == 1, what="the script has ended")
 
     def check_updates(self):
         entry = self.entry
@@ -176,6 +182,9 @@ class Faults(EntryTest):
         keeper.exec("systemctl", "restart", "entry-certificates.service").ok()
         entry.wait_for_finding("nowhere.test has no certificate: http")
         self.assertEqual(entry.count_orders(), 4, "the pause outlasts a restart")
+        entry.host("curl", "-sf", "-d", '{"host":"refused.test"}', "http://127.0.0.1:8055/clear-a").ok()
+        entry.apply("--var", "EMAIL=corrected@example.com").ok()
+        entry.wait_for_page("https://refused.test/", "more 1")
 
     def check_own_certificates(self):
         entry, own = self.entry, self.entry.folder / "own.pem"
@@ -231,6 +240,226 @@ class Faults(EntryTest):
         self.assertEqual(outcome["failures"], [])
 
 
+class Authorities(JoinedTest, EntryTest):
+    n_machines = 1
+
+    def test_a_busy_authority_with_a_binding_and_an_unknown_challenge(self):
+        key = "c2l4dGVlbiBieXRlcyBvZiBhIGtleSBmb3IgdGhlIHRlc3Q"
+        entry, hosts = self.prepare(bindings={"anna": key}), ["a.test", "b.test", "c.test"]
+        with open(entry.folder / "orders", "w") as log:
+            entry.spawn("python3", TOP / "tests/functional/entry_authority.py", OUTSIDE, entry.folder / "pebble.pem", stdout=log)
+        entry.point(*hosts)
+        entry.apply("--var", f"ACME=https://{OUTSIDE}:14001/dir").ok()
+        entry.publish("shop", 1, 8080, "Domain=a.test").ok()
+        entry.wait_for_finding("a.test has no certificate: the authority needs an external account binding")
+        entry.set_secret("entry.eab", f"anna:{key}=\n")
+        entry.wait_for_page("https://a.test/", "shop 1", 60)
+        first_s, second_s, *_ = map(float, (entry.folder / "orders").read_text().split())
+        self.assertGreaterEqual(second_s - first_s, 5, "Retry-After")
+        entry.publish("shop", 1, 8080, "Domain=" + " ".join(hosts)).ok()
+        for host in hosts:
+            entry.wait_for_page(f"https://{host}/", "shop 1", 60)
+        self.assertEqual(entry.count_accounts(), 1)
+
+        entry.set_secret("entry.own.bare", make_chain(entry.folder, "a.test")[0])
+        entry.wait_for_finding("the chain in the secret entry.own.bare is incomplete")
+        self.assertEqual(entry.curl("https://a.test/").ok(), "shop 1")
+
+
+class OwnCertificateTest(JoinedTest, EntryTest):
+    """All names are below example.com, as in the guide. m1 is the entry."""
+
+    n_machines = 2
+
+    def setUp(self):
+        super().setUp()
+        self.door = self.machines[0]
+        entry = self.prepare(door=self.door.address)
+        entry.authority = entry.folder / "root.pem"
+        entry.set_secret("entry.own.all", "".join(make_chain(entry.folder, "*.example.com")))
+        self.apply().ok()
+
+    def apply(self, *variables, **how):
+        return self.entry.apply(*(f"--var={one}" for one in ("ACME=none", "EMAIL=", "MACHINES=hostname=m1", *variables)), **how)
+
+    def journal(self):
+        return self.door.exec("journalctl", "-o", "cat", "-u", "entry.service").ok()
+
+
+class Settings(OwnCertificateTest):
+    def test_recipes_balancers_and_kinds_of_services(self):
+        self.entry.publish("shop", 1, 8080, "Domain=shop.example.com office.example.com admin.example.com", instances=2).ok()
+        self.entry.publish("api", 1, 8081, "Domain=api.example.com shop.example.com/api").ok()
+        self.entry.wait_for_page("https://api.example.com/", "api 1")
+        self.check_log()
+        self.check_recipes()
+        self.check_balancer()
+        self.check_closed_ports()
+        self.check_https_and_grpc()
+
+    def apply_rules(self, text):
+        (self.door.root / "root/local.cfg").write_text(text)
+        return self.apply("LOCAL=/root")
+
+    def forwarded(self, url, *words):
+        return sorted(line for line in json.loads(self.entry.curl(url + "/headers", *words).ok()) if "forw" in line)
+
+    def check_wildcard(self):
+        self.assertEqual(self.entry.curl("http://any.example.com/", "-L").ok(), "shop 1")
+        self.assertEqual(self.entry.curl("https://any.example.com/", "-d", "four").ok(), "4")
+        self.assertEqual([self.status(f"https://{host}/", "-k") for host in ("example.com", "a.b.example.com")], ["404", "404"])
+
+    def check_log(self):
+        self.assertEqual(self.status("https://api.example.com/fail"), "500")
+        self.assertEqual(self.status("https://shop.example.com/drop", "-d", ""), "502")
+        wait_for(lambda: 'status=502 host="shop.example.com" service=shop method=POST' in self.journal(), what="the error is logged")
+        self.assertIn(f'status=500 host="api.example.com" service=api method=GET path="/fail" client={OUTSIDE}', self.journal())
+        self.assertNotRegex(self.journal(), "status=[234]")
+
+    def check_recipes(self):
+        entry, proxies = self.entry, self.entry.processes_of("entry")
+        recipes = re.search(r"(?s)```haproxy\n(.*?)```", (TOP / "docs/guides/entry.md").read_text())[1]
+        hashed = entry.host("openssl", "passwd", "-5", "secret").ok().strip()
+        rules = "http-request replace-path ^/api(/.*) \\1\n" + recipes.replace("$5$...", hashed)
+        self.apply_rules(rules).ok()
+        self.assertEqual(entry.processes_of("entry"), proxies)
+        self.assertEqual(entry.curl("https://www.example.com/a?b", "-w", "%{redirect_url}").ok(), "https://example.com/a?b")
+        self.assertEqual(self.status("https://office.example.com/", "-H", "X-Forwarded-For: 192.0.2.7"), "403")
+        for host in "admin.example.com", "Admin.example.com.", "admin.example.com:443":
+            for version in "--http1.1", "--http2":
+                self.assertEqual(self.status("https://admin.example.com/", version, "-H", "Host: " + host), "401")
+            self.assertIn(f'"host: {host}"', entry.curl("https://admin.example.com/headers", "--http1.1", "-u", "anna:secret", "-H", "Host: " + host).ok())
+
+        self.assertIn("x-fleet-path: /api/headers", entry.curl("https://shop.example.com/api/headers").ok())
+        self.assertEqual(entry.curl("https://shop.example.com/api/").ok(), "api 1")
+        # Only shop has dropped a request.
+        self.assertEqual(entry.curl("https://shop.example.com/api/dropped", "-d", "").ok(), "0")
+        self.assertIn("1", {entry.curl("https://shop.example.com/dropped", "-d", "", "-H", "X-Fleet-Path: /api").ok() for _ in range(4)})
+
+        def places(*words):
+            return {entry.curl("https://shop.example.com/where", *words).ok() for _ in range(4)}
+
+        self.assertEqual(len(places()), 2)
+        self.assertEqual(len(places("-b", entry.folder / "cookies", "-c", entry.folder / "cookies")), 1)
+        self.assertIn("this drops your rules in the entry's local.cfg", self.apply(command="plan").err)
+        self.assertNotIn("your rules", self.apply("LOCAL=/root", command="plan").err)
+
+    def check_balancer(self):
+        secure = "-H", "X-Forwarded-Proto: https"
+        claims = *secure, "-H", "X-Forwarded-For: 203.0.113.1, 192.0.2.7, 198.51.100.1", "-H", "X-Forwarded-Port: 443"
+        self.assertEqual(self.apply("LOCAL=/root", "TRUSTED=cdn").rc, 1)
+        self.apply("LOCAL=/root", f"TRUSTED={OUTSIDE},198.51.100.0/24").ok()
+        wait_for(lambda: self.status("http://shop.example.com/", *secure) == "200", what="there is no redirect loop")
+        for url in "http://office.example.com", "https://office.example.com":
+            self.assertEqual(self.forwarded(url, *claims), ["x-forwarded-for: 192.0.2.7", "x-forwarded-port: 443", "x-forwarded-proto: https"])
+        self.assertEqual([self.status("http://shop.example.com/"), self.status("http://admin.example.com/", *secure)], ["308", "401"])
+        for scheme, status in ("http", "308"), ("https", "403"):
+            stranger = self.machines[1].exec("curl", "-ski", "-H", "Host: office.example.com", *claims, f"{scheme}://{self.door.address}/").ok()
+            self.assertEqual(stranger.split()[1], status)
+
+        self.apply("LOCAL=/root", f"TRUSTED={OUTSIDE}", "PROXY=yes").ok()
+        wait_for(lambda: self.status("http://shop.example.com/", "--haproxy-protocol") == "308", what="port 80 takes the PROXY protocol")
+        client = f"""import socket, ssl
+plain = socket.create_connection(("{self.door.address}", 443), 10)
+plain.sendall(b"PROXY TCP4 192.0.2.9 192.0.2.1 1000 443\\r\\n")
+secure = ssl._create_unverified_context().wrap_socket(plain)
+secure.sendall(b"GET /headers HTTP/1.0\\r\\nHost: office.example.com\\r\\nX-Forwarded-For: 203.0.113.1\\r\\n\\r\\n")
+print(secure.makefile().read())"""
+        self.assertIn('"x-forwarded-for: 192.0.2.9"', self.entry.host("python3", "-c", client).ok())
+        self.apply("LOCAL=/root").ok()
+        wait_for(lambda: self.status("http://shop.example.com/", *secure) == "308", what="nobody is trusted")
+
+    def check_closed_ports(self):
+        for text, why in (("frontend own from entry\n bind :80\n", "cannot bind port 80,"), ("frontend own from entry\n bind :8080\n", "taken by python3"),
+                          ("disabled\n", "does not answer on port 443")):
+            self.assertEqual(self.apply_rules(text).rc, 1, text)
+            self.assertIn(why, self.journal())
+            wait_for(lambda: self.status("https://admin.example.com/") == "401", what="the former rules are in force")
+        self.apply_rules(f"tcp-request connection reject unless {{ src {OUTSIDE} }}\nfrontend own from entry\n bind :81\n").ok()
+        self.door.exec("systemctl", "reload", "entry.service").ok()
+
+    def check_https_and_grpc(self):
+        entry, here = self.entry, "MachineMetadata=hostname=m1"
+        make_certificate(self.door.root / "root/site.pem", "DNS:inside")
+        entry.write("safe", "tls", 8443, "Port=", "Port=https:8443", "HealthCheck=tcp", "Domain=safe.example.com", here)
+        (self.door.root / "root/units/safe/kv.service").write_text(service(
+            "/usr/bin/etcd --data-dir /root/kv --listen-client-urls http://0.0.0.0:8379 --advertise-client-urls http://127.0.0.1:8379 "
+            "--listen-peer-urls http://127.0.0.1:8380", fleet_lines=["Port=grpc:8379", "HealthCheck=tcp", "Domain=kv.example.com", here]))
+        entry.fleetctl("apply", "safe").ok()
+        self.apply().ok()
+        entry.wait_for_page("https://safe.example.com/", "safe tls")
+        self.assertEqual(entry.curl("https://safe.example.com/", "-d", "four").ok(), "4")
+
+        entry.point("kv.example.com")
+        shutil.copy(entry.authority, self.door.root / "root/root.pem")
+        etcdctl = "etcdctl", "--endpoints=https://kv.example.com:443", "--cacert=/root/root.pem", "--command-timeout=20s"
+        wait_for(lambda: self.door.exec(*etcdctl, "put", "key", "value").rc == 0, what="a gRPC call is answered")
+        self.assertIn("value", self.door.exec(*etcdctl, "watch", "--rev=1", "key", "--", "sh", "-c", "kill $PPID").out, "a stream in both directions")
+
+
+class Connections(OwnCertificateTest):
+    def test_requests_in_a_reload_a_stop_and_a_power_cut(self):
+        self.home = self.machines[1]
+        self.publish("shop", 8080)
+        self.check_replaced_proxy()
+        self.check_stop()
+        self.check_dead_machine()
+
+    def publish(self, name, port):
+        self.entry.publish(name, 1, port, f"Domain={name}.example.com", "MachineMetadata=hostname=m2").ok()
+        self.entry.wait_for_page(f"https://{name}.example.com/", name + " 1")
+
+    def begin_long_request(self, send):
+        marker = self.home.root / "run/site-waits"
+        marker.unlink(missing_ok=True)
+        send("GET /wait")
+        wait_for(marker.exists, what="the service has the request")
+
+    def check_replaced_proxy(self):
+        """Another service gets the port that the replaced process knows."""
+        with self.entry.kept_connection("shop.example.com") as (send, receive):
+            send("GET /")
+            self.assertEqual(receive(), "200 shop 1")
+            self.door.exec("systemctl", "reload", "entry.service").ok()
+            self.publish("shop", 8081)
+            self.publish("other", 8080)
+            send("GET /")
+            self.assertEqual(receive(), "200 shop 1")
+
+    def check_stop(self):
+        """The stop also removes the decrypted certificates, as a boot does."""
+        entry = self.entry
+        entry.set_secret("entry.own.all", make_chain(entry.folder, "*.example.com")[0])
+        entry.wait_for_finding("the chain in the secret entry.own.all is incomplete")
+        with entry.kept_connection("other.example.com") as (send, receive), entry.kept_connection("shop.example.com") as (send_idle, receive_idle):
+            send_idle("GET /")
+            receive_idle()
+            self.begin_long_request(send)
+            self.door.exec("systemctl", "stop", "--no-block", "entry.service").ok()
+            wait_for(lambda: entry.curl("https://shop.example.com/").rc == 7, what="the port is closed")
+            let_pass(3)  # the request lasts into the second phase of the stop
+            entry.host("curl", "-sf", f"http://{self.home.address}:8080/release").ok()
+            self.assertEqual(receive(), "200 released")
+            wait_for(lambda: self.door.show("entry.service", "ActiveState") == "inactive", 10, "an idle connection does not delay the stop")
+        self.apply().ok()
+        entry.wait_for_page("https://shop.example.com/", "shop 1")
+
+    def check_dead_machine(self):
+        with self.entry.kept_connection("shop.example.com") as (send, receive), self.entry.kept_connection("shop.example.com") as (send_late, receive_late):
+            self.begin_long_request(send)
+            send_late("GET /")
+            self.assertEqual(receive_late(), "200 shop 1")
+            try:
+                self.home.power_off()
+                cut_s = time.monotonic()
+                send_late("GET /")
+                self.assertNotIn("TimeoutError", (receive(), receive_late()))
+                self.assertLess(time.monotonic() - cut_s, 20)
+            finally:
+                self.home.power_on()
+                self.cluster.wait_for_machines(self.machines, 60)
+
+
 class Outages(JoinedTest, EntryTest):
     n_machines = 2
 
@@ -268,8 +497,9 @@ class MovingAddress(EntryTest):
 
     def test_the_address_leaves_a_dead_proxy_and_a_dead_machine(self):
         entry = self.begin(door=self.address)
-        shutil.copytree(TOP / "units/examples/address", entry.admin.root / "root/units/address")
-        entry.fleetctl("apply", "--var", "ADDRESS=" + self.address, "address").ok()
+        example = "/usr/share/doc/fleet/examples/address"
+        self.assertEqual(entry.fleetctl("apply", "--var", "ADDRESS=" + self.machines[1].address, example).rc, 1)
+        entry.fleetctl("apply", "--var", f"ADDRESS={self.address}/16", example).ok()
         entry.point("web.test")
         entry.publish("web", 1, 8082, "Domain=web.test", instances=3).ok()
         entry.wait_for_page("https://web.test/", "web 1", 60)
@@ -292,3 +522,8 @@ class MovingAddress(EntryTest):
         self.assertGreater(outcome["answered_at"], cut + 5)
         self.assertLess(outcome["gap_s"], 5)
         print(f"no page for {outcome['gap_s']:.1f} s; {len(outcome['failures'])} requests failed")
+
+        entry.fleetctl("stop", "address.service").ok()
+        wait_for(lambda: not self.holders(), what="the address is released")
+        for machine in self.machines:
+            self.assertIn(machine.address, machine.exec("ip", "-o", "address").ok())

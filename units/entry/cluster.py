@@ -1,18 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the domains and the entry's secrets, through this machine's fleetd."""
+"""Reads the domains and the entry's secrets through this machine's fleetd, and runs a script again when they change."""
 
+import contextlib
 import http.client
 import json
+import math
+import os
+import shutil
 import socket
-import threading
+import sys
 import time
-from typing import Any, Optional
+from pathlib import Path
+from typing import Any, Callable, NamedTuple, Optional
 
-from common import Failure, Secret, State, run
+from common import Claim, Failure, Secret, replace_file
 
 SOCKET = "/run/fleet.sock"
-TIMEOUT_S = 90  # fleetd holds a request for up to 60 s
-RETRY_S = 1
+TIMEOUT_S = 30  # fleetd waits 20 s for the store
+NO_DIGEST = "none"  # differs from every digest, so the next turn comes as soon as fleetd answers
+REST_S = 600  # the longest pause, in case the clock is set
+POLL_S = 3
+
+
+class Listing(NamedTuple):
+    digest: str
+    domains: list[Claim]
+    versions: dict[str, str]  # by the name of the secret
+
+
+class Next(NamedTuple):
+    """The next turn comes when the listing has another digest, or after the pause."""
+
+    digest: str
+    pause_s: float
 
 
 def call(method: str, path: str, body: Optional[bytes] = None) -> Any:
@@ -35,51 +55,26 @@ def call(method: str, path: str, body: Optional[bytes] = None) -> Any:
     return answer
 
 
-class Follower:
-    """`state` is replaced as a whole after each change; it is None until the store has answered. Then `changed` is set."""
+def read_listing() -> Listing:
+    listed = call("GET", "domains")
+    return Listing(listed["digest"], listed.get("domains", []), {name: version for name, version in map(str.split, listed.get("secrets", []))})
 
-    def __init__(self, known: dict[str, Secret]) -> None:
-        self.state: Optional[State] = None
-        self.changed = threading.Event()
-        self._known = known
-        self._listed: dict[str, Any] = {"digest": ""}
-        self._thread = threading.Thread(target=self._follow, daemon=True)
-        self._thread.start()
 
-    def wait(self, timeout_s: float) -> Optional[State]:
-        self.changed.wait(timeout_s)
-        self.changed.clear()
-        if not self._thread.is_alive():
-            raise SystemExit("The thread that follows the cluster has ended")
-        return self.state
+def fetch_secret(name: str, version: str) -> Secret:
+    record = call("GET", f"secrets/{name}?version={version}")
+    return Secret(version=version, key=record["key"], data=record["data"])
 
-    def _fetch(self, name: str, version: str, key: str) -> Secret:
-        known = self._known.get(name)
-        # A new key of the cluster encrypts the same version again.
-        if not known or known["version"] != version or known["key"] != key:
-            record = call("GET", f"secrets/{name}?version={version}")
-            known = self._known[name] = Secret(version=version, key=record["key"], data=record["data"])
-        return known
 
-    def _read(self) -> None:
-        listed = call("GET", "domains?after=" + self._listed["digest"]) or self._listed
-        try:
-            key = run("fleetd", "secrets-key", "list").decode().partition("\n")[0]
-        except Failure:
-            key = ""  # the domains are served all the same
-        self._known = {name: self._fetch(name, version, key) for name, version in map(str.split, listed.get("secrets", []))}
-        self._listed = listed
-        self.state = State(domains=listed.get("domains", []), secrets=dict(self._known))
-        self.changed.set()
-
-    def _follow(self) -> None:
-        said = ""
-        while True:
-            try:
-                self._read()
-                said = ""
-            except Failure as error:
-                if str(error) != said:
-                    print(f"Cannot read the domains, so they stay as they are: {error}")
-                said = str(error)
-                time.sleep(RETRY_S)
+def run_on_changes(turn: Callable[[], Next], runtime: Path, *flags: str) -> None:
+    """Replace this process by fleet-entry-watch (programs/entry), which runs the script with --once for each turn."""
+    if sys.argv[1:] == ["--once"]:
+        following = turn()
+        replace_file(runtime / "next", f"{following.digest} {max(0, math.ceil(following.pause_s))}\n".encode())
+        return
+    watch = Path(shutil.which("fleetd") or "/usr/sbin/fleetd").resolve().parents[1] / "lib/fleet/fleet-entry-watch"
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            os.execv(watch, [str(watch), *flags, sys.executable, "-BSu", sys.argv[0], "--once"])
+        # A machine with fleet 2.3 lacks the program until it is upgraded.
+        turn()
+        time.sleep(POLL_S)

@@ -2,6 +2,7 @@
 """What the programs of the entry share: the names of its secrets and files, and reading keys and certificates."""
 
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -10,20 +11,22 @@ import ssl
 import subprocess
 import time
 from pathlib import Path
-from typing import Iterable, NamedTuple, Optional, TypedDict
+from typing import NamedTuple, TypedDict
 
 ACCOUNT = "entry.account"
+BINDING = "entry.eab"
 ORDERED = "entry.acme."  # and a host name
 OWN = "entry.own."  # and any name
 
 STATE = Path("/var/lib/fleet-entry/state.json")  # sync.py writes it, and configure.py reads it
 PROXY = Path("/run/fleet-entry-proxy")
+DECRYPTED = PROXY / "decrypted"
 
 FAULTS_MAX = 15  # fleetd reads 8,192 bytes
 FAULT_MAX_BYTES = 500
 
 _LABEL = r"[a-z0-9]([a-z0-9-]*[a-z0-9])?"
-_DOMAIN = re.compile(rf"{_LABEL}(\.{_LABEL})*(/[A-Za-z0-9._~-]+)*")
+_DOMAIN = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*(/[A-Za-z0-9._~-]+)*")
 _TARGET = re.compile(rf"_{_LABEL}\._tcp(\.{_LABEL})+")
 
 
@@ -41,9 +44,18 @@ class Secret(TypedDict):
     data: str
 
 
+class Balancer(TypedDict):
+    """A CDN or load balancer in front of the entry."""
+
+    ranges: list[str]
+    sends_proxy: bool
+
+
 class State(TypedDict):
     domains: list[Claim]
     secrets: dict[str, Secret]
+    former: dict[str, list[Secret]]  # of own certificates: the values that were in use when the present one came
+    balancer: Balancer
 
 
 class Failure(Exception):
@@ -54,6 +66,7 @@ class Certificate(NamedTuple):
     names: list[str]
     begins: float
     expires: float
+    has_chain: bool
 
     def covers(self, host: str) -> bool:
         return host in self.names or "*." + host.partition(".")[2] in self.names
@@ -91,17 +104,42 @@ def report_faults(folder: Path, faults: list[str]) -> None:
     replace_file(folder / "faults", b"".join(line + b"\n" for line in lines), 0o644)
 
 
+def load_state() -> tuple[State, str]:
+    """Return the state, and the digest by which the proxy shows that it has loaded it."""
+    state = State(domains=[], secrets={}, former={}, balancer=Balancer(ranges=[], sends_proxy=False))
+    try:
+        text = STATE.read_bytes()
+        state.update(json.loads(text))
+    except (FileNotFoundError, ValueError):
+        return state, "none"
+    return state, hashlib.sha256(text).hexdigest()
+
+
 def is_valid(claim: Claim) -> bool:
     """The API has checked this, but a record may have been written without it."""
     return bool(_DOMAIN.fullmatch(claim["domain"]) and _TARGET.fullmatch(claim["target"]))
 
 
-def hosts_of(state: State) -> list[str]:
-    return sorted({claim["domain"].partition("/")[0] for claim in state["domains"] if is_valid(claim)})
+def hosts_of(domains: list[Claim]) -> list[str]:
+    return sorted({claim["domain"].partition("/")[0] for claim in domains if is_valid(claim)})
 
 
 def decrypt(name: str, secret: Secret) -> bytes:
     return run("fleetd", "secrets-key", "decrypt", stdin=f"{name} {secret['version']} {secret['key']} {secret['data']}".encode())
+
+
+def decrypted_path(name: str, secret: Secret) -> Path:
+    return DECRYPTED / f"{name}.{secret['version']}.pem"
+
+
+def has_chain(path: Path) -> bool:
+    """Is the certificate's issuer in the file, or trusted by this machine, or the certificate itself? Only clients may have a private root."""
+    others = re.findall(rb"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", path.read_bytes(), re.DOTALL)[1:]
+    for trusted in ["-partial_chain", "-CAfile", "/dev/stdin"], ["-CAfile", str(path)], ["-trusted_first"]:
+        with contextlib.suppress(Failure):
+            run("openssl", "verify", "-no_check_time", *trusted, str(path), stdin=b"\n".join(others) + b"\n")
+            return True
+    return False
 
 
 def read_certificate(path: Path) -> Certificate:
@@ -115,12 +153,7 @@ def read_certificate(path: Path) -> Certificate:
     if not names:
         raise Failure("the certificate has no host name as a subject alternative name")
     begins, expires = (ssl.cert_time_to_seconds(date) for date in re.findall(r"^not(?:Before|After)=(.*)$", text, re.MULTILINE))
-    return Certificate(names, begins, expires)
-
-
-def find_own(certificates: Iterable[tuple[str, Certificate]], host: str) -> Optional[str]:
-    """The name of an admin's certificate that covers the host, and is valid now."""
-    return next((name for name, one in certificates if name.startswith(OWN) and one.covers(host) and one.is_in_force()), None)
+    return Certificate(names, begins, expires, has_chain(path))
 
 
 def thumbprint(account_key: bytes) -> str:

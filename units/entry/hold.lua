@@ -29,9 +29,9 @@ core.register_action("hold", { "http-req" }, function(txn)
         core.msleep(PAUSE_MS)
         if txn.sf:stopping() == "1" then
             txn.http:req_set_header(HEADER, tostring(deadline_ms))
-            txn:set_var("txn.backend", "hold")
+            txn:set_var("txn.entry_backend", txn:get_var("txn.entry_backend"):find("^_grpc%.") and "hold-h2" or "hold")
             return
-        elseif has_server(txn:get_var("txn.backend")) then
+        elseif has_server(txn:get_var("txn.entry_backend")) then
             return
         end
     end

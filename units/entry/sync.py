@@ -1,111 +1,119 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keeps a copy of the cluster's domains and certificates on this machine, has the proxy load it, and reports what keeps the proxy from working."""
 
-import hashlib
+import contextlib
 import json
-import re
-import socket
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
-from typing import Optional
 
-from cluster import Follower
-from common import PROXY, STATE, Failure, Secret, State, replace_file, report_faults, run
+import proxy
+from cluster import NO_DIGEST, REST_S, Listing, Next, fetch_secret, read_listing, run_on_changes
+from common import OWN, PROXY, STATE, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
+from settings import read_balancer
+from stalled import Stalled
 
-LOOK_S = 5  # between looks at the proxy while nothing changes
+RUNTIME = Path("/run/fleet-entry")
+RETRY_S = 5
+FAULT_S = 60  # between looks at a fault that may last
 RELOAD_S = 1  # the least time between the beginnings of two reloads, each of which leaves a process until its connections have ended
-LOAD_S = 20  # the longest wait for HAProxy to load a configuration; 500 certificates take it a second or two
-FAILS_CHECK = ("0", "2")  # srv_op_state and srv_check_result of such a server
 
 
-def ask_proxy(command: str) -> Optional[str]:
-    """Return HAProxy's answer, or None if it does not run."""
+def current_key() -> str:
     try:
-        with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(LOOK_S)
-            connection.connect(str(PROXY / "stats"))
-            connection.sendall(command.encode() + b"\n")
-            return connection.makefile(errors="replace").read()
-    except OSError:
-        return None
+        return run("fleetd", "secrets-key", "list").decode().partition("\n")[0]
+    except Failure:
+        return ""  # the domains are served all the same
 
 
-def find_taken_ports() -> list[str]:
-    """A test by bind() could take a port from the proxy as it starts."""
-    faults = []
-    for port in 80, 443:
-        listeners = run("ss", "-Htlnp", f"sport = :{port}").decode(errors="replace")
-        if listeners:
-            program = re.search(r'"(.*?)",pid=(\d+)', listeners)
-            holder = f"{program[1]} (PID {program[2]})" if program else "another program"
-            faults.append(f"port {port} is taken by {holder}; stop that, or give the machine the metadata entry=false")
-    return faults
+def take_listing(state: State, listing: Listing, key: str) -> None:
+    """Raises Failure, and then changes nothing."""
+    secrets, former = {}, {}
+    for name, version in listing.versions.items():
+        known = state["secrets"].get(name)
+        # A new key of the cluster encrypts the same version again.
+        secrets[name] = known if known and (known["version"], known["key"]) == (version, key) else fetch_secret(name, version)
+        if known and name.startswith(OWN):
+            former[name] = state["former"].get(name, [])
+            if known["version"] != version:
+                former[name] = [one for one in [*former[name], known] if decrypted_path(name, one).exists()]
+    state["domains"], state["secrets"] = listing.domains, secrets
+    state["former"] = {name: values for name, values in former.items() if values}
 
 
-def find_unreachable() -> list[str]:
-    lines = (ask_proxy("show servers state") or "").splitlines()[1:]
-    columns = lines[0].lstrip("# ").split() if lines else []
-    servers = (dict(zip(columns, line.split())) for line in lines[1:] if line)
-    return [f"it cannot reach {server['srv_addr']} port {server['srv_port']}, an endpoint of {server['srvrecord'].split('.')[-3]}; "
-            "open that port for this machine in the firewalls between them"
-            for server in servers if (server["srv_op_state"], server["srv_check_result"]) == FAILS_CHECK and server["srv_addr"] != "-"]
-
-
-def load_known() -> dict[str, Secret]:
+def update_copy() -> Next:
+    state, key, following = load_state()[0], current_key(), Next(NO_DIGEST, REST_S)
+    state["balancer"] = read_balancer()
     try:
-        return dict(json.loads(STATE.read_bytes())["secrets"])
-    except (OSError, ValueError, KeyError):
-        return {}
-
-
-def save(state: State) -> str:
-    """Return the digest by which the proxy shows that it has loaded this state."""
+        listing = read_listing()
+        following = Next(listing.digest, RETRY_S)
+        take_listing(state, listing, key)
+        following = Next(listing.digest, FAULT_S if key and any(one["key"] != key for one in state["secrets"].values()) else REST_S)
+    except Failure as error:
+        print(f"Cannot read the domains, so they stay as they are: {error}")
     text = json.dumps(state).encode()
     if not STATE.exists() or STATE.read_bytes() != text:
         replace_file(STATE, text)
-    return hashlib.sha256(text).hexdigest()
+    return following
 
 
-def await_loaded(digest: str) -> None:
-    """Until then the former process answers, and another reload would only begin the work again."""
-    deadline = time.monotonic() + LOAD_S
-    while digest not in (ask_proxy("show info") or "") and time.monotonic() < deadline:
-        time.sleep(0.1)
+def explain_silence() -> list[str]:
+    own = run("systemctl", "show", "--value", "--property=ActiveState", "entry.service").strip()
+    if own == b"active":
+        return proxy.find_silent_ports()
+    return [f"port {port} is taken by {name} (PID {pid}); stop that, or give the machine the metadata entry=false"
+            for port in proxy.PORTS for pid, name in list(proxy.find_listeners(port).items())[:1] if own not in (b"reloading", b"deactivating")]
 
 
-def update_proxy(digest: Optional[str]) -> tuple[list[str], bool]:
-    """Return the faults, and whether the proxy was reloaded. HAProxy may miss a reload that comes during another, so it is asked what it has."""
-    info = ask_proxy("show info")
+def until_next_change_s() -> float:
+    return float((PROXY / "next-change").read_text()) - time.time()
+
+
+def update_proxy() -> tuple[list[str], float]:
+    """Return the faults, and the time until the next look."""
+    info = proxy.ask("show info")
     if not info:
-        return find_taken_ports(), False
-    if (digest and digest not in info) or time.time() >= float((PROXY / "next-change").read_text()):
+        return explain_silence(), RETRY_S
+    if load_state()[1] not in info or until_next_change_s() <= 0:
+        began = time.monotonic()
         try:
             run("systemctl", "reload", "--job-mode=fail", "entry.service")  # by default, it would cancel a stop
         except Failure:
-            return ["HAProxy refuses its new configuration, and keeps the former one; see `fleetctl journal entry.service`"], False
-        await_loaded(digest or "")
-        return [], True
-    return (PROXY / "faults").read_text(errors="replace").splitlines() + find_unreachable(), False
+            return ["HAProxy refuses its new configuration; see `fleetctl journal entry.service`", *proxy.find_silent_ports()], RETRY_S
+        time.sleep(max(0, began + RELOAD_S - time.monotonic()))
+    silent = proxy.find_silent_ports()
+    unreachable = [f"it cannot reach {server.endpoint[0]} port {server.endpoint[1]}, an endpoint of {server.service}; "
+                   "open that port for this machine in the firewalls between them" for server in proxy.list_servers() if server.is_failing and server.endpoint]
+    faults = silent + (PROXY / "faults").read_text(errors="replace").splitlines() + unreachable
+    return faults, min(until_next_change_s(), RETRY_S if silent else REST_S, FAULT_S if unreachable else REST_S)
 
 
-def main() -> None:
-    follower = Follower(load_known())
-    saved: Optional[State] = None
-    digest, was_reloaded = None, False
-    while True:
-        state = follower.wait(0 if was_reloaded else LOOK_S)
-        began = time.monotonic()
-        try:
-            if state and state != saved:
-                digest, saved = save(state), state
-            faults, was_reloaded = update_proxy(digest)
-        except (OSError, Failure) as error:
-            faults, was_reloaded = [f"it cannot be kept up to date: {error}"], False
-        if was_reloaded:
-            time.sleep(max(0, began + RELOAD_S - time.monotonic()))
-        else:
-            report_faults(Path("/run/fleet-entry"), faults)
+def update() -> Next:
+    try:
+        following = update_copy()
+        faults, pause_s = update_proxy()
+    except (OSError, Failure) as error:
+        report_faults(RUNTIME, [f"it cannot be kept up to date: {error}"])
+        time.sleep(RETRY_S)
+        return Next(NO_DIGEST, 0)
+    report_faults(RUNTIME, faults)
+    return Next(following.digest, min(following.pause_s, pause_s))
+
+
+def turn() -> Next:
+    """The dead machine may be the one with the store, so its requests are ended while the update waits."""
+    stalled = Stalled()
+    with ThreadPoolExecutor(1) as pool:
+        updating = pool.submit(update)
+        while True:
+            with contextlib.suppress(Failure):
+                stalled.look()
+            if wait([updating], 1).done:
+                if not stalled.is_busy:
+                    return updating.result()
+                time.sleep(1)
+                updating = pool.submit(update)
 
 
 if __name__ == "__main__":
-    main()
+    run_on_changes(turn, RUNTIME, "--proxy")

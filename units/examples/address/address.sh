@@ -1,11 +1,48 @@
 #!/bin/sh
-# address.sh [release]: runs keepalived for $ADDRESS, on the interface that leads there; or removes the address from this machine.
+# address.sh [check|release]: runs keepalived for $ADDRESS, on the interface that leads there; or checks the variables; or removes the address from this
+# machine.
 set -eu
-if [ "${1:-}" = release ]; then
-        exec ip address flush to "$ADDRESS"
-fi
+# A prefix length is left out: `ip address flush` would remove every address of that network.
+address=${ADDRESS%/*}
+# Exists once the address is known not to be the machine's own.
+checked=$RUNTIME_DIRECTORY/checked
 
-interface=$(ip -oneline route get "$ADDRESS" | sed 's/.* dev \([^ ]*\).*/\1/')
+refuse() {
+        echo "$*" >&2
+        exit 1
+}
+
+check() {
+        echo "$ADDRESS" | grep -Eqx '(([0-9]{1,3}\.){3}[0-9]{1,3}|[0-9a-fA-F]*:[0-9a-fA-F:]+)(/[0-9]{1,3})?' ||
+                refuse "ADDRESS=$ADDRESS: expected one IP address, such as 192.0.2.10"
+        echo "$ROUTER" | grep -Eqx '[1-9][0-9]?|1[0-9][0-9]|2[0-4][0-9]|25[0-5]' || refuse "ROUTER=$ROUTER: expected a number from 1 to 255"
+        route=$(ip -oneline route get "$address") || refuse "ADDRESS=$ADDRESS: this machine has no route there; choose a free address of its LAN"
+        case $route in
+        local* | broadcast* | multicast*) refuse "ADDRESS=$ADDRESS: this machine or its network already uses it; choose a free address" ;;
+        esac
+        if ip -oneline route show table all | grep -Fq " via $address "; then
+                refuse "ADDRESS=$ADDRESS: it belongs to a router; choose a free address"
+        fi
+        # Without an answer, as in a boot without the store, the address counts as free.
+        if timeout 3 fleetctl list-machines --no-legend --fields=ip 2>/dev/null | grep -Fqx "$address"; then
+                refuse "ADDRESS=$ADDRESS: it belongs to a machine of the cluster; choose a free address"
+        fi
+        echo "$address" >"$checked"
+}
+
+case ${1:-} in
+check)
+        check
+        exit
+        ;;
+release)
+        # In an update, $ADDRESS may already be the new one.
+        [ ! -s "$checked" ] || ip address flush to "$(cat "$checked")"
+        exit
+        ;;
+esac
+
+interface=$(ip -oneline route get "$address" | sed 's/.* dev \([^ ]*\).*/\1/')
 cat >"$RUNTIME_DIRECTORY/keepalived.conf" <<END
 global_defs {
     vrrp_version 3
@@ -28,7 +65,7 @@ vrrp_instance entry {
     state BACKUP
     nopreempt
     virtual_ipaddress {
-        $ADDRESS
+        $address
     }
     track_script {
         proxy

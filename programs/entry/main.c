@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-entry-watch [--proxy] COMMAND...: runs a script of units/entry whenever it may have work, so
+ * that no interpreter stays in memory. It decides nothing itself.
+ *
+ * The command writes "DIGEST SECONDS" to $RUNTIME_DIRECTORY/next, and exits with 0. It runs again after
+ * that time, when GET domains has another digest, or when the keys for secrets change. With --proxy,
+ * it also runs when HAProxy starts, reloads or stops answering, or a server's check fails or recovers.
+ *
+ * A cluster keeps its scripts when the package is upgraded, so this interface must stay as it is. */
+
+#include <poll.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/spawn.h"
+#include "lib/base/system/state.h"
+#include "lib/base/text.h"
+
+enum {
+        LOOK_MS = 2000, /* between looks at files and the proxy, and after an error of fleetd */
+        SOCKET_TIMEOUT_S = 5,
+        LINE_MAX_BYTES = 256,
+};
+
+static const char api_socket[] = "/run/fleet.sock";
+static const char proxy_socket[] = "/run/fleet-entry-proxy/stats";
+static const char proxy_configuration[] = "/run/fleet-entry-proxy/haproxy.cfg";
+
+/* What the command has asked to wait for. */
+typedef struct Next {
+        char request[2 * LINE_MAX_BYTES];
+        uint64_t due_us;
+} Next;
+
+typedef enum Answer {
+        ANSWER_CHANGED,
+        ANSWER_UNCHANGED,
+        ANSWER_ERROR,
+} Answer;
+
+/* Returns a connection on which the request has been sent, or -1. */
+static int ask(const char *path, const char *request) {
+        const struct timeval timeout = { .tv_sec = SOCKET_TIMEOUT_S };
+        struct sockaddr_un address = { .sun_family = AF_UNIX };
+        const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+        if (fd < 0)
+                return -1;
+        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
+        if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
+            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            send(fd, request, strlen(request), MSG_NOSIGNAL) != (ssize_t)strlen(request)) {
+                close(fd);
+                return -1;
+        }
+        return fd;
+}
+
+/* --- a checksum of what the command looks at on this machine --- */
+
+static uint64_t add_number(uint64_t sum, uint64_t number) {
+        return sum * 1000003 + number + 1;
+}
+
+static uint64_t add_file(uint64_t sum, const char *path) {
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return sum;
+        sum = add_number(sum, (uint64_t)status.st_mtim.tv_sec);
+        return add_number(sum, (uint64_t)status.st_mtim.tv_nsec);
+}
+
+/* Is this row of "show servers state" a server that has an address, and is down? */
+static bool is_failing(const char *row) {
+        char address[64], state[8];
+
+        return sscanf(row, "%*s %*s %*s %*s %63s %7s", address, state) == 2 &&
+               !streq(address, "-") && streq(state, "0");
+}
+
+static uint64_t add_servers(uint64_t sum) {
+        _cleanup_(freep) char *row = NULL;
+        const int fd = ask(proxy_socket, "show servers state\n");
+        size_t n_allocated = 0;
+        FILE *rows;
+
+        if (fd < 0)
+                return sum;
+        rows = fdopen(fd, "r");
+        if (!rows) {
+                close(fd);
+                return sum;
+        }
+        while (getline(&row, &n_allocated, rows) > 0)
+                sum = add_number(sum, is_failing(row));
+        (void)fclose(rows);
+        return sum;
+}
+
+static uint64_t look(bool with_proxy) {
+        const uint64_t sum = add_file(0, state_path(STATE_SECRETS_KEY).text);
+
+        return with_proxy ? add_servers(add_file(sum, proxy_configuration)) : sum;
+}
+
+/* --- waiting --- */
+
+static Answer read_answer(int fd) {
+        char line[sizeof("HTTP/1.1 200")] = "";
+
+        if (recv(fd, line, sizeof(line) - 1, MSG_WAITALL) < 0)
+                return ANSWER_ERROR;
+        if (streq(line, "HTTP/1.1 200"))
+                return ANSWER_CHANGED;
+        return streq(line, "HTTP/1.1 204") ? ANSWER_UNCHANGED : ANSWER_ERROR;
+}
+
+static void wait_for_work(const Next *next, bool with_proxy, uint64_t seen) {
+        _cleanup_(fd_closep) int fd = -1;
+        Answer answer = ANSWER_UNCHANGED;
+
+        for (uint64_t now_us; (now_us = env_system_us()) < next->due_us;) {
+                const uint64_t left_ms = (next->due_us - now_us) / US_PER_MS + 1;
+
+                /* After an error, one turn passes without a request: poll() ignores -1. */
+                if (fd < 0 && answer != ANSWER_ERROR)
+                        fd = ask(api_socket, next->request);
+                answer = ANSWER_UNCHANGED;
+                if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1,
+                         (int)MIN(left_ms, (uint64_t)LOOK_MS)) > 0) {
+                        answer = read_answer(fd);
+                        close(fd);
+                        fd = -1;
+                }
+                if (answer == ANSWER_CHANGED || look(with_proxy) != seen)
+                        return;
+        }
+}
+
+/* --- the command --- */
+
+static int read_next(const char *path, Next *ret_next) {
+        _cleanup_(freep) char *line = NULL;
+        const int r = file_read(path, LINE_MAX_BYTES, &line, NULL);
+        const char *blank;
+
+        if (r < 0)
+                return r;
+        blank = strchr(line, ' ');
+        if (!blank)
+                return -EBADMSG;
+        (void)snprintf(ret_next->request, sizeof(ret_next->request),
+                       "GET /fleet/v1/domains?after=%.*s HTTP/1.1\r\nHost: fleet\r\n\r\n",
+                       (int)(blank - line), line);
+        ret_next->due_us = env_system_us() + strtoull(blank + 1, NULL, 10) * US_PER_S;
+        return 0;
+}
+
+static bool run(char *const *command) {
+        const pid_t pid = spawn_program(&(Spawn){ { -1, -1, -1 }, SIGKILL }, command, NULL);
+        int status;
+
+        if (pid < 0) {
+                (void)fprintf(stderr, "Cannot run %s: %s\n", command[0], strerror(-pid));
+                return false;
+        }
+        return waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+int main(int argc, char *argv[]) {
+        const bool with_proxy = argc > 1 && streq(argv[1], "--proxy");
+        const char *folder = getenv("RUNTIME_DIRECTORY");
+        char path[PATH_MAX];
+
+        if (argc < 2 + with_proxy || !folder || path_format(path, "%s/next", folder) < 0) {
+                (void)fprintf(stderr, "usage: RUNTIME_DIRECTORY=FOLDER %s [--proxy] COMMAND...\n",
+                              argv[0]);
+                return EXIT_FAILURE;
+        }
+        for (;;) {
+                /* Before the run, so that a change during it is not missed. */
+                const uint64_t seen = look(with_proxy);
+                Next next;
+                int r;
+
+                if (!run(argv + 1 + with_proxy))
+                        return EXIT_FAILURE;
+                r = read_next(path, &next);
+                if (r < 0) {
+                        (void)fprintf(stderr, "Cannot read %s: %s\n", path, strerror(-r));
+                        return EXIT_FAILURE;
+                }
+                wait_for_work(&next, with_proxy, seen);
+        }
+}

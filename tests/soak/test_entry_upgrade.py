@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A copy of the entry's folder of 2.3.0 works with this version, and the new folder replaces it and is rolled back with all certificates.
+It needs git's history. Run: tests/functional/run --tests tests/soak test_entry_upgrade"""
+
+import subprocess
+
+import soaking  # noqa: F401
+from entry import Entry, make_certificate  # found by the path that soaking sets
+from harness import TOP, wait_for
+from joined import JoinedTest
+
+RELEASE_2_3 = "73efdd36"
+
+
+class EntryUpgrade(JoinedTest):
+    n_machines = 2
+    ttl_s = 15
+
+    def test_the_entry_of_2_3_is_upgraded_and_rolled_back(self):
+        entry = Entry(self.cluster)
+        self.addCleanup(entry.close)
+        self.addCleanup(entry.remove_secrets)
+        copy, own = entry.admin.root / "root/old", entry.folder / "own.pem"
+        copy.mkdir()
+        subprocess.run(["tar", "-xC", copy], input=subprocess.check_output(["git", "-C", TOP, "archive", RELEASE_2_3 + ":units/entry"]), check=True)
+        (copy / "local.cfg").write_text("http-response set-header X-Own yes\nlog stdout format raw daemon\noption httplog\n")
+        entry.point("shop.test", "new.test")
+        entry.apply(folder="/root/old").ok()
+        entry.set_secret("entry.own.one", make_certificate(own, "DNS:own.test"))
+        entry.publish("shop", 1, 8080, "Domain=shop.test own.test").ok()
+
+        def served():
+            entry.wait_for_page("https://shop.test/", "shop 1")
+            entry.wait_for_page("https://own.test/", "shop 1", authority=own)
+            self.assertIn("x-own: yes", entry.curl("https://shop.test/", "-i").ok())
+            wait_for(lambda: entry.fleetctl("doctor").rc == 0, 30, "doctor finds nothing")
+            return entry.serial("shop.test")
+
+        serial = served()
+        self.assertIn("this drops your rules", entry.apply(command="plan").err)
+        # The second machine stands for one whose package is not upgraded yet.
+        (self.machines[1].root / "usr/lib/fleet/fleet-entry-watch").unlink()
+        entry.apply("--var", "LOCAL=/root/old").ok()
+        self.assertEqual(served(), serial)
+        entry.publish("more", 1, 8081, "Domain=new.test").ok()
+        entry.wait_for_page("https://new.test/logged", "more 1")
+        wait_for(lambda: "/logged" in self.machines[1].exec("journalctl", "-u", "entry.service").out, what="the admin's log has all requests")
+
+        entry.fleetctl("rollback", "--set=entry").ok()
+        self.assertEqual(served(), serial)
+        self.assertEqual((entry.count_orders(), entry.count_accounts()), (2, 1))

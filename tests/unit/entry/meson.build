@@ -1,0 +1,1 @@
+test('entry scripts', python3, args: ['-B', files('test_scripts.py')], suite: 'unit')

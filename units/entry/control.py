@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""control.py test|reload|stop: the commands of entry.service for the running HAProxy."""
+
+import contextlib
+import os
+import re
+import signal
+import sys
+import time
+from typing import Callable
+
+import proxy
+from common import Failure
+
+LOAD_S = 30  # the longest wait for HAProxy to load a configuration; 500 certificates take it a second or two
+NOTICE_S = 3  # for so long after fleet has withdrawn an endpoint, its port still belongs to the same service
+REQUEST_S = 25  # a stop waits for the requests that are younger than this
+PAUSE_S = 0.1
+
+
+def wait_until(condition: Callable[[], object], timeout_s: float) -> bool:
+    deadline = time.monotonic() + timeout_s
+    while not condition():
+        if time.monotonic() >= deadline:
+            return False
+        time.sleep(PAUSE_S)
+    return True
+
+
+def test() -> None:
+    faults = proxy.find_silent_ports()
+    if faults:
+        raise Failure("\n".join(faults))
+
+
+def reload() -> None:
+    """HAProxy misses the signal while it is loading, which is when its master does not answer."""
+    wait_until(proxy.list_workers, LOAD_S)
+    former = proxy.current_worker()
+    os.kill(int(os.environ["MAINPID"]), signal.SIGUSR2)
+    if not wait_until(lambda: proxy.current_worker() not in (former, None), LOAD_S):
+        raise Failure(f"HAProxy has not loaded its new configuration within {LOAD_S} s")
+    test()
+
+
+def has_requests(worker: int) -> bool:
+    """The ports are closed during the wait, so it is not for idle connections, or for WebSockets and streams that may never end."""
+    ages = re.findall(r" fe=https? .* age=(\d+)s ", proxy.ask_worker(worker, "show sess"))
+    return any(int(age_s) < REQUEST_S for age_s in ages)
+
+
+def stop() -> None:
+    """Close the ports, and let requests finish. Then systemd ends what is left. haproxy.cfg explains proc.stop."""
+    current, workers = proxy.current_worker(), proxy.list_workers()
+    if not current:
+        return
+
+    def is_idle() -> bool:
+        # A proxy of fleet 2.3 has no master socket. It exits with its last connection.
+        return not any(map(has_requests, workers)) if workers else not os.path.exists(f"/proc/{current}")
+
+    for worker in workers:
+        proxy.ask_worker(worker, f"set var proc.stop str({'serve' if worker == current else 'close'})")
+    time.sleep(PAUSE_S)  # for requests on their way to the inner frontend, which closes, too
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(current, signal.SIGUSR1)
+    time.sleep(3 * PAUSE_S)  # for connections in their handshake
+    if not wait_until(is_idle, NOTICE_S - 1) and workers:
+        proxy.ask_worker(current, "set var proc.stop str(close)")
+        wait_until(is_idle, REQUEST_S)
+
+
+if __name__ == "__main__":
+    try:
+        {"test": test, "reload": reload, "stop": stop}[sys.argv[1]]()
+    except Failure as failure:
+        sys.exit(str(failure))

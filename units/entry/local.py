@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads local.cfg, an admin's own settings."""
+
+import codecs
+import re
+import socket
+from pathlib import Path
+from typing import NamedTuple
+
+import proxy
+from common import Failure
+
+SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers)\b", re.MULTILINE)
+TCP_ADDRESS = re.compile(r"(?:(?:ipv|tcp)[46]?@)?\[?([^@/]*?)\]?:(\d+)(?:-(\d+))?")
+
+
+class Local(NamedTuple):
+    rules: bytes  # the lines that continue the frontend. HAProxy wants use_backend after them
+    sections: bytes  # what follows
+
+    def has_rules(self) -> bool:
+        return bool(re.search(rb"^[ \t]*[^#\s]", self.rules, re.MULTILINE))
+
+    def has_log(self) -> bool:
+        return bool(re.search(rb"^[ \t]*(no[ \t]+)?log(\s|$)", self.rules, re.MULTILINE))
+
+    def has_defaults(self, name: str) -> bool:
+        return name.encode() in re.findall(rb"^[ \t]*defaults[ \t]+(\S+)", self.sections, re.MULTILINE)
+
+
+def check_port(host: str, port: int) -> None:
+    """`haproxy -c` does not try ports, and HAProxy gives up all that it has when it cannot get a new one."""
+    if port in proxy.PORTS:
+        raise Failure(f"local.cfg cannot bind port {port}, which the entry itself has; remove that line")
+    try:
+        family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        socket.create_server((host.strip("*"), port), family=family).close()
+    except (OSError, OverflowError) as error:
+        listeners = proxy.find_listeners(port)
+        if listeners and proxy.current_worker() not in listeners:
+            raise Failure(f"local.cfg cannot bind port {port}, which is taken by {min(listeners.values())}; choose another") from error
+
+
+def read_local(path: Path) -> Local:
+    text = path.read_bytes().replace(codecs.BOM_UTF8, b"").replace(b"\r\n", b"\n")
+    for addresses in re.findall(r"^[ \t]*bind[ \t]+(\S+)", text.decode(errors="replace"), re.MULTILINE):
+        for address in filter(None, map(TCP_ADDRESS.fullmatch, addresses.strip("\"'").split(","))):
+            for port in range(int(address[2]), int(address[3] or address[2]) + 1):
+                check_port(address[1], port)
+    section = SECTION.search(text)
+    end = section.start() if section else len(text)
+    return Local(text[:end], text[end:])
