@@ -6,9 +6,8 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/remote/tail.h"
+#include "fleetctl/release/report.h"
 #include "fleetctl/update/update.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 
 static const Flag rows[] = { SET_NAME_FLAG("The set to deploy") };
@@ -32,7 +31,7 @@ static int deploy(Update *update) {
         UpdateRecord *record = &update->record;
         Cli *cli = update->cli;
         Diag diag = { 0 };
-        int r;
+        int r, code;
 
         record->set = xstrdup(cli->options.set);
         record->by = xstrdup(client_author(cli->client));
@@ -44,18 +43,14 @@ static int deploy(Update *update) {
         if (r < 0)
                 return cli_fail_because("Cannot tell how the deployment has ended", r, &diag);
 
-        FOREACH_IN_ARRAY (char *, failure, record->failures.items, record->failures.n_items) {
-                char *machine = *failure;
-                const char *unit = strsep(&machine, " ");
-
-                if (machine)
-                        (void)tail_print_failure(cli, unit, machine, began_us, NULL, NULL);
-        }
-        if (record->state == UPDATE_FAILED)
-                cli_warn(
-                        "services that did not fail may run with the new values. To take those back, deploy the former ones; see: fleetctl history --set=%s",
-                        cli->options.set);
-        return update_report(update);
+        report_journals(cli, record, began_us);
+        if (record->state == UPDATE_COMPLETE && cli->args.n_items > 0 &&
+            record->progress.release == 0)
+                (void)puts(
+                        "The set has these values already. fleet compares tags, not images, so it does not pull a tag that was pushed again: give each build its own tag, or add @sha256:DIGEST.");
+        code = update_report(update);
+        report_running(cli, record);
+        return code;
 }
 
 static int run(Cli *cli) {

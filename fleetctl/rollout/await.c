@@ -16,6 +16,7 @@
 #include "fleetctl/rollout/run-private.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
+#include "lib/unit/options/update.h"
 
 enum {
         FEW_UNITS = 16,     /* up to this many, fleetd watches each unit separately */
@@ -81,12 +82,30 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
         run->is_tally_final = true;
 }
 
+/* The time until the earlier of the update's deadline and systemd's own for a start, or 0.
+ * The machine's clock may be off, but the start cannot be older than its request. */
+static uint64_t shown_left_s(const Step *step, const Copy *copy, const UnitState *state) {
+        const uint64_t now_us = env_system_us(), now_s = env_system_wall_s();
+        const uint64_t update_s = step->timeout_ms > 0 ? left_ms(step, copy, now_us) / 1000 : 0;
+        const UnitFile *file = step->former ?: step->change->file;
+        const uint64_t limit_s = file ? unit_start_timeout_ms(file) / 1000 : 0;
+        uint64_t starting_s = (now_us - copy->since_us) / US_PER_S;
+
+        if (!state || !streq_optional(state->active, "activating"))
+                return update_s;
+        if (state->facts.since_s <= now_s)
+                starting_s = MIN(starting_s, now_s - state->facts.since_s);
+        if (starting_s >= limit_s || (update_s > 0 && update_s < limit_s - starting_s))
+                return update_s;
+        return limit_s - starting_s;
+}
+
 static void report_copy(const Step *step, const Copy *copy, const Page *states,
                         MachineNames *names) {
         _cleanup_(buf_done) Buf name = xbuf_make();
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(states, unit->name, unit->machine_id);
-        const uint64_t left_s = left_ms(step, copy, env_system_us()) / 1000;
+        const uint64_t left_s = shown_left_s(step, copy, state);
         const char *what;
 
         if (copy->wait.voice == WAIT_SAYS_TIMEOUTS)
@@ -106,7 +125,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states,
         if (state && name.n_bytes > 0)
                 (void)fprintf(stderr, "; it is %s (%s) on %s", state->active, state->sub,
                               name.data);
-        if (step->timeout_ms > 0 && left_s > 0)
+        if (left_s > 0)
                 (void)fprintf(stderr, "; %" PRIu64 " s left", left_s);
         (void)fputc('\n', stderr);
 }
@@ -160,6 +179,8 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         uint64_t end_us;
         int r = 0;
 
+        if (reports)
+                client_want_facts(run->cli->client);
         rollout_list_observed(&run->rollout, reports, &prefixes);
         if (prefixes.n_items > 0)
                 r = read_states(run, &prefixes, &states, diag);

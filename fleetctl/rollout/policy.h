@@ -65,6 +65,9 @@ typedef struct RolloutPolicy {
         /* The stored update that this client owns, or NULL. The rollout continues from its progress,
          * and adds to it. */
         UpdateRecord *update;
+        /* Returns an owned name for a content in the summary, or NULL for its hash. May be NULL. */
+        char *(*name_version)(void *userdata, const char *unit, const UnitFile *file);
+        void *userdata;
 } RolloutPolicy;
 
 /* The policy of apply for these flags. Other commands adjust the result. */

@@ -252,6 +252,18 @@ static void show_failures(Run *run) {
         }
 }
 
+/* The client of a deployment shows the last lines of its migrations. */
+static void note_jobs(const Run *run) {
+        const RolloutPolicy *policy = run->rollout.policy;
+
+        if (!policy->update || policy->update->kind != UPDATE_DEPLOY)
+                return;
+        FOREACH_STEP (step, &run->rollout)
+                if (step_is_gate(step, policy) && step->state == STEP_DONE &&
+                    !step->change->has_run)
+                        xstrlist_add_once(&policy->update->ran, step->change->name);
+}
+
 static void roll_out(Run *run) {
         const RolloutWords *words = run->rollout.policy->words;
         Diag diag = { 0 };
@@ -260,6 +272,7 @@ static void roll_out(Run *run) {
         for (;;) {
                 show_failures(run);
                 r = client_waits(run->cli->client, &diag) ?: act(run, &diag);
+                note_jobs(run);
                 if (r < 0 || rollout_is_over(&run->rollout) || run->cli->client->owner.is_lost)
                         break;
                 r = run_await(run, &diag);

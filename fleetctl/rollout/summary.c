@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Units of one service that ended alike share a line. Versions are identified by the first characters
- * of their hashes, as list-unit-files shows them. */
+ * of their hashes, as list-unit-files shows them, unless the policy has a name for them. */
 
 #include "fleetctl/rollout/rollout.h"
+
+#include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
@@ -14,6 +16,41 @@ enum {
         MACHINES_SHOWN_MAX = 8,
         LEFT_SHOWN_MAX = 16,
 };
+
+/* --- versions --- */
+
+typedef struct VersionName {
+        char text[256];
+} VersionName;
+
+static VersionName name_version(const Step *step, const RolloutPolicy *policy, const UnitFile *file,
+                                const char *hash) {
+        _cleanup_(freep) char *given = NULL;
+        VersionName name;
+
+        if (file && policy->name_version)
+                given = policy->name_version(policy->userdata, step->change->name, file);
+        if (given)
+                (void)snprintf(name.text, sizeof(name.text), "%.255s", given);
+        else
+                (void)snprintf(name.text, sizeof(name.text), "%.*s", UNIT_HASH_SHORT, hash);
+        return name;
+}
+
+static VersionName name_new(const Step *step, const RolloutPolicy *policy) {
+        return name_version(step, policy, step->change->file, step->change->becomes);
+}
+
+static VersionName name_former(const Step *step, const RolloutPolicy *policy) {
+        return name_version(step, policy, step->former, step->former_hash);
+}
+
+static VersionName name_present(const Step *step, const RolloutPolicy *policy) {
+        const Unit *current = step->change->current;
+
+        return name_version(step, policy, current ? current->options : NULL,
+                            step->change->replaces);
+}
 
 /* --- steps --- */
 
@@ -69,9 +106,9 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
         if (streq(change->replaces, "none"))
                 xbuf_printf(out, "%s not %s", verb, step_is_accepted(step) ? "started" : "created");
         else
-                xbuf_printf(out, "%s left alone, with %s version %.*s", verb,
+                xbuf_printf(out, "%s left alone, with %s version %s", verb,
                             streq(change->replaces, change->becomes) ? "the" : "the former",
-                            UNIT_HASH_SHORT, change->replaces);
+                            name_present(step, policy).text);
         if (step->failure == WAIT_END_TIMEOUT)
                 xbuf_append_string(out, ": a run of it has not ended");
         else if (gate)
@@ -83,7 +120,8 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
                             step->service->group->down);
 }
 
-static void describe_reverted(const Step *step, bool is_one, Buf *out) {
+static void describe_reverted(const Step *step, const RolloutPolicy *policy, bool is_one,
+                              Buf *out) {
         const Change *change = step->change;
 
         if (change->predecessors.n_items > 0)
@@ -93,46 +131,46 @@ static void describe_reverted(const Step *step, bool is_one, Buf *out) {
         else if (step->service->is_blameless)
                 xbuf_printf(
                         out,
-                        "%s the former version %.*s again, because a unit that it depends on has failed, or systemd has stopped it",
-                        is_one ? "has" : "have", UNIT_HASH_SHORT, step->former_hash);
+                        "%s the former version %s again, because a unit that it depends on has failed, or systemd has stopped it",
+                        is_one ? "has" : "have", name_former(step, policy).text);
         else if (step->failure == WAIT_END_NONE ||
                  (change->workload == WORKLOAD_SERVICE &&
                   unit_desired(change->current) != JOB_STATE_LAUNCHED))
-                xbuf_printf(out, "%s the new version %.*s, and %s the former version %.*s again",
-                            step->failure == WAIT_END_NONE ? "had" : "failed with", UNIT_HASH_SHORT,
-                            change->becomes, is_one ? "has" : "have", UNIT_HASH_SHORT,
-                            step->former_hash);
+                xbuf_printf(out, "%s the new version %s, and %s the former version %s again",
+                            step->failure == WAIT_END_NONE ? "had" : "failed with",
+                            name_new(step, policy).text, is_one ? "has" : "have",
+                            name_former(step, policy).text);
         else
                 xbuf_printf(
                         out,
-                        "failed with the new version %.*s, and run%s in the former version %.*s again",
-                        UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
-                        step->former_hash);
+                        "failed with the new version %s, and run%s in the former version %s again",
+                        name_new(step, policy).text, is_one ? "s" : "",
+                        name_former(step, policy).text);
 }
 
-static void describe_global(const Step *step, Buf *out) {
+static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *out) {
         const Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
-        const char *hash = step->change->becomes;
 
         if (step->state == STEP_EXCUSED && excused && excused->wait.end == WAIT_END_SILENT)
-                xbuf_printf(out, "has the new version %.*s, but one of its machines is lost",
-                            UNIT_HASH_SHORT, hash);
+                xbuf_printf(out, "has the new version %s, but one of its machines is lost",
+                            name_new(step, policy).text);
         else if (step->state == STEP_EXCUSED)
                 xbuf_printf(out,
-                            "has the new version %.*s, and still fails where it had failed before",
-                            UNIT_HASH_SHORT, hash);
+                            "has the new version %s, and still fails where it had failed before",
+                            name_new(step, policy).text);
         else if (step->service->had_failed)
-                xbuf_printf(
-                        out, "had failed with the new version %.*s, and %s", UNIT_HASH_SHORT, hash,
-                        step->state == STEP_REVERTED ? "has the former one again" : "is not up");
+                xbuf_printf(out, "had failed with the new version %s, and %s",
+                            name_new(step, policy).text,
+                            step->state == STEP_REVERTED ? "has the former one again"
+                                                         : "is not up");
         else if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
                 xbuf_printf(
                         out,
-                        "failed with the new version %.*s on a machine; above is which version runs where",
-                        UNIT_HASH_SHORT, hash);
+                        "failed with the new version %s on a machine; above is which version runs where",
+                        name_new(step, policy).text);
         else
-                xbuf_printf(out, "may have the new version %.*s on some machines", UNIT_HASH_SHORT,
-                            hash);
+                xbuf_printf(out, "may have the new version %s on some machines",
+                            name_new(step, policy).text);
 }
 
 static void describe(const Step *step, const RolloutPolicy *policy, bool is_one, Buf *out) {
@@ -142,18 +180,16 @@ static void describe(const Step *step, const RolloutPolicy *policy, bool is_one,
         if (step->state == STEP_LEFT || step->state == STEP_WAITING)
                 describe_left(step, policy, is_one ? "was" : "were", out);
         else if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING)
-                xbuf_printf(out, "%s still waiting (WaitFor=), and will then start version %.*s",
-                            is, UNIT_HASH_SHORT, change->becomes);
+                xbuf_printf(out, "%s still waiting (WaitFor=), and will then start version %s", is,
+                            name_new(step, policy).text);
         else if (step->global.phase != GLOBAL_NONE)
-                describe_global(step, out);
+                describe_global(step, policy, out);
         else if (step->state == STEP_REVERTED)
-                describe_reverted(step, is_one, out);
+                describe_reverted(step, policy, is_one, out);
         else if (step->state == STEP_DONE)
-                xbuf_printf(out, "still %s the new version %.*s", has, UNIT_HASH_SHORT,
-                            change->becomes);
+                xbuf_printf(out, "still %s the new version %s", has, name_new(step, policy).text);
         else if (step->state == STEP_DEFERRED || step->state == STEP_EXCUSED)
-                xbuf_printf(out, "%s version %.*s, but no machine", has, UNIT_HASH_SHORT,
-                            change->becomes);
+                xbuf_printf(out, "%s version %s, but no machine", has, name_new(step, policy).text);
         else if (step->state != STEP_FAILED)
                 xbuf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
         else if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)

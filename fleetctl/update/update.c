@@ -5,6 +5,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/release/report.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
@@ -129,6 +130,12 @@ int update_run(Update *update, int (*once)(Update *update)) {
 
 /* --- the rollout --- */
 
+static char *name_deployed_version(void *userdata, const char *unit, const UnitFile *file) {
+        const Update *update = userdata;
+
+        return report_name_version(update->cli->client, update->record.set, unit, file);
+}
+
 RolloutPolicy update_policy(Update *update) {
         RolloutPolicy policy = rollout_policy(&update->cli->options);
 
@@ -137,6 +144,10 @@ RolloutPolicy update_policy(Update *update) {
         policy.n_canaries = update->record.state == UPDATE_PAUSING
                                     ? 1
                                     : update->cli->options.canary.value;
+        if (update->record.kind == UPDATE_DEPLOY) {
+                policy.name_version = name_deployed_version;
+                policy.userdata = update;
+        }
         return policy;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The values of variables do not change unasked. Any argument prints what happens. */
+/* The values of variables do not change unasked, and a deployment's log names them. Any argument prints what happens. */
 
 #include <check.h>
 
@@ -115,12 +115,45 @@ START_TEST(test_a_named_value_reaches_all_units) {
 }
 END_TEST
 
+START_TEST(test_the_log_of_a_deployment) {
+        set_up();
+        RUN(0, "deploy --set=shop TAG=2");
+        LACKS("pushed again");
+        RUN(0, "deploy --set=shop TAG=2");
+        SAYS("pushed again");
+        ck_assert_pstr_eq(strstr(shop.output, "Now in"),
+                          "Now in shop:\n"
+                          "  report.container: 1 idle with TAG=2\n"
+                          "  web@.container: 2 running with TAG=2\n"
+                          "  worker@.container: 2 running with TAG=2\n");
+
+        shop_program(&shop, SHOP_WEB, 3)->course = FAKE_NEVER_READY;
+        RUN(1, "deploy --set=shop TAG=3");
+        SAYS("failed with the new version TAG=3, and runs in the former version TAG=2 again");
+        SAYS("web@.container: 2 running with TAG=2");
+        site_done(&shop.site);
+}
+END_TEST
+
+START_TEST(test_the_time_left_is_the_shorter_one) {
+        set_up();
+        site_write_file(
+                &shop.site, "slow.service",
+                "[Service]\nExecStart=/bin/slow\nTimeoutStartSec=30\n[X-Fake]\nStartDelayMs=20000\n");
+        RUN(0, "apply %s", FOLDER);
+        SAYS("; 20 s left");
+        site_done(&shop.site);
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_the_advised_command_has_the_values,
                 test_a_return_to_the_default_is_announced,
                 test_rolled_back_units_keep_their_values,
                 test_a_named_value_reaches_all_units,
+                test_the_log_of_a_deployment,
+                test_the_time_left_is_the_shorter_one,
         };
 
         (void)argv;

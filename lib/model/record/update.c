@@ -55,6 +55,7 @@ static const Field update_fields[] = {
         { "overruled", MEMBER(UpdateRecord, is_overruled) },
         { "owner", MEMBER(UpdateRecord, owner) },
         { "placed", MEMBER(UpdateRecord, progress.placed) },
+        { "ran", MEMBER(UpdateRecord, ran) },
         { "release", MEMBER(UpdateRecord, progress.release) },
         { "request", MEMBER(UpdateRecord, request), FIELD_REQUIRED },
         { "secretBefore", MEMBER(UpdateRecord, progress.secret_before) },

@@ -89,6 +89,7 @@ typedef struct UpdateRecord {
         StrList values;   /* "NAME=VALUE" */
         StrList log;      /* the last lines that the update's owners have printed */
         uint64_t n_lines; /* lines printed in all, including those dropped from `log` */
+        StrList ran;      /* the jobs that it has run with success */
         StrList failures; /* "UNIT MACHINE": the copies whose journals explain the failure */
 
         /* Only in the API, when an update begins. */

@@ -28,6 +28,18 @@ static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
         return us / US_PER_MS;
 }
 
+uint64_t unit_start_timeout_ms(const UnitFile *file) {
+        const char *value = unit_file_get_last(file, "Service", "TimeoutStartSec")
+                                    ?: unit_file_get_last(file, "Service", "TimeoutSec");
+        uint64_t us;
+
+        if (value && timespan_parse(value, &us) == 0)
+                return us == UINT64_MAX ? 0 : us / US_PER_MS;
+        return streq_optional(unit_file_get_last(file, "Service", "Type"), "oneshot")
+                       ? 0
+                       : SYSTEMD_TIMEOUT_MS;
+}
+
 static uint64_t default_timeout_ms(const UnitFile *file) {
         uint64_t ms = own_timeout_ms(file, "TimeoutStopSec") +
                       own_timeout_ms(file, "TimeoutStartSec") + MARGIN_MS;

@@ -28,3 +28,6 @@ typedef struct UpdateOptions {
  * image may take to be pulled. Returns 0, or -EINVAL with a message about the first invalid value, in
  * place of which `ret_options` has the default. */
 int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag);
+
+/* How long systemd lets a service start, if the machine has systemd's default; 0 = no limit. */
+uint64_t unit_start_timeout_ms(const UnitFile *file);
