@@ -13,8 +13,10 @@
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 
+/* Not a job that only counts as run: the second half of the restart would run it. */
 static bool may_be_held(const AgentUnit *unit) {
-        return agent_unit_is_to_run(unit) && unit->bar == AGENT_BAR_NONE;
+        return agent_unit_is_to_run(unit) && unit->bar == AGENT_BAR_NONE &&
+               !unit->assignment.has_run;
 }
 
 static void release_if_over(AgentUnit *unit) {

@@ -4,13 +4,16 @@
  *
  * An apply runs a job first, and then starts the units that follow it. Each such start is a
  * separate transaction of systemd's, which would run the job again. So while the agent starts a
- * unit whose request says that it follows a job, systemd skips the jobs that have succeeded here
- * since that unit's previous request. Any other job that the unit requires runs as usual. */
-
-#include <sys/param.h>
+ * unit whose request says that it follows a job, systemd skips the jobs whose requests come from the
+ * same update: those that it has run, and those that a rollback has only given their content.
+ *
+ * Requests without an update have only their order. For them, and for units that arrive together after
+ * a move or a boot, systemd skips the jobs that have succeeded here while the unit was waiting. Any
+ * other job that the unit requires runs as usual. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
+#include "agent/units/units.h"
 
 /* A job's run for its present request, on this machine. */
 typedef enum OnceRun {
@@ -18,7 +21,6 @@ typedef enum OnceRun {
         ONCE_BEGUN,
         ONCE_PULLED, /* systemd has started it because another unit requires it */
         ONCE_SUCCEEDED,
-        ONCE_SKIPPED, /* it has succeeded, and systemd now skips further starts of it */
 } OnceRun;
 
 /* The state of one unit. Its "times" are values of the counter Skipping.n_runs. */
@@ -28,42 +30,77 @@ typedef struct Once {
         uint32_t succeeded; /* for a job: when it last succeeded */
         OnceRun run : 3;
         bool is_starting : 1; /* systemd may have yet to start the units that it requires */
+        bool is_followed : 1; /* for a job: a unit of its update is starting */
+        bool is_skipped : 1;  /* for a job: systemd skips its starts */
 } Once;
 
 typedef struct Skipping {
         uint32_t n_runs; /* successful runs of jobs so far; serves as a clock */
         size_t n_starting;
-        uint32_t since; /* the lowest Once.since among the units that are starting */
-        uint32_t began; /* when the latest command requested its first job */
+        uint32_t since;    /* the lowest Once.since among the units that are starting */
+        bool has_followed; /* some job may have Once.is_followed */
 } Skipping;
 
 DEFINE_UNIT_STATE(once_of, Once, job_once_feature)
 DEFINE_AGENT_STATE(skipping_of, Skipping, job_once_feature)
 
+static void set_skipped(const AgentUnit *job, bool is_skipped) {
+        if (once_of(job)->is_skipped != is_skipped)
+                host_skip_starts(job->agent->host, job->name, is_skipped);
+        once_of(job)->is_skipped = is_skipped;
+}
+
 static void set_run(const AgentUnit *job, OnceRun run) {
-        if ((once_of(job)->run == ONCE_SKIPPED) != (run == ONCE_SKIPPED))
-                host_skip_starts(job->agent->host, job->name, run == ONCE_SKIPPED);
+        set_skipped(job, false);
+        once_of(job)->is_followed = false;
         once_of(job)->run = run;
 }
 
-/* Decides whether systemd must skip a job that has succeeded. A skipped job stays so while it is in
- * systemd's queue: without After=, the unit that requires it can start before the job's turn. */
+/* Decides whether systemd must skip a job. A skipped job stays so while it is in systemd's queue:
+ * without After=, the unit that requires it can start before the job's turn. */
 static void decide_on_job(const AgentUnit *job) {
         const Skipping *skipping = skipping_of(job->agent);
         const HostUnit *host_unit = agent_host_unit(job);
-        const bool is_queued = once_of(job)->run == ONCE_SKIPPED && host_unit && host_unit->has_job;
-        const bool is_pulled = skipping->n_starting > 0 &&
-                               once_of(job)->succeeded > skipping->since;
+        Once *once = once_of(job);
+        const bool is_queued = once->is_skipped && host_unit && host_unit->has_job;
+        const bool has_just_run = skipping->n_starting > 0 && once->run == ONCE_SUCCEEDED &&
+                                  once->succeeded > skipping->since;
 
-        set_run(job, is_queued || is_pulled ? ONCE_SKIPPED : ONCE_SUCCEEDED);
+        once->is_followed &= skipping->n_starting > 0;
+        set_skipped(job, is_queued || has_just_run || once->is_followed);
 }
 
 static void decide_on_jobs(const Agent *agent) {
-        if (skipping_of(agent)->n_runs == 0)
+        Skipping *skipping = skipping_of(agent);
+
+        if (skipping->n_runs == 0 && !skipping->has_followed)
                 return;
         FOREACH_IN_MAP (AgentUnit, job, &agent->units, node)
-                if (once_of(job)->run >= ONCE_SUCCEEDED)
+                if (once_of(job)->run == ONCE_SUCCEEDED || once_of(job)->is_followed)
                         decide_on_job(job);
+        skipping->has_followed &= skipping->n_starting > 0;
+}
+
+/* Is the unit a job whose request needs no further run? An earlier fleetd may have seen its end. */
+static bool is_settled_job(AgentUnit *unit) {
+        if (unit->assignment.has_run || unit->assignment.keeps > 0 ||
+            once_of(unit)->run == ONCE_SUCCEEDED)
+                return true;
+        if (!agent_unit_is_done(unit) || unit->why || !streq(agent_unit_active(unit), "inactive"))
+                return false;
+        if (unit->job_kind == AGENT_JOB_NONE)
+                (void)agent_needs_read(unit);
+        return unit->job_kind != AGENT_JOB_NONE;
+}
+
+static void skip_jobs_of_update(const AgentUnit *unit) {
+        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
+                if (job == unit || job->assignment.update != unit->assignment.update ||
+                    job->assignment.desired != JOB_STATE_LAUNCHED || !is_settled_job(job))
+                        continue;
+                once_of(job)->is_followed = skipping_of(unit->agent)->has_followed = true;
+                set_skipped(job, true);
+        }
 }
 
 static void end_start(AgentUnit *unit) {
@@ -88,10 +125,11 @@ static int once_begin(AgentOp *op) {
 
         set_run(unit, agent_step_starts(op->step) && unit->job_kind != AGENT_JOB_NONE ? ONCE_BEGUN
                                                                                       : ONCE_NONE);
-        if (once->run == ONCE_BEGUN && !unit->assignment.follows_job)
-                skipping->began = once->requested;
         skipping->n_starting += !once->is_starting;
         once->is_starting = true;
+        if (unit->assignment.follows_job && unit->assignment.update > 0 &&
+            once->since != UINT32_MAX)
+                skip_jobs_of_update(unit);
         if (is_earliest) {
                 skipping->since = once->since;
                 decide_on_jobs(unit->agent);
@@ -100,6 +138,7 @@ static int once_begin(AgentOp *op) {
 }
 
 static void note_success(const AgentUnit *job) {
+        once_of(job)->run = ONCE_SUCCEEDED;
         once_of(job)->succeeded = ++skipping_of(job->agent)->n_runs;
         decide_on_job(job);
 }
@@ -128,7 +167,7 @@ static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
                         note_success(unit);
                 else
                         set_run(unit, ONCE_NONE);
-        } else if (run == ONCE_SKIPPED)
+        } else if (once_of(unit)->is_skipped)
                 decide_on_job(unit);
 }
 
@@ -146,9 +185,8 @@ static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         if (former->generation == unit->assignment.generation)
                 return;
         once_clear(unit);
-        once->since = unit->assignment.follows_job
-                              ? MAX(once->requested, skipping_of(unit->agent)->began)
-                              : now;
+        once->since = unit->assignment.follows_job && unit->assignment.update == 0 ? once->requested
+                                                                                   : now;
         once->requested = now;
 }
 

@@ -2,6 +2,8 @@
 
 /* Stores what a doctor run reads. */
 
+#include <inttypes.h>
+
 #include <assert.h>
 
 #include "api/doctor/doctor.h"
@@ -394,10 +396,11 @@ static int apply_awaited(DoctorView *view, const Record *record) {
         return why ? view_stray(view, record, why, false) : -ENOMEM;
 }
 
-/* Notes the set's unfinished update, unless all the services in that update have been destroyed. */
+/* Notes the set's unfinished or failed update, unless all of its services have been destroyed. */
 static int apply_releases(DoctorView *view, const Record *record) {
         ReleasesRecord update = record->releases; /* borrows */
         DoctorSet *set = ENTRY_GET(DoctorSet, name, &view->sets, record->key.unit);
+        bool has_services = false;
         UpdateAdvice advice;
 
         if (!set)
@@ -406,11 +409,17 @@ static int apply_releases(DoctorView *view, const Record *record) {
                 set->updated_s = update.at_s + RELEASES_HEARTBEAT_S;
         update.outcome = releases_outcome(&update, view->asked_ms / 1000);
         for (size_t i = 0; i < update.services.n_items; i++)
-                if (hash_map_get(&view->units, update.services.items[i]) &&
-                    view->updates.n_items < DOCTOR_FINDINGS_MAX &&
-                    releases_advise(&update, record->key.unit, &advice))
-                        return strlist_addf(&view->updates, "%s; %s", advice.what, advice.how);
-        return 0;
+                has_services |= hash_map_get(&view->units, update.services.items[i]) != NULL;
+        if (!has_services || view->updates.n_items >= DOCTOR_FINDINGS_MAX)
+                return 0;
+        if (releases_advise(&update, record->key.unit, &advice))
+                return strlist_addf(&view->updates, "%s; %s", advice.what, advice.how);
+        if (update.outcome != RELEASE_FAILED || !update.command)
+                return 0;
+        return strlist_addf(&view->updates,
+                            "release %" PRIu64
+                            " of the set %s has failed; see: fleetctl history --set=%s",
+                            update.to, record->key.unit, record->key.unit);
 }
 
 static int apply_update(DoctorView *view, const Record *record) {

@@ -7,7 +7,8 @@
  *
  * The texts are written first, like attached files, so the leader does not take them for unused. */
 
-#include "api/api-private.h"
+#include "api/units/releases.h"
+
 #include "api/list.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
@@ -34,9 +35,8 @@ static RecordKey list_key(const ReleasesCall *self) {
         return (RecordKey){ RECORD_RELEASES, .unit = self->call.name };
 }
 
-static RecordKey release_key(const ReleasesCall *self, uint64_t number,
-                             char room[SECRET_VERSION_BYTES]) {
-        return (RecordKey){ RECORD_RELEASE, self->call.name, secret_version_format(number, room) };
+static RecordKey release_key(const char *set, uint64_t number, char room[SECRET_VERSION_BYTES]) {
+        return (RecordKey){ RECORD_RELEASE, set, secret_version_format(number, room) };
 }
 
 /* A damaged list reads as empty, so that the next apply replaces it. doctor reports the damage. */
@@ -79,7 +79,7 @@ static int on_list(ApiCall *call, const Record *record) {
                 return -ENOMEM;
         releases_settle(&self->record, api_call_wall_s(call));
         if (releases_find(&self->record, self->wanted))
-                return api_call_get(call, release_key(self, self->wanted, room), on_release);
+                return api_call_get(call, release_key(call->name, self->wanted, room), on_release);
         return reply(call);
 }
 
@@ -107,26 +107,33 @@ static ReleasesRecord list_of(const ReleasesCall *self) {
         return list;
 }
 
+void releases_write(RegistryWrite *txn, const char *set, const ReleasesRecord *stored,
+                    int64_t mod_revision, const ReleasesRecord *next) {
+        const RecordKey key = { RECORD_RELEASES, .unit = set };
+        char room[SECRET_VERSION_BYTES];
+
+        registry_write_if_modified_at(txn, key, mod_revision);
+        if (next->n_releases > 0)
+                registry_write_put(txn, &(Record){ key, .releases = *next });
+        else
+                registry_write_delete(txn, key);
+        for (size_t i = 0; i < stored->n_releases; i++)
+                if (!releases_find(next, stored->releases[i].number))
+                        registry_write_delete(txn,
+                                              release_key(set, stored->releases[i].number, room));
+}
+
 static int write_list(ApiCall *call) {
         const ReleasesCall *self = releases_of(call);
-        const ReleasesRecord *record = &self->record, *stored = &self->stored;
+        const ReleasesRecord list = list_of(self);
         char room[SECRET_VERSION_BYTES];
 
         api_call_begin_write(call);
-        registry_write_if_modified_at(&call->write, list_key(self), self->mod_revision);
-        if (record->n_releases > 0)
+        releases_write(&call->write, call->name, &self->stored, self->mod_revision, &list);
+        if (self->record.of_one.n_contents > 0)
                 registry_write_put(&call->write,
-                                   &(Record){ list_key(self), .releases = list_of(self) });
-        else
-                registry_write_delete(&call->write, list_key(self));
-        if (record->of_one.n_contents > 0)
-                registry_write_put(&call->write,
-                                   &(Record){ release_key(self, record->releases->number, room),
-                                              .release = record->of_one });
-        for (size_t i = 0; i < stored->n_releases; i++)
-                if (!releases_find(record, stored->releases[i].number))
-                        registry_write_delete(&call->write,
-                                              release_key(self, stored->releases[i].number, room));
+                                   &(Record){ release_key(call->name, list.releases->number, room),
+                                              .release = self->record.of_one });
         return api_call_commit(call);
 }
 

@@ -5,17 +5,21 @@
  *   GET updates          lists them
  *   POST updates         begins one, or joins the active one with the same request. The same
  *                        transaction stops all others that are in its way, so the latest request wins
- *   PUT updates/NUMBER   replaces one, for its owner
+ *   PUT updates/NUMBER   stores its owner's progress and event, and the outcome of its release
  *   POST deployments/SET begins one that has no owner, so that the leader runs it
  *
  * An owner's other requests name its update and term; api_call_check_owner() refuses former owners. */
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/units/releases.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
+
+/* How long after its end the client of a deployment may still ask for the log. */
+enum { LOG_KEPT_S = 60 };
 
 typedef struct UpdatesCall {
         ApiCall call;
@@ -23,7 +27,8 @@ typedef struct UpdatesCall {
         UpdateList stored;
         UpdateRecord *own; /* for a POST: the requested update; points into `stored` */
         bool has_stopped_other;
-        uint64_t unfinished; /* for a deployment: number of the set's unfinished release, or 0 */
+        int64_t mod_revision;    /* for a PUT: of the stored update */
+        ReleasesRecord releases; /* of the update's set */
 } UpdatesCall;
 
 static UpdatesCall *updates_of(ApiCall *call) {
@@ -32,6 +37,7 @@ static UpdatesCall *updates_of(ApiCall *call) {
 
 static void updates_done(ApiCall *call) {
         update_record_done(&updates_of(call)->asked);
+        releases_record_done(&updates_of(call)->releases);
         update_list_done(&updates_of(call)->stored);
 }
 
@@ -41,10 +47,12 @@ static RecordKey key_of(uint32_t number, char room[SECRET_VERSION_BYTES]) {
 
 static void put_update(ApiCall *call, UpdateRecord *record) {
         char room[SECRET_VERSION_BYTES];
+        Record stored = { key_of(record->number, room), .update = *record }; /* borrows */
 
-        record->at_s = api_call_wall_s(call);
-        registry_write_put(&call->write,
-                           &(Record){ key_of(record->number, room), .update = *record });
+        stored.update.at_s = record->at_s = api_call_wall_s(call);
+        stored.update.event = UPDATE_EVENT_NONE;
+        stored.update.unfinished = (StrList){ 0 };
+        registry_write_put(&call->write, &stored);
 }
 
 /* --- owners --- */
@@ -173,19 +181,37 @@ static int take_request(UpdatesCall *self) {
         return 0;
 }
 
-/* Deletes another update that is too old, or marks one that overlaps. Returns 0 or -ENOMEM. */
-static int write_other(UpdatesCall *self, UpdateRecord *other, bool is_kept) {
+/* Counts the updates that have ended, from the newest on. */
+typedef struct Kept {
+        size_t n_ended;
+        size_t n_older; /* those beyond UPDATES_KEPT that stay */
+} Kept;
+
+/* Marks an ended update as outdated, or deletes it. The last one of a set or a service stays, however
+ * many updates others have had. What does not fit into the transaction is left to the next one. */
+static void write_ended(UpdatesCall *self, UpdateRecord *other, Kept *kept) {
+        const bool is_older = ++kept->n_ended > UPDATES_KEPT;
+        const bool is_outdated = other->is_outdated || update_overlaps(other, &self->asked);
+        const bool is_followed = other->at_s + LOG_KEPT_S > api_call_wall_s(&self->call);
         char room[SECRET_VERSION_BYTES];
 
-        if (!update_is_active(other) && !is_kept) {
+        if (self->call.write.n_ops + UPDATES_ACTIVE_MAX + 1 >= STORE_TXN_OPS_MAX)
+                return;
+        if (is_older && (is_outdated || ++kept->n_older > UPDATES_LAST_KEPT))
                 registry_write_delete(&self->call.write, key_of(other->number, room));
-                return 0;
+        else if (is_older && other->log.n_items > 0 && !is_followed) {
+                strlist_done(&other->log);
+                put_update(&self->call, other);
+        } else if (is_outdated && !other->is_outdated) {
+                other->is_outdated = true;
+                put_update(&self->call, other);
         }
-        if (other->is_outdated || !update_overlaps(other, &self->asked))
-                return 0;
-        other->is_outdated = !update_is_active(other);
-        self->has_stopped_other |= update_is_active(other);
-        if (update_is_active(other) && update_overrule(other, &self->asked) < 0)
+}
+
+/* Returns 0 or -ENOMEM. */
+static int write_overruled(UpdatesCall *self, UpdateRecord *other) {
+        self->has_stopped_other = true;
+        if (update_overrule(other, &self->asked) < 0)
                 return -ENOMEM;
         put_update(&self->call, other);
         return 0;
@@ -200,7 +226,8 @@ static int reply_own(ApiCall *call) {
 
 static int write_begun(ApiCall *call) {
         UpdatesCall *self = updates_of(call);
-        size_t n_active = 0, n_ended = 0;
+        size_t n_active = 0;
+        Kept kept = { 0 };
         int r = take_request(self);
 
         api_call_begin_write(call);
@@ -209,9 +236,10 @@ static int write_begun(ApiCall *call) {
         for (size_t i = self->stored.n_items; r == 0 && i-- > 0;) {
                 UpdateRecord *record = &self->stored.items[i];
 
-                n_ended += !update_is_active(record);
-                if (record != self->own)
-                        r = write_other(self, record, n_ended <= UPDATES_KEPT);
+                if (!update_is_active(record))
+                        write_ended(self, record, &kept);
+                else if (record != self->own && update_overlaps(record, &self->asked))
+                        r = write_overruled(self, record);
                 n_active += update_is_active(record);
         }
         if (r < 0)
@@ -271,22 +299,54 @@ const ApiHandler api_updates_begin = { begin_start,
 
 /* --- PUT --- */
 
-/* Storing an update without an owner raises its term, so the old owner's late heartbeat is refused. */
+/* Storing an update without an owner raises its term, so the old owner's late heartbeat is refused.
+ * `releases` is the record of its set, or NULL. */
+static int write_put(ApiCall *call, const Record *releases) {
+        UpdatesCall *self = updates_of(call);
+        UpdateRecord next = self->asked; /* a shallow copy */
+        char room[SECRET_VERSION_BYTES];
+        int r = 0;
+
+        next.term += !next.owner;
+        api_call_begin_write(call);
+        registry_write_if_modified_at(&call->write, key_of(next.number, room), self->mod_revision);
+        put_update(call, &next);
+
+        releases_record_done(&self->releases);
+        if (releases && !releases->is_bad)
+                r = releases_record_copy(&releases->releases, &self->releases)
+                            ?: update_note_in_releases(&next, &self->releases);
+        if (r > 0) {
+                self->releases.serial++;
+                self->releases.at_s = next.at_s;
+                releases_write(&call->write, next.set, &releases->releases, releases->mod_revision,
+                               &self->releases);
+        }
+        return r < 0 ? r : api_call_commit(call);
+}
+
 static int on_stored(ApiCall *call, const Record *record) {
         const UpdateRecord *stored = record && !record->is_bad ? &record->update : NULL;
-        UpdateRecord next = updates_of(call)->asked; /* a shallow copy */
+        UpdateRecord *asked = &updates_of(call)->asked;
 
-        if (stored && stored->nonce == next.nonce)
+        if (stored && stored->nonce == asked->nonce)
                 return api_call_reply(call, 204, NULL);
-        if (!stored || stored->term != next.term)
+        if (!stored || stored->term != asked->term || !update_is_active(stored))
                 return refuse_former_owner(call, stored);
-        next.number = stored->number;
-        next.term += !next.owner;
-        next.has_stopped_other = false;
-        api_call_begin_write(call);
-        registry_write_if_modified_at(&call->write, record->key, record->mod_revision);
-        put_update(call, &next);
-        return api_call_commit(call);
+        /* The `scale` of 2.3.0 would pause a deployment, which now follows the change by itself. */
+        if (stored->progress.base > 0 && asked->progress.base == 0 && asked->is_overruled)
+                return api_call_reply(call, 204, NULL);
+        /* A client of 2.3.0 sends no event, but the state that follows it. */
+        if (asked->event != UPDATE_EVENT_NONE) {
+                asked->state = stored->state;
+                update_next(asked, asked->event);
+        }
+        asked->number = stored->number;
+        asked->has_stopped_other = false;
+        updates_of(call)->mod_revision = record->mod_revision;
+        if (!asked->set || asked->progress.release == 0)
+                return write_put(call, NULL);
+        return api_call_get(call, (RecordKey){ RECORD_RELEASES, .unit = asked->set }, write_put);
 }
 
 static int put_attempt(ApiCall *call) {
@@ -307,31 +367,71 @@ const ApiHandler api_update_put = { put_start, sizeof(UpdatesCall), .attempt = p
 
 /* --- POST deployments --- */
 
+/* Chooses the values of `deploy --rollback`: none if the last deployment is to be taken back, or has
+ * been. `last` is that deployment, or NULL. Returns 0, -ENOMEM, or -ENOENT if there is no way back. */
+static int choose_previous(UpdatesCall *self, const UpdateRecord *last) {
+        const Release *base = releases_complete(&self->releases, 0);
+        const Release *previous = releases_previous(&self->releases);
+
+        strlist_done(&self->asked.values);
+        if (previous == base || (last && !last->is_rollback && update_is_active(last)))
+                return 0;
+        if (!previous)
+                return -ENOENT;
+        FOREACH_IN_ARRAY (char *, value, previous->variables.values.items,
+                          previous->variables.values.n_items)
+                /* A variable that was not deployable then may have had any text. */
+                if (variables_find(&base->variables.deployable, *value) &&
+                    !strlist_has(&base->variables.values, *value) &&
+                    variable_check_deployable(*value, NULL) == 0 &&
+                    strlist_add(&self->asked.values, *value) < 0)
+                        return -ENOMEM;
+        return self->asked.values.n_items > 0 ? 0 : -ENOENT;
+}
+
+/* A deployment that replaces an unfinished one, `last`, has the same way back. */
+static int begin_deployment(ApiCall *call, const UpdateRecord *last) {
+        UpdatesCall *self = updates_of(call);
+        UpdateRecord *asked = &self->asked;
+        const Feature feature = asked->is_rollback ? FEATURE_DEPLOY_ROLLBACK : FEATURE_DEPLOY;
+        int r = asked->is_rollback ? choose_previous(self, last) : 0;
+
+        if (r == -ENOENT)
+                return api_call_error(
+                        call, 409,
+                        "the set %s keeps no earlier release with other values: deploy the values that you want",
+                        call->name);
+        strlist_done(&asked->progress.formers);
+        if (r == 0 && last && release_is_unfinished(self->releases.outcome))
+                r = strlist_copy(&last->progress.formers, &asked->progress.formers);
+        return r ?: api_call_require_level(call, (LevelNeed){ feature, LEVEL_OF_ALL }, write_begun);
+}
+
 static int on_deployed_others(ApiCall *call) {
         UpdatesCall *self = updates_of(call);
-        bool is_free = self->unfinished == 0;
+        const ReleasesRecord *releases = &self->releases;
+        const UpdateRecord *same = find_same(self), *last = NULL;
 
         FOREACH_IN_ARRAY (UpdateRecord, record, self->stored.items, self->stored.n_items) {
-                const bool is_related = update_overlaps(record, &self->asked);
-
                 self->own = record;
-                if (record->nonce == self->asked.nonce || record == find_same(self))
+                if (record->nonce == self->asked.nonce || record == same)
                         return reply_own(call);
-                if (is_related && record->progress.release == self->unfinished)
-                        is_free |= record->kind == UPDATE_DEPLOY;
-                if (is_related && record->kind != UPDATE_DEPLOY && update_is_active(record))
+                if (!update_overlaps(record, &self->asked))
+                        continue;
+                if (record->kind == UPDATE_DEPLOY)
+                        last = record;
+                else if (update_is_active(record))
                         return api_call_error(
                                 call, 409,
                                 "an admin's update of %s is running: deploy again once it has ended",
                                 call->name);
         }
-        if (!is_free)
+        if (release_is_unfinished(releases->outcome) && !releases_is_deployed(releases))
                 return api_call_error(
                         call, 409,
                         "an admin's update of %s is unfinished: an admin must finish it or roll it back; see: fleetctl history --set=%s",
                         call->name, call->name);
-        return api_call_require_level(call, (LevelNeed){ FEATURE_DEPLOY, LEVEL_OF_ALL },
-                                      write_begun);
+        return begin_deployment(call, last);
 }
 
 static int check_values(const StrList *values, const Release *present, Diag *diag) {
@@ -351,13 +451,21 @@ static int check_values(const StrList *values, const Release *present, Diag *dia
         return r;
 }
 
+static int check_rollback(const Release *present, Diag *diag) {
+        if (present && present->variables.deployable.n_items > 0)
+                return 0;
+        return diag_set(diag, -EPERM,
+                        "the set has no deployable variable: an admin can use 'fleetctl rollback'");
+}
+
 /* Fills in the rest of a deployment whose values have been checked. Returns 0 or -ENOMEM. */
 static int describe(UpdateRecord *asked, const char *set, const StrList *uses) {
-        _cleanup_(freep) char *values = strlist_join(&asked->values, " ");
+        _cleanup_(freep) char *values = asked->is_rollback ? strdup("--rollback")
+                                                           : strlist_join(&asked->values, " ");
         int r = text_copy(set, &asked->set);
 
         asked->kind = UPDATE_DEPLOY;
-        asked->command = values ? text_format("fleetctl deploy --set=%s %s", set, values) : NULL;
+        asked->command = values ? text_format(DEPLOYMENT_COMMAND "--set=%s %s", set, values) : NULL;
         if (r < 0 || !asked->command)
                 return -ENOMEM;
         unit_text_hash(asked->command, strlen(asked->command), asked->request);
@@ -375,12 +483,14 @@ static int on_releases(ApiCall *call, const Record *record) {
         const Release *present = releases ? releases_present(releases) : NULL;
         UpdatesCall *self = updates_of(call);
         Diag diag = { 0 };
-        int r = check_values(&self->asked.values, present, &diag);
+        int r = self->asked.is_rollback ? check_rollback(present, &diag)
+                                        : check_values(&self->asked.values, present, &diag);
 
         if (r < 0 || !present)
                 return api_call_refuse(call, r == -EPERM ? 403 : 400, diag.message);
-        self->unfinished = release_is_unfinished(releases->outcome) ? releases->to : 0;
-        if (!self->asked.set)
+        releases_record_done(&self->releases);
+        r = releases_record_copy(releases, &self->releases);
+        if (r == 0 && !self->asked.set)
                 r = describe(&self->asked, call->name, &present->variables.uses);
         return r ?: read_all(call, on_deployed_others);
 }
@@ -399,6 +509,8 @@ static int deploy_start(ApiCall *call) {
 
         if (!api_call_check_set(call) || !api_call_decode_json(call, &deployment_schema, asked))
                 return 0;
+        if (asked->is_rollback && asked->values.n_items > 0)
+                return api_call_error(call, 400, "a rollback takes no variables");
         draw_nonce(call);
         return api_call_name_author(call, &asked->by) ?: api_call_attempt(call);
 }

@@ -72,7 +72,8 @@ static int versions_take(VersionsCall *versions, VersionsRecord *record) {
 
                 *version = (UnitVersion){ .by = TAKE(record->versions[i].by),
                                           .at_s = record->versions[i].at_s,
-                                          .has_failed = record->versions[i].has_failed };
+                                          .has_failed = record->versions[i].has_failed,
+                                          .is_untried = record->versions[i].is_untried };
                 memcpy(version->hash, record->versions[i].file, sizeof(version->hash));
         }
         versions->answer.set = TAKE(record->set);
@@ -157,8 +158,10 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
 
         FOREACH_IN_ARRAY (Version, version, verdict->versions.versions,
                           verdict->versions.n_versions) {
-                if (!streq(version->file, verdict->verdict.hash) ||
-                    version->has_failed == verdict->verdict.has_failed)
+                if (!streq(version->file, verdict->verdict.hash))
+                        continue;
+                version->is_untried = false;
+                if (version->has_failed == verdict->verdict.has_failed)
                         continue;
                 /* Write no versions: the history would take the unchanged mark for the outcome. */
                 if (!verdict->is_admin)

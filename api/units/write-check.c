@@ -354,6 +354,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
         if (r < 0)
                 return r;
         change->record.generation = unit_record_last_generation(stored) + 1;
+        change->was_unconfirmed = stored->healthy_ms > 0;
         r = decide_update(change, stored, diag);
         decide_manner(change, stored);
         if (r == 0 && change->asked.restart)

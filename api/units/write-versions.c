@@ -179,9 +179,21 @@ static int change_set(UnitWrite *change) {
         return *change->asked.set ? text_copy(change->asked.set, &change->versions.set) : 0;
 }
 
+/* Does an update begin to watch a content that has never passed for this unit? */
+static bool is_untried(const UnitWrite *change) {
+        FOREACH_IN_ARRAY (const Version, version, change->versions.versions,
+                          change->versions.n_versions)
+                if (streq(version->file, change->record.file) && !version->has_failed &&
+                    !version->is_untried)
+                        return false;
+        return change->record.update > 0 && change->record.healthy_ms > 0;
+}
+
 /* Adds the new content to the versions. */
 static int add_content(UnitWrite *change, uint64_t now_s) {
-        Version version = { .by = change->asked.by, .at_s = now_s };
+        Version version = { .by = change->asked.by,
+                            .at_s = now_s,
+                            .is_untried = is_untried(change) };
         AttachedFile attached;
         int r = 0;
 
@@ -208,6 +220,9 @@ static int decide_versions(UnitWrite *change, uint64_t now_s) {
         }
         if (r == 0 && *change->former)
                 r = versions_record_correct(versions, change->former);
+        /* A later request, such as a start, has accepted the replaced content without a verdict. */
+        if (r == 0 && *change->former && !change->was_unconfirmed)
+                versions->versions->is_untried = false;
         /* Returning to the previous content is a revert, unless it had failed: that is a retry. */
         if (change->record.edit == UNIT_EDIT_UPDATED && versions->n_versions > 1 &&
             streq(versions->versions[1].file, change->record.file) &&

@@ -30,6 +30,7 @@ typedef struct UnitWrite {
         /* Of the changes in the request that have this text, this is the first, which writes it. */
         bool carries_file;
         bool changes_content; /* the unit is new, or its record gets another `file` */
+        bool was_unconfirmed; /* the stored request still waits for its verdict */
         bool is_no_request;   /* at most its set changes; the unit's record is not written */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
         VersionsRecord versions;      /* owned: the unit's versions */

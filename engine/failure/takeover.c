@@ -55,7 +55,7 @@ static int decide(const Takeovers *takeovers, UpdateRecord *record) {
         if (record->at_s < takeovers->restored_s)
                 return update_pause_restored(record);
         if (record->n_tries >= UPDATE_TRIES_MAX) {
-                record->state = UPDATE_ABANDONED;
+                update_next(record, UPDATE_EVENT_ABANDON);
                 return update_set_error(record, record->error ?: "fleetctl has not answered")
                                ?: update_set_owner(record, NULL);
         }

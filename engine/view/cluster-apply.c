@@ -273,6 +273,7 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .starts_first = record->starts_first,
                                          .is_taken_back = record->is_taken_back,
                                          .follows_job = record->follows_job,
+                                         .update = record->update,
                                          .has_run = record->has_run };
         if (cluster_data_take_request(cluster, unit, record) < 0)
                 return -ENOMEM;

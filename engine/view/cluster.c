@@ -228,6 +228,7 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .desired = unit->record.desired,
                               .starts_once = unit->record.starts_once,
                               .follows_job = unit->record.follows_job,
+                              .update = unit->record.update,
                               .has_run = unit->record.has_run,
                               .home = unit->extra->home,
                               .restarts = unit->extra->restarts,

@@ -94,6 +94,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .is_unconfirmed = record->is_unconfirmed,
                 .starts_once = record->starts_once,
                 .follows_job = record->follows_job,
+                .update = record->update,
                 .has_run = record->has_run,
         };
         return shared_text_get(texts, record->file, &ret_schedule->file)
@@ -120,6 +121,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .is_unconfirmed = schedule->is_unconfirmed,
                 .starts_once = schedule->starts_once,
                 .follows_job = schedule->follows_job,
+                .update = schedule->update,
                 .has_run = schedule->has_run,
         };
         memcpy(ret_record->file, schedule->file, strnlen(schedule->file, UNIT_HASH_BYTES - 1));
@@ -142,7 +144,7 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_outgoing == b->is_outgoing && a->is_short == b->is_short &&
                a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
                a->follows_job == b->follows_job && a->has_run == b->has_run &&
-               a->is_on_trial == b->is_on_trial;
+               a->update == b->update && a->is_on_trial == b->is_on_trial;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

@@ -38,6 +38,7 @@ typedef struct ClusterRequest {
         uint64_t keeps;
         uint64_t restart;
         uint32_t healthy_ms;
+        uint32_t update;
         JobState desired : 8;
         bool starts_once : 1;
         bool starts_first : 1;
@@ -69,6 +70,7 @@ typedef struct ClusterSchedule {
         bool starts_once : 1;
         bool follows_job : 1;
         bool has_run : 1;
+        uint32_t update;
 } ClusterSchedule;
 
 /* The compact form of a PlacementRecord, without the members that never cause a rewrite. */

@@ -97,6 +97,9 @@ int updates_begin(Client *client, UpdateRecord *record, Diag *diag) {
         do
                 r = update_send(client, &call, diag);
         while (call.status == HTTP_STATUS_UNAVAILABLE && deadline_pause(&deadline));
+        /* A daemon of 2.3.0 ignores "rollback", and misses the variables. */
+        if (record->is_rollback && call.status == HTTP_STATUS_BAD_REQUEST)
+                return feature_unsupported(FEATURE_DEPLOY_ROLLBACK, diag);
         if (r < 0)
                 return r;
         update_record_done(record);

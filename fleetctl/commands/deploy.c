@@ -10,11 +10,25 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/env.h"
 
-static const Flag rows[] = { SET_NAME_FLAG("The set to deploy") };
+static const Flag rows[] = {
+        SET_NAME_FLAG("The set to deploy"),
+        { .name = "rollback",
+          .help = "Instead of naming values: return to the previous ones, and run no job",
+          FLAG_SETS(rollback) },
+};
 
 static int check_flags(const Options *options, Diag *diag) {
         return options->set ? set_name_check(options->set, diag)
                             : diag_set(diag, -EINVAL, "Name the set with --set=NAME");
+}
+
+static int check_values(const Cli *cli, Diag *diag) {
+        if (cli->options.rollback && cli->args.n_items > 0)
+                return diag_set(diag, -EINVAL,
+                                "--rollback already determines the values: leave them out");
+        if (!cli->options.rollback && cli->args.n_items == 0)
+                return diag_set(diag, -EINVAL, "Give a value, such as TAG=1.4");
+        return 0;
 }
 
 static void warn_of_expiry(const Login *login) {
@@ -34,6 +48,7 @@ static int deploy(Update *update) {
         int r, code;
 
         record->set = xstrdup(cli->options.set);
+        record->is_rollback = cli->options.rollback;
         record->by = xstrdup(client_author(cli->client));
         must(strlist_copy(&cli->args, &record->values));
         r = updates_begin(cli->client, record, &diag);
@@ -55,8 +70,11 @@ static int deploy(Update *update) {
 
 static int run(Cli *cli) {
         Update update = { cli, .record.kind = UPDATE_DEPLOY };
+        Diag diag = { 0 };
         int code;
 
+        if (check_values(cli, &diag) < 0)
+                return cli_fail_usage(cli, -EINVAL, &diag);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         warn_of_expiry(cli->options.login);
@@ -67,16 +85,17 @@ static int run(Cli *cli) {
 
 const Command cmd_deploy = {
         .name = "deploy",
-        .usage = "--set=NAME VARIABLE=VALUE...",
+        .usage = "--set=NAME VARIABLE=VALUE...|--rollback",
         .summary = "Roll out another version of a set, without its folder",
-        .description =
-                "Gives new values to variables that the set's fleet.set names in\n"
-                "Deploy=. The cluster rolls them out as apply would, and reverts a\n"
-                "version that fails, even if this command is killed. The exit code is\n"
-                "0 once the launched units run the new version. See docs/guides/deploy.md.\n",
-        .examples = { { "Run the images with the tag 1.4 in the set shop", "--set=shop TAG=1.4" } },
+        .description = "Gives new values to variables that the set's fleet.set names in\n"
+                       "Deploy=. The cluster rolls them out as apply would, even if this\n"
+                       "command is killed. The exit code is 0 once the changed jobs have run,\n"
+                       "and all units have the new values. If a unit fails, all return to the\n"
+                       "former values. See docs/guides/deploy.md.\n",
+        .examples = { { "Run the images with the tag 1.4 in the set shop", "--set=shop TAG=1.4" },
+                      { "Return to the tag before that", "--set=shop --rollback" } },
         .flags = FLAG_TABLE(rows),
-        TAKES_ONE_OR_MORE(COMMAND_ARGS_NONE, "Give a value, such as TAG=1.4", EXIT_USAGE),
+        TAKES_ANY(COMMAND_ARGS_NONE),
         .check = check_flags,
         .run = run,
 };

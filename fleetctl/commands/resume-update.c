@@ -37,16 +37,13 @@ static FILE *tee_open(Tee *tee) {
 }
 
 /* Copies all output into the update's record, since the client of a deployment sees nothing else. */
-static int deploy(Update *update, Intent *intent) {
+static int deploy(Update *update) {
         Tee out = { stdout, &update->record }, err = { stderr, &update->record };
         int code;
 
         stdout = tee_open(&out);
         stderr = tee_open(&err);
-        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
-                cli_warn("%s", intent->folder.warnings.items[i]);
-        intent_print(update->cli, intent);
-        code = carry_out_apply(update, intent);
+        code = carry_out_deployment(update);
         (void)fclose(stdout);
         (void)fclose(stderr);
         stdout = out.stream;
@@ -56,7 +53,7 @@ static int deploy(Update *update, Intent *intent) {
 
 static int carry_out(Update *update, Intent *intent) {
         if (update->record.kind == UPDATE_DEPLOY)
-                return deploy(update, intent);
+                return deploy(update);
         if (update->description.secret)
                 return carry_out_secret(update, update->description.secret);
         if (update->record.kind == UPDATE_ROLLBACK)

@@ -162,7 +162,8 @@ static void note_update(Client *client, const Unit *template) {
 
 static int scale_carry_out(const Cli *cli, const Scale *scale) {
         RolloutPolicy policy = rollout_policy(&cli->options);
-        int code;
+        Diag diag = { 0 };
+        int r = 0, code;
 
         policy.runs = RUNS_ARE_LEFT;
         policy.watches_always = true;
@@ -173,8 +174,14 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
                 note_update(cli->client,
                             snapshot_unit(&scale->intent.cluster, scale->templates.items[i]));
         for (size_t i = 0;
-             !changes_are_none(&scale->intent.changes) && i < scale->templates.n_items; i++)
-                update_stop_all(cli->client, scale->templates.items[i], "fleetctl scale");
+             r == 0 && !changes_are_none(&scale->intent.changes) && i < scale->templates.n_items;
+             i++)
+                r = update_stop_all(cli->client, scale->templates.items[i], "fleetctl scale",
+                                    &diag);
+        if (r < 0)
+                return cli_fail_because(
+                        "Nothing was changed: cannot stop the update that is in progress", r,
+                        &diag);
         code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);
@@ -194,7 +201,9 @@ static int run(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
-        r = find_changes(cli->client, &scale, &diag);
+        r = update_await_deployments(cli->client, &scale.templates, &diag);
+        if (r >= 0)
+                r = find_changes(cli->client, &scale, &diag);
         return r < 0 ? cli_fail_because("Nothing was changed", r, &diag)
                      : scale_carry_out(cli, &scale);
 }

@@ -66,6 +66,7 @@ typedef struct Options {
         bool exit_code;          /* exit with 3 if there is something to do */
         StrList vars, var_files; /* owned; "NAME=VALUE", and files of such lines */
         bool print;              /* print the login, and save nothing */
+        bool rollback;           /* deploy: return to the previous values */
         bool exact;              /* rollback: also create, destroy, start and stop units */
         bool no_revert;          /* leave a unit that failed as it is */
 

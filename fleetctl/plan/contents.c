@@ -9,6 +9,7 @@
 #include "fleetctl/folder/instances.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/activation.h"
 #include "lib/unit/options/secret.h"
 
 void contents_add(Folder *contents, const char *name, const UnitFile *file, const char *desired) {
@@ -125,4 +126,44 @@ bool contents_match(const Folder *release, const Folder *units, bool is_strict) 
                         return false;
         }
         return true;
+}
+
+const UnitFile *contents_get_job(const Folder *release, const char *name) {
+        const FolderUnit *unit = folder_find(release, name);
+
+        return unit && unit->desired == JOB_STATE_LAUNCHED && unit_runs_once(unit->file)
+                       ? unit->file
+                       : NULL;
+}
+
+static bool is_changed_job(const Change *change) {
+        return change->kind == CHANGE_CONTENT && change->workload == WORKLOAD_JOB &&
+               change->current->options &&
+               !secret_equals_unpinned(change->current->options, change->file);
+}
+
+int contents_spare_jobs(Client *client, Intent *intent, Diag *diag) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(folder_done) Folder contents = { 0 };
+        const Changes *changes = &intent->changes;
+        bool has_jobs = false, has_failed = false;
+        const Release *complete;
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_jobs |= is_changed_job(change);
+        if (has_jobs && intent->set && *intent->set)
+                r = releases_get(client, intent->set, 0, &record, diag);
+        complete = releases_complete(&record, 0);
+        for (const Release *later = record.releases; complete && later < complete; later++)
+                has_failed |= later->outcome == RELEASE_FAILED;
+        if (has_failed)
+                r = contents_read(client, intent->set, complete->number, &contents, diag);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const UnitFile *job = contents_get_job(&contents, change->name);
+
+                change->has_run |= job && is_changed_job(change) &&
+                                   secret_equals_unpinned(job, change->file);
+        }
+        return r == -EOPNOTSUPP || r == -ENOENT ? 0 : r;
 }

@@ -36,3 +36,10 @@ const UnitFile *contents_get(const Folder *release, const char *name);
 /* Does each of `units` have the content that the release has for it? A unit that the release lacks is a
  * mismatch only if `is_strict`. */
 bool contents_match(const Folder *release, const Folder *units, bool is_strict);
+
+/* After a failed update, set `has_run` for the jobs that the intent returns to the last complete
+ * release. They have succeeded there, and may refuse a schema that is newer now. */
+int contents_spare_jobs(Client *client, Intent *intent, Diag *diag);
+
+/* The release's content for the unit if that is a launched job there, or else NULL. Borrowed. */
+const UnitFile *contents_get_job(const Folder *release, const char *name);

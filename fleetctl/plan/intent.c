@@ -131,10 +131,13 @@ static int compare(const Cli *cli, Intent *intent) {
                 .gone = &intent->gone,
                 .has_gates = true,
         };
+        Diag diag = { 0 };
 
         (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes, &faults);
         if (faults.n_items == 0)
                 check_domains(cli->client, intent, &faults);
+        if (faults.n_items == 0 && contents_spare_jobs(cli->client, intent, &diag) < 0)
+                faults_add(&faults, "Error reading the cluster", "%s", diag.message);
         if (faults.n_items > 0)
                 return report_faults(&faults);
         warn(&intent->changes);

@@ -100,6 +100,8 @@ static void rows_add(Rows *rows, const Change *change) {
 /* --- words --- */
 
 static const char *describe_new(const Change *change) {
+        if (change->has_run)
+                return "new, not run";
         if (change->desired == JOB_STATE_INACTIVE)
                 return "new";
         if (change->workload == WORKLOAD_JOB && !change->is_global)
@@ -128,7 +130,7 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
         if (change->workload != WORKLOAD_ON_DEMAND && change_keeps_running(change, runs_jobs))
                 return "changed, for its next run";
         if (change->workload == WORKLOAD_JOB)
-                return "changed, run";
+                return change->has_run ? "changed, not run" : "changed, run";
         if (change->desired == JOB_STATE_LOADED &&
             (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs)) {
                 if (!change->runs)
@@ -165,6 +167,8 @@ static const char *describe_differing(const Change *change) {
 }
 
 static const char *describe_state(const Change *change) {
+        if (change->has_run)
+                return "counts as having succeeded, not run";
         if (change->desired == JOB_STATE_INACTIVE)
                 return "to be unloaded";
         if (change->desired == JOB_STATE_LOADED &&

@@ -52,6 +52,12 @@ static bool match(const char *use, const char *text, const StrList *known, StrLi
         return false;
 }
 
+bool values_fit(const char *use, const char *text) {
+        _cleanup_(strlist_done) StrList values = { 0 };
+
+        return match(use, text, NULL, &values);
+}
+
 static void match_release(const Release *release, const StrList *lines, const StrList *known,
                           StrList *ret_values) {
         const StrList *uses = &release->variables.uses;
@@ -120,6 +126,7 @@ static void keep_own_values(Intent *intent, const ReleasesRecord *releases, Fold
                     !uses_variable(wanted->file, *value) || !is_kept(releases, *value))
                         continue;
                 xstrlist_add(&kept, *value);
+                xstrlist_add_once(&variables->behind, wanted->name);
                 if (!unit_name_is_template(wanted->name))
                         xstrlist_addf(&intent->kept_by_units, "%s keeps %s", wanted->name, *value);
         }

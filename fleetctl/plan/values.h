@@ -20,3 +20,6 @@ void values_find_reset(const Folder *folder, const ReleasesRecord *releases, Str
  * by the uses that the releases have recorded. */
 void values_of_content(const ReleasesRecord *releases, const char *unit, const UnitFile *file,
                        StrList *ret_values);
+
+/* Does `text` come from substituting some image tags for the variables in `use`? */
+bool values_fit(const char *use, const char *text);

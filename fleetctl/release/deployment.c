@@ -1,98 +1,328 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A deployment edits the units as they are in the cluster, and only those options in which the present
- * release has deployable variables. So it changes nothing else, even after an apply that has failed. */
+#include "fleetctl/release/deployment.h"
+
+#include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/plan/contents.h"
 #include "fleetctl/plan/values.h"
-#include "fleetctl/release/release.h"
+#include "fleetctl/release/revalue.h"
 #include "fleetctl/rollout/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/options/secret.h"
 
-/* The first option that matches `use` ("OPTION=TEXT") expanded with the unit's values, or NULL. */
-static UnitOption *find_option(const StrList *own, const char *use, const UnitFile *file) {
-        _cleanup_(freep) char *then = variables_expand(use, own, &(StrList){ 0 });
-
-        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
-                _cleanup_(freep) char *line = xformat("%s=%s", option->name, option->value);
-
-                if (streq(then, line))
-                        return option;
-        }
-        return NULL;
+void deployment_done(Deployment *deployment) {
+        intent_done(&deployment->intent);
+        folder_done(&deployment->contents);
+        releases_record_done(&deployment->releases);
 }
 
-/* Adds the unit to the folder, with the new values, if its service uses any. */
-static void want(const ReleasesRecord *record, const Unit *unit, Folder *folder) {
-        _cleanup_(freep) char *prefix = xformat("%s ", service_name(unit->name).text);
-        const Variables *variables = &folder->variables;
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(strlist_done) StrList own = { 0 };
+/* --- the units --- */
 
-        values_of_content(record, unit->name, unit->options, &own);
-        FOREACH_IN_ARRAY (char *, use, variables->uses.items, variables->uses.n_items) {
-                UnitOption *option;
-
-                if (!begins_with(*use, prefix) || !strchr(*use, '='))
-                        continue;
-                if (!file)
-                        must(unit_file_copy(unit->options, &file));
-                option = find_option(&own, *use + strlen(prefix), file);
-                if (!option) {
-                        xstrlist_addf(&folder->warnings,
-                                      "%s no longer has %s, and keeps what it has", unit->name,
-                                      *use + strlen(prefix));
-                        continue;
-                }
-                free(option->value);
-                option->value = variables_expand(strchr(*use, '=') + 1, &variables->values,
-                                                 &(StrList){ 0 });
-        }
-        if (!file)
-                return;
-        folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
-        folder->units[folder->n_units - 1].keeps_set = !(unit->set && *unit->set);
+static bool has_set(const Unit *unit) {
+        return unit->set && *unit->set;
 }
 
-int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
-                    Diag *diag) {
-        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        _cleanup_(folder_done) Folder contents = { 0 };
-        const Snapshot *cluster = &intent->cluster;
-        int r = releases_get(client, set, 0, &record, diag);
-        const Release *present = releases_present(&record);
-        bool is_tried = false;
+/* Does the unit belong to the set, and use a variable in the base or since? An instance that `scale`
+ * has added follows its template. */
+static bool is_concerned(const Deployment *deployment, const Unit *unit) {
+        const Unit *member = has_set(unit) ? unit
+                                           : snapshot_unit(&deployment->intent.cluster,
+                                                           service_name(unit->name).text);
 
-        if (r < 0 || !present)
-                return r ?: diag_set(diag, -ENOENT, "the set %s has no release", set);
-        r = contents_read(client, set, present->number, &contents, diag)
-                    ?: scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag);
+        if (!unit->options || !member || !streq_optional(member->set, deployment->update->set))
+                return false;
+        for (const Release *release = deployment->releases.releases; release <= deployment->base;
+             release++)
+                if (has_set(unit) ? revalue_concerns(release, unit->name)
+                                  : revalue_is_used(release, unit->name, unit->options))
+                        return true;
+        return false;
+}
+
+/* As revalue_pattern(), but NULL if the unit differs from the base in more than values. */
+static UnitFile *pattern_of(const Deployment *deployment, const Unit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *pattern = revalue_pattern(
+                &deployment->releases, deployment->base, &deployment->contents, unit->name);
+
+        return pattern && revalue_matches(pattern, unit->options) ? TAKE(pattern) : NULL;
+}
+
+static bool is_as_in_base(const Deployment *deployment, const char *name, const UnitFile *file) {
+        const UnitFile *stored = contents_get(&deployment->contents, name);
+
+        return stored && secret_equals_unpinned(stored, file);
+}
+
+static uint64_t find_pinned(const char *name, void *userdata) {
+        return secret_pinned(userdata, name);
+}
+
+/* Adds the unit to the folder. A stop has ended only one run of a job, so the job is launched again. */
+static void want(Deployment *deployment, const Unit *unit, const UnitFile *file) {
+        Folder *folder = &deployment->intent.folder;
+        const bool is_job = contents_get_job(&deployment->contents, unit->name);
+
+        folder_add(folder, unit->name, unit->name, file,
+                   is_job ? JOB_STATE_LAUNCHED : unit_desired(unit));
+        folder->units[folder->n_units - 1].keeps_set = !has_set(unit);
+        must(secret_pin(folder->units[folder->n_units - 1].file, find_pinned, unit->options));
+}
+
+/* --- the beginning --- */
+
+/* Notes the units that have passed with other values than the base's, as after their own rollback. */
+static void note_formers(const Deployment *deployment) {
+        const Page *units = &deployment->intent.cluster.units;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                char hash[UNIT_HASH_BYTES];
+
+                if (!is_concerned(deployment, unit) || unit->has_failed || unit->healthy_ms > 0 ||
+                    is_as_in_base(deployment, unit->name, unit->options))
+                        continue;
+                must(unit_file_hash(unit->options, hash));
+                xstrlist_addf(&deployment->update->progress.formers, "%s %s", unit->name, hash);
+        }
+}
+
+int deployment_read(Deployment *deployment, Diag *diag) {
+        UpdateProgress *progress = &deployment->update->progress;
+        const ReleasesRecord *releases = &deployment->releases;
+        const char *set = deployment->update->set;
+        Intent *intent = &deployment->intent;
+        int r = releases_get(deployment->client, set, 0, &deployment->releases, diag);
+
+        deployment->base = releases_find(releases, progress->base)
+                                   ?: releases_complete(releases, 0);
+        if (r < 0 || !deployment->base)
+                return r
+                               ?: diag_set(
+                                          diag, -ENOENT,
+                                          "the set %s has no complete release: an admin must apply its folder",
+                                          set);
+        r = contents_read(deployment->client, set, deployment->base->number, &deployment->contents,
+                          diag);
+        r = r
+                    ?: scope_read(deployment->client, &deployment->contents, &intent->gone, set,
+                                  &intent->cluster, diag);
         if (r < 0)
                 return r;
 
+        if (progress->base == 0 && !release_is_unfinished(releases->outcome))
+                note_formers(deployment);
+        progress->base = deployment->base->number;
         intent->set = set;
-        intent->name = "the deployment";
         intent->is_partial = true;
-        intent->commit = xstrdup_optional(present->commit);
-        must(variables_copy(&present->variables, &intent->folder.variables));
-        variables_take(&intent->folder.variables, values, &(StrList){ 0 });
-        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
-                /* An instance that `scale` has added follows its template. */
-                const Unit *template = snapshot_unit(cluster, service_name(unit->name).text);
-                const Unit *member = unit->set && *unit->set ? unit : template;
+        intent->commit = xstrdup_optional(deployment->base->commit);
+        must(variables_copy(&deployment->base->variables, &intent->folder.variables));
+        return 0;
+}
 
-                if (unit->options && member && streq_optional(member->set, set))
-                        want(&record, unit, &intent->folder);
+/* --- the way back --- */
+
+/* Has the unit a value from this deployment, or from another release that has not passed? */
+static bool is_rejected(const Deployment *deployment, const Unit *unit) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+
+        values_of_content(&deployment->releases, unit->name, unit->options, &own);
+        for (const Release *later = deployment->releases.releases; later < deployment->base;
+             later++) {
+                if (later->outcome != RELEASE_FAILED && !release_is_unfinished(later->outcome))
+                        continue;
+                FOREACH_IN_ARRAY (char *, value, own.items, own.n_items)
+                        if (strlist_has(&later->variables.values, *value) &&
+                            !strlist_has(&deployment->base->variables.values, *value))
+                                return true;
         }
-        folder_sort(&intent->folder);
-        r = intent_find_changes(intent, (ChangesOptions){ .has_gates = true }, diag);
-        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items) {
-                change->seen_generation = change->current->generation;
-                is_tried |= change->desired == JOB_STATE_LAUNCHED;
+        return unit->update == deployment->update->number;
+}
+
+/* The content that the unit had before. The caller frees it. */
+static int find_former(const Deployment *deployment, const Unit *unit, UnitFile **ret_file,
+                       Diag *diag) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        _cleanup_(freep) char *prefix = xformat("%s ", unit->name);
+        const StrList *formers = &deployment->update->progress.formers;
+        const UnitFile *file = contents_get(&deployment->contents, unit->name);
+        const char *hash = NULL;
+        int r = 0;
+
+        if (!is_rejected(deployment, unit))
+                return unit_file_copy(unit->options, ret_file);
+        for (size_t i = 0; i < formers->n_items; i++)
+                if (begins_with(formers->items[i], prefix))
+                        hash = formers->items[i] + strlen(prefix);
+        if (hash)
+                r = client_get_versions(deployment->client, unit->name, &versions, diag);
+        FOREACH_IN_ARRAY (const UnitVersion, version, versions.versions, versions.n_versions)
+                if (streq_optional(version->hash, hash) && version->options)
+                        file = version->options;
+        return r ?: unit_file_copy(file, ret_file);
+}
+
+int deployment_find_way_back(Deployment *deployment, Diag *diag) {
+        const Page *units = &deployment->intent.cluster.units;
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                _cleanup_(unit_file_freep) UnitFile *pattern = NULL, *former = NULL;
+
+                if (r < 0 || !is_concerned(deployment, unit) ||
+                    strlist_has(&deployment->update->taken, service_name(unit->name).text))
+                        continue;
+                pattern = pattern_of(deployment, unit);
+                if (pattern)
+                        r = find_former(deployment, unit, &former, diag);
+                if (former)
+                        want(deployment, unit, former);
         }
-        if (r == 0 && !is_tried)
+        folder_sort(&deployment->intent.folder);
+        return r;
+}
+
+/* --- the goal --- */
+
+static int refuse(const Deployment *deployment, const char *unit, const char *fault,
+                  bool needs_exact, Diag *diag) {
+        const uint64_t base = deployment->base->number;
+
+        return diag_set(
+                diag, -EBUSY,
+                "%s %s release %" PRIu64
+                ", the last complete one. An admin must apply the set's folder, or run: fleetctl rollback --set=%s --release=%" PRIu64
+                "%s",
+                unit, fault, base, deployment->update->set, base, needs_exact ? " --exact" : "");
+}
+
+/* Does each unit that runs with a variable have a content in the base, and does each job exist? */
+static int check_members(const Deployment *deployment, Diag *diag) {
+        const Snapshot *cluster = &deployment->intent.cluster;
+        const Folder *contents = &deployment->contents;
+
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                if (unit_desired(unit) != JOB_STATE_INACTIVE &&
+                    !contents_get(contents, unit->name) && is_concerned(deployment, unit))
+                        return refuse(deployment, unit->name, "is not part of", true, diag);
+        /* A missing instance was scaled away if its template exists. */
+        FOREACH_IN_ARRAY (const FolderUnit, unit, contents->units, contents->n_units)
+                if (contents_get_job(contents, unit->name) &&
+                    revalue_concerns(deployment->base, unit->name) &&
+                    !snapshot_unit(cluster, unit->name) &&
+                    !snapshot_unit(cluster, service_name(unit->name).text))
+                        return refuse(deployment, unit->name, "has been destroyed, but is a job of",
+                                      true, diag);
+        return 0;
+}
+
+/* The variables that the deployment does not name keep the unit's own values. */
+static int want_revalued(Deployment *deployment, const Unit *unit, const UnitFile *pattern,
+                         Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *former = NULL, *file = NULL;
+        _cleanup_(strlist_done) StrList values = { 0 };
+        Variables *variables = &deployment->intent.folder.variables;
+        const int r = find_former(deployment, unit, &former, diag);
+
+        if (r != 0)
+                return r;
+        must(strlist_copy(&deployment->update->values, &values));
+        values_of_content(&deployment->releases, unit->name, former, &values);
+        for (size_t i = 0; i < values.n_items; i++)
+                if (!strlist_has(&variables->values, values.items[i]))
+                        xstrlist_add_once(&variables->behind, unit->name);
+        file = revalue_expand(pattern, deployment->base, &values);
+        want(deployment, unit, file);
+        return 0;
+}
+
+static int want_values(Deployment *deployment, Diag *diag) {
+        const Page *units = &deployment->intent.cluster.units;
+        const StrList *values = &deployment->update->values;
+        const char *odd = NULL;
+
+        variables_take(&deployment->intent.folder.variables, values, &(StrList){ 0 });
+        strlist_done(&deployment->intent.folder.variables.behind);
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                _cleanup_(unit_file_freep) UnitFile *pattern = NULL;
+                int r;
+
+                if (!is_concerned(deployment, unit) ||
+                    !contents_get(&deployment->contents, unit->name))
+                        continue;
+                pattern = pattern_of(deployment, unit);
+                if (!pattern && has_set(unit))
+                        return refuse(deployment, unit->name, "differs from", false, diag);
+                if (!pattern) {
+                        odd = unit->name;
+                        continue;
+                }
+                r = want_revalued(deployment, unit, pattern, diag);
+                if (r < 0)
+                        return r;
+        }
+        if (odd)
+                return diag_set(
+                        diag, -EBUSY,
+                        "%s differs from its template, and is in no release. An admin must add it to the set's folder and apply that, or run: fleetctl destroy %s",
+                        odd, odd);
+        folder_sort(&deployment->intent.folder);
+        return 0;
+}
+
+/* Sets `has_run` for the jobs that have succeeded before. Refuses to repeat a run that was stopped. */
+static int decide_jobs(const Deployment *deployment, Diag *diag) {
+        const Changes *changes = &deployment->intent.changes;
+        const UpdateRecord *update = deployment->update;
+
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                if (change->workload != WORKLOAD_JOB ||
+                    (change->kind != CHANGE_STATE && change->kind != CHANGE_CONTENT))
+                        continue;
+                change->has_run = update->is_rollback ||
+                                  is_as_in_base(deployment, change->name, change->file);
+                if (!change->has_run && update->progress.release > 0 &&
+                    change->kind == CHANGE_STATE && change->former_workload != WORKLOAD_JOB)
+                        return diag_set(diag, -EBUSY, "somebody has stopped %s meanwhile",
+                                        change->name);
+        }
+        return 0;
+}
+
+static void warn_if_untried(Intent *intent) {
+        bool has_services = false, runs_service = false, runs_job = false;
+
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
+                has_services |= change->workload == WORKLOAD_SERVICE;
+                runs_service |= change->workload == WORKLOAD_SERVICE &&
+                                change->desired == JOB_STATE_LAUNCHED;
+                runs_job |= change->workload == WORKLOAD_JOB;
+        }
+        if (has_services ? !runs_service : !runs_job)
                 xstrlist_add(&intent->folder.warnings,
-                             "nothing tries the new version: no unit of it is launched");
-        return r ?: newer_check(client, &intent->changes, cluster, diag);
+                             "nothing tries the new version: no service of it is launched");
+}
+
+int deployment_find_goal(Deployment *deployment, Diag *diag) {
+        const UpdateRecord *update = deployment->update;
+        Intent *intent = &deployment->intent;
+        int r;
+
+        if (update->values.n_items == 0)
+                r = deployment_find_way_back(deployment, diag);
+        else
+                r = check_members(deployment, diag) ?: want_values(deployment, diag);
+        r = r
+                    ?: intent_find_changes(
+                               intent, (ChangesOptions){ .has_gates = !update->is_rollback }, diag);
+        r = r ?: decide_jobs(deployment, diag);
+        if (r < 0)
+                return r;
+
+        intent->name = "the deployment";
+        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
+                change->seen_generation = change->current->generation;
+        warn_if_untried(intent);
+        return newer_check(deployment->client, &intent->changes, &intent->cluster, diag);
 }

@@ -92,13 +92,13 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
 
 /* --- the latest update --- */
 
-static bool is_latest(const ReleaseLog *log, const ReleasesRecord *record) {
-        return record->to == log->number && !record->command == !log->command &&
-               release_is_unfinished(record->outcome);
+static bool is_deployment(const ReleaseLog *log) {
+        return log->update && log->update->kind == UPDATE_DEPLOY;
 }
 
 static void set_update(ReleasesRecord *record, const ReleasesRecord *update) {
         record->to = update->to;
+        record->update = update->update;
         record->outcome = update->outcome;
         strlist_done(&record->services);
         free_text(TAKE(record->command));
@@ -106,29 +106,25 @@ static void set_update(ReleasesRecord *record, const ReleasesRecord *update) {
         must(strlist_copy(&update->services, &record->services));
 }
 
-/* Records that the units now match release `number`. Marks later releases as rolled back, so that
- * rollback skips them. */
-static void arrive(ReleasesRecord *record, uint64_t number) {
-        FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
-                if (release->number == number)
-                        release->outcome = RELEASE_COMPLETE;
-                else if (release->number > number && release->outcome != RELEASE_FAILED)
-                        release->outcome = RELEASE_ROLLED_BACK;
-        set_update(record, &(ReleasesRecord){ .to = number, .outcome = RELEASE_COMPLETE });
+static int note(Edit *edit, ReleaseNews news) {
+        int r;
+
+        news.number = edit->log->number;
+        news.is_rollback = !edit->log->command;
+        r = releases_note(&edit->record, &news);
+        check_oom(r);
+        return r > 0 ? 0 : EDIT_NEEDLESS;
 }
 
-/* Sets this update's outcome. Returns EDIT_NEEDLESS if another command has left nothing to set. */
-static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
-        Release *own = edit->log->command ? releases_find(&edit->record, edit->log->number) : NULL;
-        const bool is_own = is_latest(edit->log, &edit->record);
+/* Does the API record the outcome? An older one drops the member `update`. */
+static bool is_left_to_api(const Edit *edit) {
+        return edit->log->update && edit->record.update > 0;
+}
 
-        if (is_own)
-                edit->record.outcome = outcome;
-        if (!own || !release_is_unfinished(own->outcome) ||
-            (!is_own && outcome == RELEASE_IN_PROGRESS))
-                return is_own ? 0 : EDIT_NEEDLESS;
-        own->outcome = outcome;
-        return 0;
+/* Sets this update's outcome. Returns EDIT_NEEDLESS if there is nothing to set. */
+static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
+        return is_left_to_api(edit) ? EDIT_NEEDLESS
+                                    : note(edit, (ReleaseNews){ .outcome = outcome });
 }
 
 /* Gives up because a later update has taken over the set. Returns -ECANCELED with a message. */
@@ -160,6 +156,7 @@ static int edit_heartbeat(Edit *edit) {
 static void stop_update(ReleasesRecord *record, uint64_t number) {
         free_text(TAKE(record->command));
         record->to = number;
+        record->update = 0;
         record->outcome = RELEASE_INTERRUPTED;
 }
 
@@ -206,10 +203,12 @@ static void begin_update(Edit *edit, uint64_t number) {
                         xstrlist_add_once(&services, service_name(item->name).text);
         note_homes(log, &edit->record);
         keep_record(edit);
-        set_update(&edit->record, &(ReleasesRecord){ .to = number,
-                                                     .outcome = RELEASE_IN_PROGRESS,
-                                                     .command = log->command,
-                                                     .services = services });
+        set_update(&edit->record,
+                   &(ReleasesRecord){ .to = number,
+                                      .outcome = RELEASE_IN_PROGRESS,
+                                      .update = log->update ? log->update->number : 0,
+                                      .command = log->command,
+                                      .services = services });
 }
 
 char *release_log_advise(const ReleaseLog *log, const char *heading) {
@@ -305,6 +304,12 @@ static int edit_unchanged(Edit *edit) {
         return 0;
 }
 
+/* Which units are behind follows from their contents, so that alone needs no new release. */
+static bool has_other_variables(const Release *release, Variables variables) {
+        variables.behind = release->variables.behind;
+        return !variables_equals(&variables, &release->variables);
+}
+
 static int edit_apply(Edit *edit) {
         ReleaseLog *log = edit->log;
         const SetRecord *last = edit->argument;
@@ -316,8 +321,9 @@ static int edit_apply(Edit *edit) {
         const Release *present = releases_present(record);
         const Variables *variables = &intent->folder.variables;
         const bool has_news = changes_contents(&intent->changes) ||
+                              (is_deployment(log) && release_is_unfinished(record->outcome)) ||
                               (present && variables->values.n_items > 0 &&
-                               !variables_equals(variables, &present->variables));
+                               has_other_variables(present, *variables));
         int r = 0;
 
         log->number = log->stopped_for = 0;
@@ -346,8 +352,10 @@ static int edit_apply(Edit *edit) {
                         record->releases->outcome = RELEASE_INTERRUPTED;
                 releases_trim(record, 0);
                 must(releases_add(
-                        record,
-                        &(Release){ .by = by, .commit = intent->commit, .variables = *variables }));
+                        record, &(Release){ .by = by,
+                                            .commit = intent->commit,
+                                            .is_rollback = log->update && log->update->is_rollback,
+                                            .variables = *variables }));
         }
         begin_update(edit, record->releases->number);
         record->releases->outcome = RELEASE_IN_PROGRESS;
@@ -412,8 +420,8 @@ static int edit_refused(Edit *edit) {
         const Release *before = releases_find(&log->before, log->number);
         Release *own = releases_find(&edit->record, log->number);
 
-        if (!own || !is_latest(log, &edit->record))
-                return set_outcome(edit, RELEASE_INTERRUPTED);
+        if (!own || !releases_is_latest(&edit->record, log->number, !log->command))
+                return note(edit, (ReleaseNews){ .outcome = RELEASE_INTERRUPTED });
         if (log->is_new)
                 releases_remove(&edit->record, own);
         else if (before)
@@ -422,49 +430,32 @@ static int edit_refused(Edit *edit) {
         return 0;
 }
 
-static ReleaseOutcome outcome_of(const RolloutResult *result) {
-        if (result->has_passed)
-                return result->has_more ? RELEASE_CANARY : RELEASE_COMPLETE;
-        return result->has_failed ? RELEASE_FAILED : RELEASE_INTERRUPTED;
-}
-
 static int edit_end(Edit *edit) {
-        const RolloutResult *result = edit->argument;
-        const ReleaseOutcome outcome = outcome_of(result);
-        ReleasesRecord *record = &edit->record;
-        const bool is_own = is_latest(edit->log, record);
-        int r = set_outcome(edit, outcome);
-
-        if (r != 0 || !is_own)
-                return r;
-        strlist_done(&record->services);
-        if (outcome == RELEASE_COMPLETE)
-                arrive(record, edit->log->number);
-        else
-                must(strlist_copy(&result->unfinished, &record->services));
-        releases_trim(record, 1);
-        return 0;
+        return is_left_to_api(edit) ? EDIT_NEEDLESS
+                                    : note(edit, *(const ReleaseNews *)edit->argument);
 }
 
-void release_log_end(ReleaseLog *log, const RolloutResult *result) {
+void release_log_end(ReleaseLog *log, const RolloutResult *result, ReleaseOutcome outcome) {
         const bool is_refused = result->error == -EREMOTEIO && !result->has_asked &&
                                 log->continues == 0;
-        const ReleaseOutcome outcome = outcome_of(result);
+        const ReleaseNews news = { .outcome = outcome, .unfinished = &result->unfinished };
         _cleanup_(freep) char *message = NULL;
 
         if (log->number > 0)
-                (void)change(log, is_refused ? edit_refused : edit_end, result, true);
-        else if (result->has_passed && log->before.n_releases > 0 &&
-                 log->before.outcome != RELEASE_COMPLETE)
+                (void)change(log, is_refused ? edit_refused : edit_end, &news, true);
+        else if (outcome != RELEASE_INTERRUPTED && result->has_passed &&
+                 log->before.n_releases > 0 && log->before.outcome != RELEASE_COMPLETE)
                 release_log_review(log);
 
+        if (is_refused)
+                log->number = 0;
         if (outcome == RELEASE_CANARY)
                 message = release_log_advise(log, "The canaries run");
-        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_refused &&
+        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_deployment(log) &&
                  !*log->why_stopped.message)
                 message = release_log_advise(log, "The update is not finished");
         if (message)
-                (void)fprintf(result->has_passed ? stdout : stderr, "%s\n", message);
+                (void)fprintf(outcome == RELEASE_CANARY ? stdout : stderr, "%s\n", message);
 }
 
 void release_log_done(ReleaseLog *log) {
@@ -504,7 +495,7 @@ static int find_present(Edit *edit, const Folder *present) {
                     (release->number == record->to && edit->log->intent->name))
                         r = has_contents(edit, release, present, false);
                 if (r > 0)
-                        arrive(record, release->number);
+                        releases_arrive(record, release->number);
                 if (r != 0)
                         return r;
         }

@@ -11,7 +11,10 @@
 #include "fleetctl/rollout/run.h"
 #include "lib/model/record/record.h"
 
-/* --- log.c. A failure to record something is only a warning, and the update continues. */
+/* --- log.c. A failure to record something is only a warning, and the update continues.
+ *
+ * The API records the heartbeats and the outcome of a stored update in that update's transactions.
+ * These functions do so only for other updates, and for daemons up to 2.3.0. */
 
 /* Records one update in the releases of its set. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {
@@ -21,7 +24,8 @@ typedef struct ReleaseLog {
         uint64_t resumes;     /* see RELEASE_READS_AGAIN; or 0 */
         const char *command;  /* borrowed; as in ReleasesRecord */
         uint64_t continues;   /* the release that an earlier owner of the update began, or 0 */
-        bool is_alone;        /* any other update of the set is known to have stopped */
+        const UpdateRecord *update; /* borrowed; NULL unless the update is stored */
+        bool is_alone;              /* any other update of the set is known to have stopped */
 
         uint64_t number;       /* the release that the update leads to; 0 = not recorded */
         bool is_new;           /* this update has added that release */
@@ -60,8 +64,9 @@ void release_log_interrupt(ReleaseLog *log);
 /* Returns `heading`, followed by advice on how to finish or undo the update. The caller frees it. */
 char *release_log_advise(const ReleaseLog *log, const char *heading);
 
-/* Record how the update has ended. An apply that the cluster has refused leaves no release. */
-void release_log_end(ReleaseLog *log, const RolloutResult *result);
+/* Record how the update has ended. An apply that the cluster has refused leaves no release, and
+ * `number` is 0 afterwards. */
+void release_log_end(ReleaseLog *log, const RolloutResult *result, ReleaseOutcome outcome);
 
 /* Free the members. */
 void release_log_done(ReleaseLog *log);
@@ -113,10 +118,3 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
 
 /* Free everything. */
 void set_log_done(SetLog *log);
-
-/* --- deployment.c */
-
-/* Fill in the intent and its changes for a deployment that gives the set's deployable variables these
- * values. Returns 0, or a negative errno with a message. */
-int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
-                    Diag *diag);

@@ -36,7 +36,8 @@ static Service *find_service(Rollout *rollout, const char *unit) {
 
         service = &rollout->services[rollout->n_services++];
         *service = (Service){ .name = xstrdup(name.text), .group = service };
-        if (update && strlist_has(&update->progress.failed, name.text)) {
+        if (update && !rollout->policy->is_take_back &&
+            strlist_has(&update->progress.failed, name.text)) {
                 service->has_failed = service->had_failed = true;
                 service->is_blameless = strlist_has(&update->progress.blameless, name.text);
         }

@@ -99,14 +99,18 @@ static bool has_succeeded(const Step *step) {
         return step->state == STEP_DONE || step->state == STEP_EXCUSED;
 }
 
+static bool stops_all(const RolloutPolicy *policy) {
+        return policy->on_failure == FAILURE_STOPS_ALL ||
+               (policy->is_deployment && !policy->is_take_back);
+}
+
 /* Has something failed that the step depends on? `has_failures`: has any step gone wrong? */
 static bool is_blocked(const Rollout *rollout, const Step *step, bool has_failures) {
         const Change *change = step->change;
 
         if (change->is_begun)
                 return false;
-        if (has_failures &&
-            (rollout->policy->on_failure == FAILURE_STOPS_ALL || change->predecessors.n_items > 0))
+        if (has_failures && (stops_all(rollout->policy) || change->predecessors.n_items > 0))
                 return true;
         if (step->service->group->is_broken || change->unfinished_job)
                 return true;
@@ -377,19 +381,20 @@ static void advance_stopped(Rollout *rollout, Step *step) {
 }
 
 /* systemd would run a job again for each unit that requires it, unless the unit's request says that
- * the job has just run. */
+ * the job has just run, or must not run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
         const Changes *changes = rollout->changes;
-        bool has_run_job = false;
+        bool has_run_job = rollout->policy->is_take_back;
 
         FOREACH_STEP (step, rollout)
                 has_run_job |= step_is_gate(step, rollout->policy) && step_is_accepted(step) &&
                                step->state == STEP_DONE && !step->keeps_running;
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                has_run_job |= rollout->policy->runs == RUNS_GATE && change->is_begun &&
-                               change->workload == WORKLOAD_JOB;
+                has_run_job |= change->workload == WORKLOAD_JOB &&
+                               (rollout->policy->is_rollback ||
+                                (rollout->policy->runs == RUNS_GATE && change->is_begun));
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items)
-                request->unit.follows_job = has_run_job && request->kind == REQUEST_CHANGE &&
+                request->unit.follows_job = has_run_job &&
                                             request->step->change->desired == JOB_STATE_LAUNCHED;
 }
 

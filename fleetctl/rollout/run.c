@@ -6,16 +6,15 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/data.h"
+#include "fleetctl/rollout/passed.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/level.h"
-#include "lib/unit/options/secret.h"
 
 RolloutPolicy rollout_policy(const Options *options) {
         return (RolloutPolicy){
@@ -56,28 +55,23 @@ static int answer_record(Run *run, Step *step, Diag *diag) {
         return r;
 }
 
-/* Returns the content that the unit had before an earlier command changed it, or NULL. That content
- * gets the present versions of its secrets, unless the interrupted command was changing a secret. */
+/* Returns the unit's last content that passed, if the one that this command found has not; or NULL. */
 static UnitFile *read_former(const Run *run, Step *step) {
-        _cleanup_(pins_done) Pins pins = { .client = run->cli->client };
-        const UnitFile *present = step->change->current->options;
-        const bool may_rotate = step->change->is_unconfirmed && !run->rollout.policy->keeps_secrets;
-        UnitVersions *versions = &step->versions;
-        Diag diag = { 0 };
+        const Change *change = step->change;
+        const bool is_bad = change->kind != CHANGE_CONTENT || change_leaves_bad_version(change);
+        Client *client = run->cli->client;
 
-        unit_versions_done(versions);
-        if (client_get_versions(run->cli->client, step->change->name, versions, &diag) < 0)
+        unit_versions_done(&step->versions);
+        if ((!is_bad && !change->is_unconfirmed) ||
+            client_get_versions(client, change->name, &step->versions, &(Diag){ 0 }) < 0)
                 return NULL;
-        for (size_t i = 1; i < versions->n_versions; i++) {
-                UnitFile *file = versions->versions[i].options;
-                const bool is_alike = file && present && secret_equals_unpinned(file, present);
-
-                if (versions->versions[i].has_failed || (is_alike && (!may_rotate || i > 1)))
-                        continue;
-                return !file || is_alike || pins_keep(&pins, file, present, &diag) == 0 ? file
-                                                                                        : NULL;
-        }
-        return NULL;
+        /* If the command itself returns to a content that has passed, there is no better one. */
+        if (!is_bad && (!passed_is_open(&step->versions, change->current) ||
+                        passed_find(&step->versions, 0) == step->versions.versions))
+                return NULL;
+        return passed_content(client, &step->versions, change->current,
+                              (change->is_unconfirmed || change->kind == CHANGE_CONTENT) &&
+                                      !run->rollout.policy->keeps_secrets);
 }
 
 /* Does not blame the content if systemd stopped the copy or cancelled its start. */
@@ -108,8 +102,7 @@ static void answer_former(const Run *run, Step *step) {
         Diag diag = { 0 };
 
         excuse_if_stopped(run, step);
-        if (change->current && change->predecessors.n_items == 0 &&
-            (change->kind != CHANGE_CONTENT || change_leaves_bad_version(change)))
+        if (change->current && change->predecessors.n_items == 0)
                 former = read_former(run, step);
         if (!former && change->kind == CHANGE_CONTENT)
                 former = change->current->options;
@@ -313,6 +306,7 @@ static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapsh
 static bool bring_back(const Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,
+                                       .is_take_back = first->rollout.policy->is_take_back,
                                        .healthy_for.is_given = true,
                                        .block_attempts = first->rollout.policy->block_attempts };
         _cleanup_(snapshot_done) Snapshot snapshot = { 0 };

@@ -69,7 +69,7 @@ static bool has_several_commands(const UnitFile *file) {
 static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
         const Change *change = step->change;
 
-        return policy->runs != RUNS_MAY_END &&
+        return policy->runs != RUNS_MAY_END && !change->ends_run &&
                (change->kind == CHANGE_CONTENT || change->kind == CHANGE_STATE) &&
                (change->former_workload == WORKLOAD_JOB ||
                 change->former_workload == WORKLOAD_TRIGGERED) &&
@@ -306,7 +306,10 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
         else if (run->wait.end != WAIT_END_TIMEOUT && change_only_differs(step->change) &&
                  step->change->is_global && step->change->workload == WORKLOAD_JOB)
                 step->state = STEP_DONE;
-        else if (run->wait.end == WAIT_END_TIMEOUT) {
+        /* On a deployment's way back, a late run is ended: it would hold up other units. */
+        else if (run->wait.end == WAIT_END_TIMEOUT &&
+                 !(policy->is_deployment && step->change->has_run)) {
+                step->service->has_failed |= policy->is_deployment;
                 step->failure = WAIT_END_TIMEOUT;
                 step->state = STEP_LEFT;
         } else

@@ -7,6 +7,7 @@
  * them. It only records the outcome of its own release. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/release/rollback.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 
@@ -20,22 +21,23 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
         int code = EXIT_OK;
 
         update->release = is_pausing(update) ? NULL : release;
+        rollout_result_done(&update->result);
         update->result = (RolloutResult){ .has_passed = true };
         update_watch(update, advice);
         if (!changes_are_none(&intent->changes))
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
+        if (update->result.has_failed && update->result.error == 0 && policy->update &&
+            policy->on_failure == FAILURE_REVERTS && !policy->is_deployment)
+                take_back_rest(update, intent);
         update->release = NULL;
         return code;
 }
 
-static void end_release(const Update *update, ReleaseLog *release) {
-        RolloutResult result = update->result; /* a shallow copy; not to be freed */
-
-        /* A pause has left the remaining units out, not a limit of canaries, so this is no success. */
-        if (is_pausing(update) && result.has_more)
-                result.has_passed = false;
-        release_log_end(release, &result);
+static void end_release(Update *update, ReleaseLog *release, int code) {
+        release_log_end(release, &update->result,
+                        update_event_outcome(update_final_event(update, code)));
+        update->record.progress.release = release->number;
 }
 
 /* --- apply --- */
@@ -61,6 +63,7 @@ static ReleaseBegin begin_apply(Update *update, ReleaseLog *release, SetLog *log
 }
 
 int carry_out_apply(Update *update, Intent *intent) {
+        RolloutPolicy policy = update_policy(update);
         _cleanup_(release_log_done) ReleaseLog release = {
                 update->cli,
                 intent->set,
@@ -68,10 +71,10 @@ int carry_out_apply(Update *update, Intent *intent) {
                 .resumes = update->resumes,
                 .command = update->record.command,
                 .continues = update->record.progress.release,
+                .update = policy.update,
                 .is_alone = update->has_stopped_other,
         };
         _cleanup_(set_log_done) SetLog log = { 0 };
-        RolloutPolicy policy = update_policy(update);
         const ReleaseBegin begin = begin_apply(update, &release, &log);
         int code;
 
@@ -91,7 +94,7 @@ int carry_out_apply(Update *update, Intent *intent) {
         if (update_is_handed_over(update))
                 return code;
         set_log_end(&log, &update->result, code == EXIT_OK && policy.n_canaries == 0);
-        end_release(update, &release);
+        end_release(update, &release, code);
         return code;
 }
 
@@ -113,18 +116,10 @@ static void review_sets(const Update *update, const Intent *intent) {
                                                   .is_alone = update->has_stopped_other });
 }
 
-/* A rollback never runs a job. The job of a complete release has succeeded before, so the failure of a
- * later version of it must not hold up the units that wait for it. */
-static bool counts_as_run(const Change *change, bool is_complete) {
-        if (change->workload != WORKLOAD_JOB || change->kind < CHANGE_STATE)
-                return false;
-        return change->former_workload != WORKLOAD_JOB || (is_complete && change->has_failed);
-}
-
 /* Sets `has_run` and `home`, which only a cluster that stores updates understands. */
 static void complete_changes(const ReleasesRecord *releases, bool is_complete, Changes *changes) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                change->has_run = counts_as_run(change, is_complete);
+                change->has_run = rollback_counts_as_run(change, is_complete);
                 if (change->kind == CHANGE_CREATE)
                         change->home = releases_home(releases, change->name);
         }
@@ -132,8 +127,9 @@ static void complete_changes(const ReleasesRecord *releases, bool is_complete, C
 
 int carry_out_rollback(Update *update, Intent *intent) {
         const Cli *cli = update->cli;
-        _cleanup_(release_log_done) ReleaseLog log = { cli, cli->options.set, intent };
         RolloutPolicy policy = update_policy(update);
+        _cleanup_(release_log_done)
+                ReleaseLog log = { cli, cli->options.set, intent, .update = policy.update };
         const Release *destination;
         bool is_complete;
         int code;
@@ -161,7 +157,7 @@ int carry_out_rollback(Update *update, Intent *intent) {
         if (update_is_handed_over(update))
                 return code;
         if (intent->release > 0)
-                end_release(update, &log);
+                end_release(update, &log, code);
         else if (update->result.has_passed)
                 review_sets(update, intent);
         return code;

@@ -11,6 +11,7 @@
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/unit/options/attached.h"
 
 /* --- the command --- */
@@ -166,6 +167,7 @@ static Unit describe_unit(const Intent *intent, const Change *change, const Chan
         if (!wanted)
                 return unit;
         unit.desired_state = job_state_to_string(change->desired);
+        unit.has_run = change->has_run;
         unit.set = wanted->keeps_set ? NULL : intent->set;
         if (!before || !streq(before->becomes, change->becomes))
                 unit.options = change->file;
@@ -272,14 +274,15 @@ static void check_later_requests(Update *update, Changes *changes) {
                                           : NULL;
                 Diag why;
 
-                if (before)
+                if (before) {
                         change->seen_generation = before->generation ?: 1;
+                        change->has_run = before->has_run;
+                }
                 if (!what || record->state != UPDATE_RUNNING)
                         continue;
                 (void)diag_set(&why, 0, "somebody has %s %s meanwhile", what, change->name);
                 must(update_set_error(record, why.message));
-                record->is_overruled = true;
-                record->state = UPDATE_PAUSING;
+                (void)update_tell(update, UPDATE_EVENT_OVERRULE, &why);
         }
 }
 
@@ -344,6 +347,8 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
 
         cli->client->owner = (ClientOwner){ number, term };
         update->was_joined = update->has_stopped_other = true;
+        update->written_us = env_system_us();
+        update_beat_while_reading(update, true);
         if (update->record.kind != UPDATE_DEPLOY)
                 r = r ?: fetch(cli->client, &update->record, &update->description, diag);
         r = r ?: read_flags(&update->description.flags, &cli->options, diag);
@@ -351,13 +356,10 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
                 client_act_for(cli->client, update->record.by);
         cli->options.by = update->record.by;
         cli->options.set = update->record.set;
-        if (r < 0 || update->description.secret)
-                return r;
-        if (update->record.kind != UPDATE_DEPLOY)
-                return compare(update, ret_intent, diag);
-        r = deployment_find(cli->client, update->record.set, &update->record.values, ret_intent,
-                            diag);
-        update_adapt_changes(update, &ret_intent->changes);
+        if (r == 0 &&
+            (update->record.kind == UPDATE_APPLY || update->record.kind == UPDATE_ROLLBACK))
+                r = compare(update, ret_intent, diag);
+        update_beat_while_reading(update, false);
         return r;
 }
 

@@ -12,6 +12,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/passed.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
@@ -25,7 +26,8 @@ enum { ROUNDS_MAX = 3 };
 typedef struct Target {
         const char *name;
         uint64_t version;     /* to pin; 0 = none, which only a container can do without */
-        uint64_t replaces;    /* change only units that pin this version; 0 = any */
+        uint64_t replaces;    /* the version that has failed, if this is a revert; else 0 */
+        uint64_t skips;       /* for a revert: the version before that one, or 0 */
         StrList *left;        /* collects units skipped as newer than a restored store; or NULL */
         const UnitFile *file; /* for find_version(): the unit's present content */
 } Target;
@@ -63,18 +65,33 @@ static int check_global(Client *client, const Unit *unit, Diag *diag) {
                 unit->name);
 }
 
-/* Lists the services that use the secret, and runs check_global() on units with two contents. */
-static int check_cluster(Client *client, const char *name, StrList *ret_services, Diag *diag) {
-        _cleanup_(page_done) Page page = { 0 };
-        int r = client_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ 0 }, &page, diag);
+/* If the unit has not passed with `*version` of the secret, sets the one with which it has. */
+static int find_passed(Client *client, const Unit *unit, const char *name, uint64_t *version,
+                       Diag *diag) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        const UnitVersion *passed;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < page.n_units; i++) {
-                if (!uses(&page.units[i], name))
-                        continue;
-                xstrlist_add_once(ret_services, service_name(page.units[i].name).text);
-                if (page.units[i].former)
-                        r = check_global(client, &page.units[i], diag);
-        }
+        if ((unit->healthy_ms == 0 && !unit->has_failed) ||
+            secret_pinned(unit->options, name) != *version)
+                return 0;
+        r = client_get_versions(client, unit->name, &versions, diag);
+        passed = passed_find(&versions, 0);
+        if (passed && passed->options && secret_equals_unpinned(passed->options, unit->options))
+                *version = secret_pinned(passed->options, name) ?: *version;
+        return r;
+}
+
+/* Lists the units that may use the secret, and the services that do. */
+static int read_users(Client *client, const char *name, Page *page, StrList *services, Diag *diag) {
+        int r;
+
+        page_done(page);
+        strlist_done(services);
+        r = client_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ 0 }, page, diag);
+        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units)
+                if (uses(unit, name))
+                        xstrlist_add_once(services, service_name(unit->name).text);
         return r;
 }
 
@@ -116,6 +133,14 @@ static Newer newer_of(const Snapshot *cluster, const Unit *unit, const StrList *
         return newer;
 }
 
+/* A unit that `rollback --to` has given an older value keeps that. */
+static bool is_reverted(const Unit *unit, const Target *target) {
+        const uint64_t pinned = secret_pinned(unit->options, target->name);
+
+        return pinned == target->replaces || (pinned > 0 && pinned == target->skips) ||
+               unit->healthy_ms > 0 || unit->has_failed;
+}
+
 /* Adds the unit to the folder, pinned to the target's version. If `current` is not NULL, all of the
  * unit's secrets get their current versions instead. */
 static void want(Folder *folder, const Unit *unit, Target target, Pins *current) {
@@ -125,8 +150,7 @@ static void want(Folder *folder, const Unit *unit, Target target, Pins *current)
         target.file = unit->options;
         if (current)
                 must(pins_set(current, file, NULL));
-        else if (target.replaces == 0 ||
-                 secret_pinned(unit->options, target.name) == target.replaces)
+        else if (target.replaces == 0 || is_reverted(unit, &target))
                 must(secret_pin(file, find_version, &target));
         if (secret_check_pinned(file, NULL) >= 0)
                 folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
@@ -174,29 +198,17 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
         return intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
 }
 
-/* Marks the reverted versions as failed, even where they worked, so that rollback skips them. */
-static void mark_failed(Client *client, const Changes *changes) {
-        _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
-        _cleanup_(strlist_done) StrList names = { 0 };
-
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (change->kind != CHANGE_CONTENT || streq(change->replaces, change->becomes))
-                        continue;
-                memcpy(verdicts[names.n_items].hash, change->replaces, UNIT_HASH_BYTES);
-                verdicts[names.n_items].has_failed = true;
-                xstrlist_add(&names, change->name);
-        }
-        (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
-}
-
 /* Returns the exit code. `update->result` is zeroed if there was nothing to do. */
 static int roll(Update *update, Target target) {
         const Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { 0 };
         RolloutPolicy policy = update_policy(update);
         Diag diag = { 0 };
-        int r = find_changes(cli->client, target, &intent, &diag), code;
+        int r, code;
 
+        update_beat_while_reading(update, true);
+        r = find_changes(cli->client, target, &intent, &diag);
+        update_beat_while_reading(update, false);
         rollout_result_done(&update->result);
         update->result = (RolloutResult){ .error = r, .why = diag };
         if (r < 0)
@@ -212,7 +224,7 @@ static int roll(Update *update, Target target) {
                 policy.on_failure = FAILURE_STOPS_SERVICE;
         code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, &update->result);
         if (target.replaces > 0 && !update_is_handed_over(update))
-                mark_failed(cli->client, &intent.changes);
+                take_back_mark(cli->client, &intent.changes);
         return code;
 }
 
@@ -224,17 +236,18 @@ static void forget_failures(UpdateProgress *progress) {
 }
 
 /* Returns the units to the secret's previous version. A new secret has none, and is removed again: its
- * only users are containers that used podman's secret before. `present` is the current version. */
-static int revert(Update *update, const char *name, CurrentRecord failed, uint64_t present) {
+ * only users are containers that used podman's secret before. `present` is the secret's record. */
+static int revert(Update *update, const char *name, CurrentRecord failed, CurrentRecord present) {
         const Cli *cli = update->cli;
         Diag diag = { 0 };
         int r = 0, code;
 
-        if (failed.former > 0 && present != failed.former)
+        if (failed.former > 0 && present.version != failed.former)
                 r = secrets_revert(cli->client, name, failed, &diag);
         if (r < 0)
                 return update_fail(update, "The secret was not reverted", r, &diag);
-        code = roll(update, (Target){ name, .version = failed.former, .replaces = failed.version });
+        code = roll(update, (Target){ name, .version = failed.former, .replaces = failed.version,
+                                      .skips = present.former });
         if (update_is_handed_over(update))
                 return code;
         update->result.has_failed = true;
@@ -254,12 +267,13 @@ static int begin_revert(Update *update, const char *name, CurrentRecord current)
 
         forget_failures(progress);
         progress->secret_failed = current.version;
-        progress->secret_before = current.former;
-        if (!update->record.is_overruled)
-                update->record.state = UPDATE_RUNNING;
-        if (update_save(update, &diag) == -ECANCELED)
+        /* The version before this one may come from an update that has not passed either. */
+        if (progress->secret_before == 0 || progress->secret_before == current.version)
+                progress->secret_before = current.former;
+        if (update_tell(update, UPDATE_EVENT_REVERT, &diag) == -ECANCELED)
                 return cli_fail_because("Stopped", -ECANCELED, &diag);
-        return revert(update, name, current, current.version);
+        return revert(update, name, (CurrentRecord){ current.version, progress->secret_before },
+                      current);
 }
 
 static int roll_all(Update *update, const char *name, CurrentRecord current, bool is_new) {
@@ -299,21 +313,32 @@ int carry_out_secret(Update *update, const char *name) {
                 return roll_all(update, name, current, current.version != progress->secret_before);
         update_watch(update, "Not all units have the former value yet.");
         return revert(update, name,
-                      (CurrentRecord){ progress->secret_failed, progress->secret_before },
-                      current.version);
+                      (CurrentRecord){ progress->secret_failed, progress->secret_before }, current);
 }
 
 /* The update is stored before the value, so that no value is left without a rollout. */
 static int begin(Update *update, const char *name, Diag *diag) {
+        _cleanup_(page_done) Page page = { 0 };
         UpdateRecord *record = &update->record;
         Client *client = update->cli->client;
-        CurrentRecord current;
-        int r = check_cluster(client, name, &record->services, diag);
+        CurrentRecord current = { 0 };
+        int r;
 
-        if (r < 0 || record->services.n_items == 0)
-                return r;
-        r = read_current(client, name, &current, diag);
+        do {
+                r = read_users(client, name, &page, &record->services, diag);
+                if (r < 0 || record->services.n_items == 0)
+                        return r;
+                r = update_await_deployments(client, &record->services, diag);
+        } while (r > 0);
+        r = r ?: read_current(client, name, &current, diag);
         record->progress.secret_before = current.version;
+        FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units) {
+                if (r < 0 || !uses(unit, name))
+                        continue;
+                if (unit->former)
+                        r = check_global(client, unit, diag);
+                r = r ?: find_passed(client, unit, name, &record->progress.secret_before, diag);
+        }
         return r ?: update_begin_secret(update, name, diag);
 }
 
@@ -339,6 +364,7 @@ int secret_update(Cli *cli, const char *name, const Buf *value) {
         if ((!entry.is_unchanged && progress->failed.n_items > 0) || progress->secret_failed > 0) {
                 forget_failures(progress);
                 progress->secret_failed = 0;
+                progress->is_reverting = false;
                 (void)update_save(&update, &diag);
         }
         return update_end(&update, roll_all(&update, name, entry.current, !entry.is_unchanged));

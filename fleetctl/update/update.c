@@ -27,15 +27,46 @@ static bool is_run_by_leader(const Update *update) {
 }
 
 int update_save(Update *update, Diag *diag) {
+        int r;
+
         update->written_us = env_system_us();
-        return is_stored(update) ? updates_put(update->cli->client, &update->record, diag) : 0;
+        r = is_stored(update) ? updates_put(update->cli->client, &update->record, diag) : 0;
+        if (r == 0)
+                update->record.event = UPDATE_EVENT_NONE;
+        return r;
 }
 
-/* Gives up ownership of the update. If `state` is running or pausing, the leader takes over at once. */
-static int release(Update *update, UpdateState state, Diag *diag) {
-        update->record.state = state;
-        free_text(TAKE(update->record.owner));
+int update_tell(Update *update, UpdateEvent event, Diag *diag) {
+        update_next(&update->record, event);
+        update->record.event = event ?: update->record.event;
         return update_save(update, diag);
+}
+
+/* Gives up ownership of the update. Unless the event ends it, the leader takes over at once. */
+static int release(Update *update, UpdateEvent event, Diag *diag) {
+        free_text(TAKE(update->record.owner));
+        return update_tell(update, event, diag);
+}
+
+static bool is_heartbeat_due(const Update *update) {
+        return env_system_us() - update->written_us >= (uint64_t)UPDATE_HEARTBEAT_S * US_PER_S;
+}
+
+/* If the update is lost, the next write finds that out again. */
+static int on_reading(void *userdata) {
+        Update *update = userdata;
+
+        if (!is_heartbeat_due(update))
+                return 0;
+        update_beat_while_reading(update, false);
+        (void)update_save(update, &(Diag){ 0 });
+        update_beat_while_reading(update, true);
+        return 0;
+}
+
+void update_beat_while_reading(Update *update, bool beats) {
+        update->cli->client->on_tick = beats ? on_reading : NULL;
+        update->cli->client->on_tick_userdata = beats ? update : NULL;
 }
 
 /* --- the beginning --- */
@@ -109,6 +140,8 @@ int update_begin(Update *update, Intent *intent) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
                 if (is_stored(update))
                         change->seen_generation = change->current ? change->current->generation : 1;
+                else if (record->kind == UPDATE_APPLY)
+                        change->has_run = false; /* the cluster may be too old for that */
         update_adapt_changes(update, &intent->changes);
         return EXIT_OK;
 }
@@ -139,6 +172,9 @@ static char *name_deployed_version(void *userdata, const char *unit, const UnitF
 RolloutPolicy update_policy(Update *update) {
         RolloutPolicy policy = rollout_policy(&update->cli->options);
 
+        policy.is_deployment = update->record.kind == UPDATE_DEPLOY;
+        policy.is_rollback = update->record.kind == UPDATE_ROLLBACK;
+        policy.is_proven = update->record.is_rollback;
         policy.update = is_stored(update) ? &update->record : NULL;
         /* While pausing, allow one canary, so that a global unit reaches no further machines. */
         policy.n_canaries = update->record.state == UPDATE_PAUSING
@@ -164,7 +200,7 @@ static void on_signal(Update *update) {
 
         if (update->release && (pauses || !is_stored(update)))
                 release_log_interrupt(update->release);
-        (void)release(update, pauses ? UPDATE_PAUSING : update->record.state, &(Diag){ 0 });
+        (void)release(update, pauses ? UPDATE_EVENT_PAUSE : UPDATE_EVENT_NONE, &(Diag){ 0 });
         interrupt_release();
 }
 
@@ -175,7 +211,7 @@ static int on_wait(void *userdata, Diag *diag) {
 
         if (interrupt_is_pending())
                 on_signal(update);
-        if (env_system_us() - update->written_us < (uint64_t)UPDATE_HEARTBEAT_S * US_PER_S)
+        if (!is_heartbeat_due(update))
                 return 0;
         if (update_save(update, &why) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", why.message);
@@ -211,7 +247,7 @@ bool update_is_handed_over(const Update *update) {
 
 /* --- the end --- */
 
-static void print_status(FILE *stream, const char *prefix, const UpdateRecord *record) {
+void update_print_status(FILE *stream, const char *prefix, const UpdateRecord *record) {
         _cleanup_(buf_done) Buf text = xbuf_make();
 
         must(update_append_status(record, &text));
@@ -251,7 +287,7 @@ int update_await(Update *update, Diag *diag) {
                 if (r < 0 || !update_is_active(record) || record->is_overruled)
                         return r;
                 if (interrupt_is_by_user())
-                        (void)release(update, UPDATE_PAUSING, diag);
+                        (void)release(update, UPDATE_EVENT_PAUSE, diag);
                 if (interrupt_is_pending())
                         interrupt_release();
                 sleep_ms(FOLLOW_POLL_MS);
@@ -263,7 +299,7 @@ int update_report(const Update *update) {
         const UpdateRecord *record = &update->record;
         const bool is_done = record->state == UPDATE_COMPLETE || record->state == UPDATE_CANARY;
 
-        print_status(is_done ? stdout : stderr, "The ", record);
+        update_print_status(is_done ? stdout : stderr, "The ", record);
         return is_done ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -292,48 +328,51 @@ static bool is_overruled_now(const Update *update) {
                (update->result.has_asked || update->is_begun);
 }
 
-static UpdateState final_state(const Update *update, int code) {
+UpdateEvent update_final_event(const Update *update, int code) {
         const RolloutResult *result = &update->result;
         const UpdateRecord *record = &update->record;
 
         /* If this command joined an update but failed before the rollout began, the update keeps the
          * state that it had. */
         if (!update->is_under_way && update->was_joined && !is_run_by_leader(update))
-                return record->state;
-        if (record->state == UPDATE_RUNNING && is_overruled_now(update))
-                return UPDATE_PAUSING;
+                return UPDATE_EVENT_NONE;
+        if (is_stored(update) && record->state == UPDATE_RUNNING && record->kind != UPDATE_DEPLOY &&
+            is_overruled_now(update))
+                return UPDATE_EVENT_OVERRULE;
         if (result->has_failed)
-                return UPDATE_FAILED;
-        if (record->is_overruled)
-                return UPDATE_SUPERSEDED;
-        if (code == EXIT_OK && !result->has_more)
-                return UPDATE_COMPLETE;
-        if (code == EXIT_OK)
-                return record->state == UPDATE_PAUSING ? UPDATE_PAUSED : UPDATE_CANARY;
-        return result->error < 0 || result->has_passed ? UPDATE_FAILED : UPDATE_PAUSED;
+                return UPDATE_EVENT_FAIL;
+        if (code != EXIT_OK && !result->has_passed)
+                return result->error < 0 ? UPDATE_EVENT_ERROR : UPDATE_EVENT_HALT;
+        if (!result->has_more)
+                return code == EXIT_OK ? UPDATE_EVENT_PASS : UPDATE_EVENT_PASS_EXCUSED;
+        /* A pause has left the remaining units out, not a limit of canaries, so this is no success. */
+        if (record->state == UPDATE_PAUSING)
+                return UPDATE_EVENT_HALT;
+        return code == EXIT_OK ? UPDATE_EVENT_CANARY : UPDATE_EVENT_CANARY_EXCUSED;
 }
 
-static void note_error(Update *update, UpdateState state) {
+static void note_error(Update *update, UpdateEvent event) {
         const StrList *failed = &update->record.progress.failed;
         Diag why = update->result.why;
 
-        if (state == UPDATE_FAILED && failed->n_items > 0)
+        if (event == UPDATE_EVENT_FAIL && failed->n_items > 0)
                 (void)diag_set(&why, 0, "%s has failed; see: fleetctl why %s", failed->items[0],
                                failed->items[0]);
-        if (*why.message || state == UPDATE_COMPLETE || state == UPDATE_CANARY)
+        if (*why.message || (!update->record.is_overruled &&
+                             (event == UPDATE_EVENT_PASS || event == UPDATE_EVENT_CANARY)))
                 must(update_set_error(&update->record, *why.message ? why.message : NULL));
 }
 
 /* If the cluster does not answer, a fleetctl run by the leader just exits; the leader retries. */
 static int end_stored(Update *update, int code) {
-        const UpdateState state = final_state(update, code);
+        const UpdateEvent event = update_final_event(update, code);
         Diag *why = &update->result.why;
 
         if (!update_is_handed_over(update)) {
-                update->record.is_overruled |= state == UPDATE_PAUSING && is_overruled_now(update);
-                note_error(update, state);
+                must(strlist_copy(&update->result.unfinished, &update->record.unfinished));
+                note_error(update, event);
                 /* A later request may have taken over since the last heartbeat. */
-                if (release(update, state, why) != -ECANCELED || code != EXIT_OK)
+                if (release(update, event, why) != -ECANCELED || code != EXIT_OK)
                         return code;
                 (void)cli_fail("Stopped: %s", why->message);
         }
@@ -341,7 +380,7 @@ static int end_stored(Update *update, int code) {
                 return cli_fail("%s", why->message);
         if (update->cli->client->owner.is_lost)
                 return follow(update);
-        (void)release(update, update->record.state, why);
+        (void)release(update, UPDATE_EVENT_NONE, why);
         return cli_fail("%s", handed_over);
 }
 
@@ -357,29 +396,4 @@ int update_end(Update *update, int code) {
         update_description_done(&update->description);
         rollout_result_done(&update->result);
         return code;
-}
-
-void update_stop_all(Client *client, const char *service, const char *command) {
-        _cleanup_(update_list_done) UpdateList list = { 0 };
-        const UpdateRecord later = { .command = command, .by = client_author(client) };
-
-        (void)updates_list(client, &list, &(Diag){ 0 });
-        FOREACH_IN_ARRAY (UpdateRecord, record, list.items, list.n_items) {
-                if (record->state != UPDATE_RUNNING || !strlist_has(&record->services, service))
-                        continue;
-                must(update_overrule(record, &later));
-                record->term--; /* update_overrule() raised it; the API expects the old one */
-                (void)updates_put(client, record, &(Diag){ 0 });
-        }
-        client->owner = (ClientOwner){ 0 };
-}
-
-void update_note_all(Client *client, const char *set, const StrList *services) {
-        _cleanup_(update_list_done) UpdateList list = { 0 };
-        const UpdateRecord asked = { .set = set, .covers = services ? *services : (StrList){ 0 } };
-
-        (void)updates_list(client, &list, &(Diag){ 0 });
-        FOREACH_IN_ARRAY (const UpdateRecord, record, list.items, list.n_items)
-                if (update_is_notable(record) && update_overlaps(record, &asked))
-                        print_status(stderr, "Note: ", record);
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* An apply, a rollback or a secret's rollout, for the process that owns it (lib/model/record/update.h).
+/* An update (lib/model/record/update.h), for the process that owns it.
  *
  *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
  *     resume-update:  update_load() ----------+
  *
  * If the cluster is too old, the user is not an admin or the update is too large, the update is not
  * stored in the cluster. The same functions then run it in this process alone. */
+
+#include <stdio.h>
 
 #include "fleetctl/release/release.h"
 #include "fleetctl/units/found.h"
@@ -60,6 +62,17 @@ void update_watch(Update *update, const char *advice);
 /* Write the record, if it is stored. Returns as updates_put(). */
 int update_save(Update *update, Diag *diag);
 
+/* Apply the event to the record, and report it to the cluster. Returns as update_save(). After an
+ * error, the next write reports it again. */
+int update_tell(Update *update, UpdateEvent event, Diag *diag);
+
+/* Begin or end sending heartbeats during all requests, not only during waits. Reading a large cluster
+ * may take longer than the leader waits. */
+void update_beat_while_reading(Update *update, bool beats);
+
+/* The event with which the update ends, given its `result` and the exit code. */
+UpdateEvent update_final_event(const Update *update, int code);
+
 /* Call cli_fail_because(), and note the error as the update's result. */
 int update_fail(Update *update, const char *context, int error, const Diag *diag);
 
@@ -74,11 +87,23 @@ int update_end(Update *update, int code);
  * errno with a message. */
 int update_await(Update *update, Diag *diag);
 
+/* Print a line with the prefix and update_append_status(). */
+void update_print_status(FILE *stream, const char *prefix, const UpdateRecord *record);
+
 /* Print how the update has ended. Returns the exit code. */
 int update_report(const Update *update);
 
-/* Stop the running updates of this service for `command`, which is no update itself. Admins only. */
-void update_stop_all(Client *client, const char *service, const char *command);
+/* --- others.c: the updates that a command meets. Errors are negative errnos with a message. */
+
+/* Stop the running updates of this service for `command`, which is no update itself. Does nothing to
+ * deployments, or if the user is no admin. */
+int update_stop_all(Client *client, const char *service, const char *command, Diag *diag);
+
+/* Wait until no deployment is changing any of these services. Returns 1 if it had to wait. */
+int update_await_deployments(Client *client, const StrList *services, Diag *diag);
+
+/* For a deployment: wait until the later updates that have interrupted it have ended. Likewise. */
+int update_await_later(Client *client, const UpdateRecord *own, Diag *diag);
 
 /* Print a note on stderr for each update of `set` or `services` that is running, or that has failed
  * after its client was gone. `set` and `services` may be NULL. */
@@ -98,8 +123,8 @@ void update_name_secret(Update *update, const char *secret);
 int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
 
 /* Become the owner of an update that the leader has taken over in this term. Restores the command's
- * flags and, except for a secret, compares the stored description with the cluster. Also returns
- * -ECANCELED if the term has ended. The caller calls intent_done(). */
+ * flags and, for an apply or a rollback, compares the stored description with the cluster. Also
+ * returns -ECANCELED if the term has ended. The caller calls intent_done(). */
 int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag);
 
 /* A second rollback of units would undo the first. So if an earlier run of the same command is
@@ -107,8 +132,11 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
  * description. Otherwise returns -ENOENT. */
 int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
 
-/* --- carry-out.c and secret.c: the rollout with its records. These print what happens, and
+/* --- carry-out.c, deploy.c and secret.c: the rollout with its records. These print what happens, and
  * return the exit code. */
+
+/* For the leader: carry out a deployment, or continue to take it back. */
+int carry_out_deployment(Update *update);
 
 /* Carry out an apply or a rollback. These two may also return UPDATE_PLANS_AGAIN. */
 int carry_out_apply(Update *update, Intent *intent);
@@ -119,3 +147,17 @@ int carry_out_secret(Update *update, const char *name);
 
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
 int secret_update(Cli *cli, const char *name, const Buf *value);
+
+/* --- take-back.c: the second rollout of an update that has failed. */
+
+/* Give the units of `intent->cluster` the contents of `intent->folder`, and run no job. Returns the
+ * number of units that had other contents, or a negative errno. Prints what happens. */
+int take_back(Update *update, Intent *intent);
+
+/* After the rollout of `intent` has failed and reverted its services: return its failed jobs to the
+ * set's last complete release, and the copies that earlier updates left untried to their last versions
+ * that passed. */
+void take_back_rest(Update *update, const Intent *intent);
+
+/* Mark the contents that the changes replace as failed, so that rollbacks skip them. */
+void take_back_mark(Client *client, const Changes *changes);

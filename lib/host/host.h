@@ -250,7 +250,7 @@ typedef enum HostRelease {
 void host_release(Host *host, const char *name, HostRelease how);
 
 /* If `skips`, have the service manager skip every start of this oneshot service, as if a condition had
- * failed; otherwise end the skipping. It also ends when the unit is loaded or the daemon restarts.
+ * failed; otherwise end the skipping. It also ends when the unit is unloaded or the daemon restarts.
  * Errors are not reported. */
 void host_skip_starts(Host *host, const char *name, bool skips);
 

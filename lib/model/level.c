@@ -31,6 +31,7 @@ static const struct {
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
         [FEATURE_RELEASES] = { LEVEL_2_2, "releases" },
         [FEATURE_SERVICE_LIST] = { LEVEL_2_2, "list-services" },
+        [FEATURE_DEPLOY_ROLLBACK] = { LEVEL_2_4, "rollbacks of deployments" },
         [FEATURE_DEPLOY] = { LEVEL_2_3, "deployments and registry logins" },
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
         [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },

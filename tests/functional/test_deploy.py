@@ -134,6 +134,40 @@ class Deployments(UpdateTest):
         self.fleetctl("stop", "web@*", "migrate")
         self.assertIn("nothing tries the new version", self.fleetctl("deploy", "--set=site", "V=2"))
 
+    def test_a_required_migration_runs_once_and_on_no_way_back(self):
+        needs = {"unit": ["After=migrate.service", "Requires=migrate.service"], "fleet": ["MachineOf=migrate.service", "HealthyFor=1s"]}
+        migrate = job(0, 'test "$$VERSION" != 3 || sleep 600', fleet=["UpdateTimeout=8s"])
+        self.start({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "worker.service": versioned(server(0, **needs)),
+                    "web.service": versioned(server(0, 'test "$$VERSION" != 2 || exit 1', **needs))})
+        for command, code, version in [("deploy V=2", 1, 1), ("deploy V=3", 1, 1), ("deploy V=4", 0, 4), ("rollback", 0, 1),
+                                       ("deploy V=5", 0, 5), ("deploy --rollback", 0, 1)]:
+            said = self.fleetctl(*command.split(), "--set=site", code=code)
+            self.assert_alive([("web", version), ("worker", version)])
+            self.assertEqual(self.runs_of("migrate"), sorted(set(self.runs_of("migrate"))), said)
+        self.assertEqual(self.runs_of("migrate"), [1, 2, 3, 4, 5])
+
+    def test_a_job_of_another_set_repeats_no_migration(self):
+        def after(*names):
+            return {"unit": [f"After={name}.service\nRequires={name}.service" for name in names], "fleet": ["MachineOf=migrate.service"]}
+
+        self.mark("slow")
+        waits = f"ExecStartPost=/bin/sh -c 'while test -e {SCRATCH}/slow; do sleep 0.1; done'"
+        self.put_folder({"migrate.service": job(1), "api.service": server(1, service=[waits], **after("migrate")),
+                         "web.service": server(1, **after("migrate", "api"))})
+        apply = self.begin("apply", FOLDER)
+        wait_for(lambda: self.runs_of("api"))
+        self.apply({"fleet.set": "blog\n", "publish.service": job(1)})
+        self.unmark("slow")
+        self.assertEqual(apply.wait(), 0, apply.said())
+        self.assertEqual(self.runs_of("migrate"), [1])
+
+    def test_a_service_that_a_rollback_makes_a_job_is_not_run(self):
+        self.deploy({"mail.service": job(1), "mail.timer": "[Timer]\nOnCalendar=2099-01-01\n"})
+        self.apply({"mail.service": server(2)}, "--prune", "--healthy-for=0")
+        self.assertIn("changed, not run", self.fleetctl("rollback", "--set=site"))
+        self.assert_alive([])
+        self.assertEqual(self.runs_of("mail"), [2])
+
     def test_the_later_deployment_wins_and_an_admin_comes_first(self):
         self.start(shop())
         self.mark("slow")

@@ -144,6 +144,8 @@ static int call_await(Call *call, const Http *http) {
         Ctl *ctl = call->ctl;
         int r = call->request->meanwhile ? TAKE(call->request->meanwhile)(call->request) : 0;
 
+        if (r == 0 && !call->is_stream && call->request->on_tick)
+                r = call->request->on_tick(call->request->userdata);
         while (r == 0 && !ctl->is_killed) {
                 uint64_t until_us = call_silent_at_us(call, http);
 

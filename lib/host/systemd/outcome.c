@@ -41,7 +41,9 @@ static void skip_bind(const HostSystemd *host, const char *name, bool is_oneshot
                 "# Written by fleet: the units that require this one do not repeat its run.\n"
                 "[Unit]\nConditionPathExists=!%s/%%n.d/%s\n",
                 host->link_directory, skip_marker_name);
-        (void)drop_in_remove(host->link_directory, name, skip_marker_name);
+        /* A rollback loads a job while the units that require it are starting. */
+        if (!is_oneshot)
+                (void)drop_in_remove(host->link_directory, name, skip_marker_name);
         (void)drop_in_set(host->link_directory, name, skip_drop_in_name, is_oneshot ? text : NULL);
 }
 

@@ -222,9 +222,12 @@ int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding) {
 /* GET and PUT versions */
 
 static const Field version_fields[] = {
-        { "at", MEMBER(UnitVersion, at_s) },           { "by", MEMBER(UnitVersion, by) },
-        { "failed", MEMBER(UnitVersion, has_failed) }, { "hash", MEMBER(UnitVersion, hash) },
+        { "at", MEMBER(UnitVersion, at_s) },
+        { "by", MEMBER(UnitVersion, by) },
+        { "failed", MEMBER(UnitVersion, has_failed) },
+        { "hash", MEMBER(UnitVersion, hash) },
         { "options", offsetof(UnitVersion, options) },
+        { "untried", MEMBER(UnitVersion, is_untried) },
 };
 static const Schema version_schema = { SCHEMA(UnitVersion, version_fields), "a version",
                                        LINKS({ "options", .ops = &unit_options_ops }) };

@@ -14,6 +14,7 @@ typedef struct UnitVersion {
         const char *by;    /* who submitted it, or NULL */
         uint64_t at_s;     /* when it was submitted, in seconds since the epoch; 0 = not known */
         bool has_failed;   /* an update to it has failed */
+        bool is_untried;   /* as in Version */
         UnitFile *options; /* the content, or NULL if the store no longer has it */
 } UnitVersion;
 

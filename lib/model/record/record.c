@@ -85,6 +85,7 @@ static const Field schedule_fields[] = {
         { "startOnce", MEMBER(ScheduleRecord, starts_once) },
         { "trial", MEMBER(ScheduleRecord, is_on_trial) },
         { "unconfirmed", MEMBER(ScheduleRecord, is_unconfirmed) },
+        { "update", MEMBER(ScheduleRecord, update) },
         { "waitFor", MEMBER(ScheduleRecord, has_wait_for) },
 };
 const Schema schedule_record_schema = { SCHEMA(ScheduleRecord, schedule_fields),

@@ -53,12 +53,11 @@ typedef struct ScheduleRecord {
         bool is_leaving;   /* the machine is leaving, and no other machine takes the unit */
         bool is_short;     /* its need for memory or ports changed while the machine was away */
         bool starts_once;  /* start the unit once, although it stays loaded */
-        bool follows_job;  /* its start skips the jobs that have just succeeded here */
+        bool follows_job;  /* its start skips the jobs of its `update` */
         bool has_run;      /* record the job as ended, without starting it */
         bool has_wait_for; /* the content has WaitFor= */
         bool has_secrets;  /* the content has Secret= */
-        /* A global unit's new content excludes this machine, which keeps the old content until all
-         * other machines have the new. */
+        /* A global unit's new content excludes this machine, which keeps the old one until the end. */
         bool is_outgoing;
         bool shares_hostname; /* another machine has this one's host name */
         /* The assignment is from a backup, and the unit has local data. The machine has yet to
@@ -66,6 +65,7 @@ typedef struct ScheduleRecord {
         bool is_unconfirmed;
         bool is_on_trial; /* the old copy still serves: list this one in DNS after `healthy_ms` */
         uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
+        uint32_t update;     /* as in UnitRecord */
         uint64_t keeps;      /* as in UnitRecord */
         uint64_t memory_mib; /* memory reserved for the unit on this machine */
         /* From the unit's DataRecord; 0 without local data. They change without a new generation. */

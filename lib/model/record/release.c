@@ -46,12 +46,14 @@ const Schema release_record_schema = { SCHEMA(ReleaseRecord, contents_fields),
 
 static const Field release_fields[] = {
         { "at", MEMBER(Release, at_s) },
+        { "behind", MEMBER(Release, variables.behind) },
         { "by", MEMBER(Release, by) },
         { "commit", MEMBER(Release, commit) },
         { "defaulted", MEMBER(Release, variables.defaulted) },
         { "deployable", MEMBER(Release, variables.deployable) },
         { "number", MEMBER(Release, number) },
         { "outcome", MEMBER_WORD(Release, outcome), FIELD_ALWAYS },
+        { "rollback", MEMBER(Release, is_rollback) },
         { "uses", MEMBER(Release, variables.uses) },
         { "variables", MEMBER(Release, variables.values) },
 };
@@ -81,6 +83,7 @@ static const Field releases_fields[] = {
         { "serial", MEMBER(ReleasesRecord, serial), FIELD_ALWAYS },
         { "services", MEMBER(ReleasesRecord, services) },
         { "to", MEMBER(ReleasesRecord, to) },
+        { "update", MEMBER(ReleasesRecord, update) },
 };
 const Schema releases_record_schema = { SCHEMA(ReleasesRecord, releases_fields),
                                         .finish = releases_finish,
@@ -125,6 +128,40 @@ const Release *releases_present(const ReleasesRecord *record) {
         return latest && latest->outcome != RELEASE_FAILED ? latest : releases_complete(record, 0);
 }
 
+/* Has `other` another value for a variable that is deployable in `release`? */
+static bool has_other_values(const Release *other, const Release *release) {
+        const StrList *values = &other->variables.values;
+
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items)
+                if (variables_find(&release->variables.deployable, *value) &&
+                    !strlist_has(&release->variables.values, *value))
+                        return true;
+        return false;
+}
+
+const Release *releases_previous(const ReleasesRecord *record) {
+        const Release *complete = releases_complete(record, 0);
+
+        if (!complete)
+                return NULL;
+        for (const Release *later = record->releases; later < complete; later++)
+                if (!later->is_rollback && has_other_values(later, complete))
+                        return complete;
+        FOREACH_IN_ARRAY (const Release, release, record->releases, record->n_releases) {
+                if (release->outcome != RELEASE_COMPLETE)
+                        continue;
+                if (has_other_values(release, complete))
+                        return release;
+                if (release->is_rollback)
+                        return complete;
+        }
+        return NULL;
+}
+
+bool releases_is_deployed(const ReleasesRecord *record) {
+        return record->command && begins_with(record->command, DEPLOYMENT_COMMAND);
+}
+
 int releases_add(ReleasesRecord *record, const Release *release) {
         Release copy;
 
@@ -150,6 +187,62 @@ void releases_trim(ReleasesRecord *record, size_t first) {
         for (size_t i = record->n_releases; i-- > RELEASES_KEPT;)
                 if (&record->releases[i] != kept)
                         releases_remove(record, &record->releases[i]);
+}
+
+/* --- outcomes --- */
+
+bool releases_is_latest(const ReleasesRecord *record, uint64_t number, bool is_rollback) {
+        return record->to == number && !record->command == is_rollback &&
+               release_is_unfinished(record->outcome);
+}
+
+void releases_arrive(ReleasesRecord *record, uint64_t number) {
+        FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
+                if (release->number == number)
+                        release->outcome = RELEASE_COMPLETE;
+                else if (release->number > number && release->outcome != RELEASE_FAILED)
+                        release->outcome = RELEASE_ROLLED_BACK;
+        record->to = number;
+        record->outcome = RELEASE_COMPLETE;
+        strlist_done(&record->services);
+        free_text(TAKE(record->command));
+}
+
+/* Marks the releases whose values `deploy --rollback` has left, so that no rollback returns to them. */
+static void mark_left(ReleasesRecord *record, const Release *rollback) {
+        FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases) {
+                if (release <= rollback || release->outcome != RELEASE_COMPLETE)
+                        continue;
+                if (!has_other_values(release, rollback))
+                        return;
+                release->outcome = RELEASE_ROLLED_BACK;
+        }
+}
+
+int releases_note(ReleasesRecord *record, const ReleaseNews *news) {
+        const bool is_latest = releases_is_latest(record, news->number, news->is_rollback);
+        const ReleaseOutcome outcome = news->is_reverting ? RELEASE_FAILED : news->outcome;
+        Release *own = news->is_rollback ? NULL : releases_find(record, news->number);
+        const bool sets_own = own && release_is_unfinished(own->outcome) &&
+                              (is_latest || outcome != RELEASE_IN_PROGRESS);
+
+        if (sets_own)
+                own->outcome = outcome;
+        if (!is_latest)
+                return sets_own;
+        record->outcome = news->outcome;
+        if (!news->unfinished)
+                return 1;
+
+        strlist_done(&record->services);
+        if (outcome == RELEASE_COMPLETE)
+                releases_arrive(record, news->number);
+        else if (strlist_copy(news->unfinished, &record->services) < 0)
+                return -ENOMEM;
+        if (outcome == RELEASE_COMPLETE && own && own->is_rollback)
+                mark_left(record, own);
+        releases_trim(record, 1);
+        return 1;
 }
 
 /* --- local data --- */

@@ -11,7 +11,7 @@ enum {
         RELEASES_KEPT = 10,
         RELEASES_MAX = RELEASES_KEPT + 2, /* plus one in progress and an older complete one */
         RELEASES_HOMES_MAX = 256,
-        /* fleetctl writes the record at least this often while it updates. After three times as long,
+        /* The record is written at least this often during an update. After three times as long,
          * the update counts as interrupted. */
         RELEASES_HEARTBEAT_S = 4,
 };
@@ -42,6 +42,7 @@ typedef struct Release {
         const char *by;     /* who applied it, or NULL */
         const char *commit; /* the folder's git commit, plus "-dirty" if modified; or NULL */
         ReleaseOutcome outcome;
+        bool is_rollback; /* `deploy --rollback` has made it */
         Variables variables;
 } Release;
 
@@ -76,6 +77,7 @@ typedef struct ReleasesRecord {
         /* The latest update. */
         uint64_t to; /* number of the release that the update rolls out */
         ReleaseOutcome outcome;
+        uint32_t update; /* the stored update whose writes set `outcome`; 0 = fleetctl sets it */
         const char *command; /* the command line that repeats an apply; NULL for a rollback */
         StrList services;    /* the services that are not updated yet, or have failed */
 
@@ -121,6 +123,35 @@ const Release *releases_complete(const ReleasesRecord *record, size_t first);
 /* Returns the release whose variables apply now: the latest update's release or, if that has failed,
  * the newest complete release. NULL if there is none. */
 const Release *releases_present(const ReleasesRecord *record);
+
+/* Returns the release whose deployable values `deploy --rollback` brings back, or NULL if there is
+ * none. That is the newest complete one if the last change of these values was taken back already. */
+const Release *releases_previous(const ReleasesRecord *record);
+
+/* How the API begins the `command` of a deployment. Clients of all versions preserve it. */
+#define DEPLOYMENT_COMMAND "fleetctl deploy "
+
+/* Is the latest update a deployment? */
+bool releases_is_deployed(const ReleasesRecord *record);
+
+/* What an update says about itself. */
+typedef struct ReleaseNews {
+        uint64_t number;   /* of the release that it rolls out */
+        bool is_rollback;  /* it returns to that release, and has not added it */
+        bool is_reverting; /* the release has failed, although the update continues */
+        ReleaseOutcome outcome;
+        const StrList *unfinished; /* as ReleasesRecord.services; NULL until the update has ended */
+} ReleaseNews;
+
+/* Is the record's latest update unfinished, and the one that brings this release? */
+bool releases_is_latest(const ReleasesRecord *record, uint64_t number, bool is_rollback);
+
+/* Record the news. If a later update has taken the set over, only the release's own outcome changes.
+ * Returns 1 if the record must be written, 0 or -ENOMEM. */
+int releases_note(ReleasesRecord *record, const ReleaseNews *news);
+
+/* Record that the units match this release. Later ones count as rolled back, so rollbacks skip them. */
+void releases_arrive(ReleasesRecord *record, uint64_t number);
 
 /* Insert a copy of `release` as the newest, with the next number. Returns 0 or -ENOMEM. */
 int releases_add(ReleasesRecord *record, const Release *release);

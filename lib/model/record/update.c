@@ -26,16 +26,29 @@ static const FieldWord states[_UPDATE_STATE_MAX] = {
 static const FieldWords state_words = { states, _UPDATE_STATE_MAX,
                                         "is not the state of an update" };
 
+static const FieldWord events[_UPDATE_EVENT_MAX] = {
+        [UPDATE_EVENT_NONE] = "none",         [UPDATE_EVENT_PAUSE] = "pause",
+        [UPDATE_EVENT_OVERRULE] = "overrule", [UPDATE_EVENT_REVERT] = "revert",
+        [UPDATE_EVENT_PASS] = "pass",         [UPDATE_EVENT_PASS_EXCUSED] = "passDown",
+        [UPDATE_EVENT_CANARY] = "canary",     [UPDATE_EVENT_CANARY_EXCUSED] = "canaryDown",
+        [UPDATE_EVENT_FAIL] = "fail",         [UPDATE_EVENT_ERROR] = "error",
+        [UPDATE_EVENT_HALT] = "halt",         [UPDATE_EVENT_SUPERSEDE] = "supersede",
+        [UPDATE_EVENT_ABANDON] = "abandon",   [UPDATE_EVENT_RESTORE] = "restore",
+};
+static const FieldWords event_words = { events, _UPDATE_EVENT_MAX, "is not an event of an update" };
+
 static int update_finish(void *value, Diag *diag) {
         const UpdateRecord *record = value;
 
         if (record->set && !unit_set_is_valid(record->set))
                 return diag_set(diag, -EBADMSG, "\"set\" is not the name of a set");
-        return field_check_units("services", &record->services, diag);
+        return field_check_units("services", &record->services, diag)
+                       ?: field_check_units("unfinished", &record->unfinished, diag);
 }
 
 static const Field update_fields[] = {
         { "at", MEMBER(UpdateRecord, at_s) },
+        { "base", MEMBER(UpdateRecord, progress.base) },
         { "blameless", MEMBER(UpdateRecord, progress.blameless) },
         { "by", MEMBER(UpdateRecord, by) },
         { "command", MEMBER(UpdateRecord, command) },
@@ -43,9 +56,11 @@ static const Field update_fields[] = {
         { "created", MEMBER(UpdateRecord, progress.has_created) },
         { "description", MEMBER(UpdateRecord, description) },
         { "error", MEMBER(UpdateRecord, error) },
+        { "event", MEMBER_WORD(UpdateRecord, event) },
         { "failed", MEMBER(UpdateRecord, progress.failed) },
         { "failures", MEMBER(UpdateRecord, failures) },
         { "files", MEMBER(UpdateRecord, files) },
+        { "formers", MEMBER(UpdateRecord, progress.formers) },
         { "kind", MEMBER_WORD(UpdateRecord, kind), FIELD_ALWAYS },
         { "lines", MEMBER(UpdateRecord, n_lines) },
         { "log", MEMBER(UpdateRecord, log) },
@@ -58,6 +73,8 @@ static const Field update_fields[] = {
         { "ran", MEMBER(UpdateRecord, ran) },
         { "release", MEMBER(UpdateRecord, progress.release) },
         { "request", MEMBER(UpdateRecord, request), FIELD_REQUIRED },
+        { "reverting", MEMBER(UpdateRecord, progress.is_reverting) },
+        { "rollback", MEMBER(UpdateRecord, is_rollback) },
         { "secretBefore", MEMBER(UpdateRecord, progress.secret_before) },
         { "secretFailed", MEMBER(UpdateRecord, progress.secret_failed) },
         { "services", MEMBER(UpdateRecord, services) },
@@ -68,12 +85,14 @@ static const Field update_fields[] = {
         { "taken", MEMBER(UpdateRecord, taken) },
         { "term", MEMBER(UpdateRecord, term) },
         { "tries", MEMBER(UpdateRecord, n_tries) },
+        { "unfinished", MEMBER(UpdateRecord, unfinished) },
         { "variables", MEMBER(UpdateRecord, values) },
 };
-const Schema update_record_schema = {
-        SCHEMA(UpdateRecord, update_fields), "an update", update_finish,
-        LINKS({ "kind", .words = &kind_words }, { "state", .words = &state_words })
-};
+const Schema update_record_schema = { SCHEMA(UpdateRecord, update_fields), "an update",
+                                      update_finish,
+                                      LINKS({ "event", .words = &event_words },
+                                            { "kind", .words = &kind_words },
+                                            { "state", .words = &state_words }) };
 
 static const Field list_fields[] = {
         { "updates", MEMBER_ARRAY(UpdateList, items, n_items), FIELD_ALWAYS },
@@ -82,6 +101,7 @@ const Schema update_list_schema = { SCHEMA(UpdateList, list_fields),
                                     LINKS({ "updates", .element = &update_record_schema }) };
 
 static const Field description_fields[] = {
+        { "behind", MEMBER(UpdateDescription, variables.behind) },
         { "commit", MEMBER(UpdateDescription, commit) },
         { "defaulted", MEMBER(UpdateDescription, variables.defaulted) },
         { "deployable", MEMBER(UpdateDescription, variables.deployable) },
@@ -97,9 +117,62 @@ const Schema update_description_schema = { SCHEMA(UpdateDescription, description
 
 static const Field deployment_fields[] = {
         { "by", MEMBER(UpdateRecord, by) },
+        { "rollback", MEMBER(UpdateRecord, is_rollback) },
         { "variables", MEMBER(UpdateRecord, values) },
 };
 const Schema deployment_schema = { SCHEMA(UpdateRecord, deployment_fields) };
+
+/* --- states --- */
+
+static const struct {
+        UpdateState state;
+        UpdateState if_overruled;
+        ReleaseOutcome outcome;
+} transitions[_UPDATE_EVENT_MAX] = {
+        [UPDATE_EVENT_PAUSE] = { UPDATE_PAUSING, UPDATE_PAUSING, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_OVERRULE] = { UPDATE_PAUSING, UPDATE_PAUSING, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_REVERT] = { UPDATE_RUNNING, UPDATE_PAUSING, RELEASE_IN_PROGRESS },
+        [UPDATE_EVENT_PASS] = { UPDATE_COMPLETE, UPDATE_SUPERSEDED, RELEASE_COMPLETE },
+        [UPDATE_EVENT_PASS_EXCUSED] = { UPDATE_FAILED, UPDATE_SUPERSEDED, RELEASE_COMPLETE },
+        [UPDATE_EVENT_CANARY] = { UPDATE_CANARY, UPDATE_SUPERSEDED, RELEASE_CANARY },
+        [UPDATE_EVENT_CANARY_EXCUSED] = { UPDATE_FAILED, UPDATE_SUPERSEDED, RELEASE_CANARY },
+        [UPDATE_EVENT_FAIL] = { UPDATE_FAILED, UPDATE_FAILED, RELEASE_FAILED },
+        [UPDATE_EVENT_ERROR] = { UPDATE_FAILED, UPDATE_SUPERSEDED, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_HALT] = { UPDATE_PAUSED, UPDATE_SUPERSEDED, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_SUPERSEDE] = { UPDATE_SUPERSEDED, UPDATE_SUPERSEDED, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_ABANDON] = { UPDATE_ABANDONED, UPDATE_ABANDONED, RELEASE_INTERRUPTED },
+        [UPDATE_EVENT_RESTORE] = { UPDATE_PAUSED, UPDATE_PAUSED, RELEASE_INTERRUPTED },
+};
+
+void update_next(UpdateRecord *record, UpdateEvent event) {
+        if (event == UPDATE_EVENT_NONE || !update_is_active(record))
+                return;
+        record->is_overruled |= event == UPDATE_EVENT_OVERRULE || event == UPDATE_EVENT_SUPERSEDE;
+        record->progress.is_reverting |= event == UPDATE_EVENT_REVERT;
+        record->state = record->is_overruled ? transitions[event].if_overruled
+                                             : transitions[event].state;
+}
+
+ReleaseOutcome update_event_outcome(UpdateEvent event) {
+        return event == UPDATE_EVENT_NONE ? RELEASE_IN_PROGRESS : transitions[event].outcome;
+}
+
+int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases) {
+        const ReleaseNews news = { .number = update->progress.release,
+                                   .is_rollback = update->kind == UPDATE_ROLLBACK,
+                                   .is_reverting = update->progress.is_reverting,
+                                   .outcome = update_event_outcome(update->event),
+                                   .unfinished = update_is_active(update) ? NULL
+                                                                          : &update->unfinished };
+
+        /* Older clients write the outcome themselves. A later update may continue this release. */
+        if (releases->update == 0 ||
+            (releases->update > update->number && releases->to == news.number))
+                return 0;
+        if (update->event == UPDATE_EVENT_NONE && update->state != UPDATE_RUNNING)
+                return 0;
+        return releases_note(releases, &news);
+}
 
 /* --- owners --- */
 
@@ -123,7 +196,7 @@ int update_set_error(UpdateRecord *record, const char *error) {
 }
 
 int update_pause_restored(UpdateRecord *record) {
-        record->state = UPDATE_PAUSED;
+        update_next(record, UPDATE_EVENT_RESTORE);
         return update_set_owner(record, NULL)
                        ?: update_set_error(record, "the store was restored from a backup");
 }
@@ -135,19 +208,40 @@ bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later) {
         return record->set && streq_optional(record->set, later->set);
 }
 
-int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
+int update_blame(UpdateRecord *record, const UpdateRecord *later) {
         Diag why;
 
+        (void)diag_set(&why, 0, "another command has taken over: %.300s, by %s",
+                       later->command ?: kinds[later->kind], later->by ?: "an unknown user");
+        return update_set_error(record, why.message);
+}
+
+static int note_taken(UpdateRecord *record, const UpdateRecord *later) {
         for (size_t i = 0; i < record->services.n_items; i++)
                 if (strlist_has(&later->covers, record->services.items[i]) &&
                     strlist_add_once(&record->taken, record->services.items[i]) < 0)
                         return -ENOMEM;
-        record->is_overruled = true;
-        record->state = record->taken.n_items < record->services.n_items ? UPDATE_PAUSING
-                                                                         : UPDATE_SUPERSEDED;
-        (void)diag_set(&why, 0, "another command has taken over: %.300s, by %s",
-                       later->command ?: kinds[later->kind], later->by ?: "an unknown user");
-        return update_set_owner(record, NULL) ?: update_set_error(record, why.message);
+        return 0;
+}
+
+int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
+        /* The fleetctl of 2.3.0 sets no base, and cannot take a deployment back. */
+        const bool can_revert = record->progress.base > 0;
+
+        /* The leader's next takeover does not follow a failed try. */
+        if (record->kind == UPDATE_DEPLOY && record->n_tries > 1)
+                record->n_tries = 1;
+        if (record->kind == UPDATE_DEPLOY && later->kind == UPDATE_SECRET)
+                return update_set_owner(record, NULL);
+        /* Only an update of the set can finish a deployment's service: another records no release. */
+        if ((!can_revert || streq_optional(record->set, later->set)) &&
+            note_taken(record, later) < 0)
+                return -ENOMEM;
+        if (record->taken.n_items >= record->services.n_items)
+                update_next(record, UPDATE_EVENT_SUPERSEDE);
+        else
+                update_next(record, can_revert ? UPDATE_EVENT_REVERT : UPDATE_EVENT_OVERRULE);
+        return update_set_owner(record, NULL) ?: update_blame(record, later);
 }
 
 /* --- messages --- */
@@ -157,6 +251,12 @@ bool update_is_notable(const UpdateRecord *record) {
                 return true;
         return !record->is_outdated && record->n_tries > 0 &&
                (record->state == UPDATE_FAILED || record->state == UPDATE_ABANDONED);
+}
+
+static const char *activity_of(const UpdateRecord *record) {
+        if (record->progress.is_reverting)
+                return "taken back";
+        return record->state == UPDATE_RUNNING ? "run" : "paused";
 }
 
 static int append_state(const UpdateRecord *record, Buf *out) {
@@ -171,8 +271,7 @@ static int append_state(const UpdateRecord *record, Buf *out) {
                 return buf_printf(out, "is %s", states[record->state]);
         if (!record->owner)
                 return buf_append_string(out, "waits for the leader to take over");
-        return buf_printf(out, "is being %s by %s",
-                          record->state == UPDATE_RUNNING ? "run" : "paused", record->owner);
+        return buf_printf(out, "is being %s by %s", activity_of(record), record->owner);
 }
 
 int update_append_status(const UpdateRecord *record, Buf *out) {

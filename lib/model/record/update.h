@@ -13,7 +13,7 @@
  * new term, and the API refuses the requests of earlier terms. */
 
 #include "lib/model/entity/entity.h"
-#include "lib/model/record/variables.h"
+#include "lib/model/record/release.h"
 
 /* The intervals and limits of updates. */
 enum {
@@ -22,7 +22,8 @@ enum {
         UPDATE_TRIES_MAX = 5,   /* most takeovers before the leader gives up */
         UPDATES_ACTIVE_MAX = 32,
         UPDATE_LOG_LINES = 100,
-        UPDATES_KEPT = 16, /* how many finished updates are kept */
+        UPDATES_KEPT = 16,       /* how many of the latest finished updates are kept */
+        UPDATES_LAST_KEPT = 256, /* and how many older ones that nothing has outdated */
 };
 
 /* The command that has begun an update. */
@@ -47,6 +48,28 @@ typedef enum UpdateState {
         _UPDATE_STATE_MAX,
 } UpdateState;
 
+/* What happens to an active update. update_next() has the state that follows each. */
+typedef enum UpdateEvent {
+        UPDATE_EVENT_NONE,
+        UPDATE_EVENT_PAUSE,    /* its user has pressed Ctrl-C */
+        UPDATE_EVENT_OVERRULE, /* a later request has taken some of its units */
+        UPDATE_EVENT_REVERT,   /* it has failed, and all of it is taken back now */
+
+        /* Its rollout has ended. "Excused" means that copies are down which were down before. */
+        UPDATE_EVENT_PASS,
+        UPDATE_EVENT_PASS_EXCUSED,
+        UPDATE_EVENT_CANARY,
+        UPDATE_EVENT_CANARY_EXCUSED,
+        UPDATE_EVENT_FAIL,  /* a unit has failed */
+        UPDATE_EVENT_ERROR, /* a request has failed */
+        UPDATE_EVENT_HALT,  /* nothing has failed, but units are left */
+
+        UPDATE_EVENT_SUPERSEDE, /* a later update has taken all of its units */
+        UPDATE_EVENT_ABANDON,
+        UPDATE_EVENT_RESTORE, /* the record comes from a backup */
+        _UPDATE_EVENT_MAX,
+} UpdateEvent;
+
 /* Progress that a new owner of the update could not work out from the units, so it is stored. */
 typedef struct UpdateProgress {
         StrList failed;    /* services that have failed; written before they are reverted */
@@ -55,8 +78,13 @@ typedef struct UpdateProgress {
         StrList swaps;     /* "NEW OLD": the unit NEW fits only once the pruned unit OLD has gone */
         bool has_created;  /* the new units exist, except for those of `swaps` */
         uint64_t release;  /* number of the release being rolled out; 0 = none is recorded */
-        uint64_t secret_before; /* the secret's version before the update; 0 = a new secret */
+        uint64_t secret_before; /* the secret's last version that passed; 0 = a new secret */
         uint64_t secret_failed; /* the secret's version that is being reverted, or 0 */
+        bool is_reverting;      /* UPDATE_EVENT_REVERT has happened */
+
+        /* Where a deployment returns to if it fails. */
+        uint64_t base;   /* the complete release that it builds on; 0 = it has not begun */
+        StrList formers; /* "UNIT HASH": the units that had other values than that release */
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
@@ -87,6 +115,7 @@ typedef struct UpdateRecord {
 
         /* For the client of a deployment. */
         StrList values;   /* "NAME=VALUE" */
+        bool is_rollback; /* the API has chosen `values`: the previous ones, or none */
         StrList log;      /* the last lines that the update's owners have printed */
         uint64_t n_lines; /* lines printed in all, including those dropped from `log` */
         StrList ran;      /* the jobs that it has run with success */
@@ -95,10 +124,14 @@ typedef struct UpdateRecord {
         /* Only in the API, when an update begins. */
         StrList covers;         /* all services that the command covers, changed or not */
         bool has_stopped_other; /* this update stopped another fleetctl that was changing them */
+
+        /* Only in the API, when the owner writes the record. */
+        UpdateEvent event;  /* what has happened since its last write */
+        StrList unfinished; /* at the end: the services that are not as they should be */
 } UpdateRecord;
 DECLARE_RECORD(UpdateRecord, update_record)
 
-/* The body of POST deployments/SET: an UpdateRecord with only `by` and `values`. */
+/* The body of POST deployments/SET: an UpdateRecord with only `by`, `values` and `is_rollback`. */
 extern const Schema deployment_schema;
 
 /* The answer of GET updates. */
@@ -131,8 +164,20 @@ static inline bool update_is_active(const UpdateRecord *record) {
 /* Does the update `later` have the same set as `record`, or cover one of its services? */
 bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later);
 
+/* Give the update the state that follows the event; nothing else changes a state. An update that has
+ * ended stays as it is. The caller changes the owner and the term. */
+void update_next(UpdateRecord *record, UpdateEvent event);
+
+/* The outcome of an update's release after the event. */
+ReleaseOutcome update_event_outcome(UpdateEvent event);
+
+/* Bring the releases of the update's set in line with the update and its `event`. Returns as
+ * releases_note(). */
+int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases);
+
 /* Stop the active update `record` in favour of `later`, and remove its owner. It becomes superseded, or
- * pausing if `later` covers only some of its services. Returns 0 or -ENOMEM. */
+ * pausing if `later` covers only some of its services. A deployment never pauses: it continues after a
+ * secret's rollout, and else takes back what `later` leaves to it. Returns 0 or -ENOMEM. */
 int update_overrule(UpdateRecord *record, const UpdateRecord *later);
 
 /* Set the owner to a copy of `owner`, which may be NULL, and increment `term`. Returns 0 or -ENOMEM. */
@@ -140,6 +185,9 @@ int update_set_owner(UpdateRecord *record, const char *owner);
 
 /* Set the update's error to a copy of `error`, which may be NULL. Returns 0 or -ENOMEM. */
 int update_set_error(UpdateRecord *record, const char *error);
+
+/* Set the error to say that `later` has stopped the update. Returns 0 or -ENOMEM. */
+int update_blame(UpdateRecord *record, const UpdateRecord *later);
 
 /* Pause an active update that was restored from a backup. Returns 0 or -ENOMEM. */
 int update_pause_restored(UpdateRecord *record);

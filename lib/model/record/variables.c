@@ -10,6 +10,7 @@
 enum { TAG_MAX_BYTES = 128, DIGEST_BYTES = 64 };
 
 static const Field fields[] = {
+        { "behind", MEMBER(Variables, behind) },
         { "defaulted", MEMBER(Variables, defaulted) },
         { "deployable", MEMBER(Variables, deployable) },
         { "uses", MEMBER(Variables, uses) },

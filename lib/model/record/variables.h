@@ -12,6 +12,7 @@ typedef struct Variables {
         StrList deployable; /* the names that a deployment may set */
         StrList uses; /* "SERVICE OPTION=TEXT", unsubstituted, per use of a deployable variable */
         StrList defaulted; /* the names that are not deployable, and that no flag has set */
+        StrList behind;    /* the units that keep an earlier value, after their own rollback */
 } Variables;
 DECLARE_RECORD(Variables, variables)
 

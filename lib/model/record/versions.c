@@ -12,6 +12,7 @@ static const Field version_fields[] = {
         { "failed", MEMBER(Version, has_failed) },
         { "file", MEMBER(Version, file), FIELD_REQUIRED },
         { "files", MEMBER(Version, files) },
+        { "untried", MEMBER(Version, is_untried) },
 };
 static const Schema version_schema = { SCHEMA(Version, version_fields), "a version" };
 

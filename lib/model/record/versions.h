@@ -25,6 +25,7 @@ typedef struct Version {
         const char *by;             /* who submitted it, or NULL */
         uint64_t at_s;              /* when, in seconds since the epoch; 0 = not known */
         bool has_failed;            /* an update to this content has failed */
+        bool is_untried; /* a stored update has brought it, and has not seen it pass or fail */
 } Version;
 
 /* versions/<unit>: the set that a unit belongs to, and its latest contents. Written by the API, in

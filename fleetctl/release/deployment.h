@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The goal of a deployment, and its way back. Both come from its base, the set's last complete release.
+ * The cluster adds what admins decide between releases: the instances, the values of secrets, and which
+ * services are stopped.
+ *
+ * The functions return 0, or a negative errno with a message. */
+
+#include "fleetctl/plan/intent.h"
+
+/* Set the members above the gap, and zero the rest. */
+typedef struct Deployment {
+        Client *client;       /* borrowed */
+        UpdateRecord *update; /* borrowed */
+
+        ReleasesRecord releases; /* of the set */
+        const Release *base;     /* one of `releases` */
+        Folder contents;         /* of the base */
+        Intent intent;
+} Deployment;
+
+/* Free the members. */
+void deployment_done(Deployment *deployment);
+
+/* Read the base and the cluster. The first time, note the way back in the update's progress. */
+int deployment_read(Deployment *deployment, Diag *diag);
+
+/* Fill in the intent and its changes for the update's values. Fails with -EBUSY if a unit is no longer
+ * as the base has it, and names the command that helps. */
+int deployment_find_goal(Deployment *deployment, Diag *diag);
+
+/* Fill in the intent's folder with what the units had before this deployment, and before the unfinished
+ * ones that it has replaced. Units that an admin has changed since keep what they have. */
+int deployment_find_way_back(Deployment *deployment, Diag *diag);

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A deployment, in the fleetctl that the leader runs for it:
+ *
+ *     wait for admins' updates ─> plan ─> roll out ─┬─> complete
+ *                                  ^                ├─> take back ─> failed
+ *                                  └────────────────┘
+ *
+ * It plans again until no unit lacks the new values, since an admin may have stopped or added one
+ * meanwhile. A new owner begins in the same way, unless the record says that it is being taken back. */
+
+#include <limits.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/release/deployment.h"
+#include "fleetctl/update/update.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
+
+enum { ROUNDS_MAX = 5 }; /* in each direction */
+
+/* How a round of planning and rolling out has ended. */
+typedef enum Round {
+        ROUND_AGAIN,  /* another request has come between */
+        ROUND_PASSED, /* the next plan shows whether that was all */
+        ROUND_COMPLETE,
+        ROUND_FAILED,
+        ROUND_STOPPED, /* it has changed nothing, or somebody else has the units now */
+} Round;
+
+static int plan(Update *update, Deployment *deployment,
+                int (*find)(Deployment *deployment, Diag *diag), Diag *diag) {
+        int r;
+
+        update_beat_while_reading(update, true);
+        r = deployment_read(deployment, diag) ?: find(deployment, diag);
+        update_beat_while_reading(update, false);
+        return r;
+}
+
+/* A refused deployment still has to take back an unfinished one that it has replaced. */
+static Round refuse(Update *update, const ReleasesRecord *releases, int error, const Diag *diag) {
+        UpdateProgress *progress = &update->record.progress;
+        const bool has_begun = progress->release > 0 || (releases_is_deployed(releases) &&
+                                                         release_is_unfinished(releases->outcome));
+
+        update->result.has_passed = false;
+        (void)update_fail(update, has_begun ? "Stopped" : "Nothing was changed", error, diag);
+        if (!has_begun || update_is_handed_over(update))
+                return ROUND_STOPPED;
+        progress->release = progress->release ?: releases->to;
+        return ROUND_FAILED;
+}
+
+/* Copies that were down before and still are do not fail a deployment, or one instance without a
+ * machine would block them all. But each job must have run. */
+static Round judge(const Update *update, const Changes *changes) {
+        const RolloutResult *result = &update->result;
+
+        if (update_is_handed_over(update) || result->error == -ECANCELED)
+                return ROUND_STOPPED;
+        if (!result->has_failed && (result->error == -EREMOTEIO || result->error == -ESTALE))
+                return ROUND_AGAIN;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->workload == WORKLOAD_JOB && !change->has_run &&
+                    strlist_has(&result->unfinished, service_name(change->name).text))
+                        return ROUND_FAILED;
+        return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
+}
+
+static Round roll_forward(Update *update, Round last) {
+        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+        Intent *intent = &deployment.intent;
+        Diag diag = { 0 };
+        int r = plan(update, &deployment, deployment_find_goal, &diag);
+
+        if (r == 0 && last == ROUND_PASSED && changes_count(&intent->changes, CHANGE_CONTENT) == 0)
+                return ROUND_COMPLETE;
+        /* The way back is stored before anything changes. */
+        r = r ?: update_save(update, &diag);
+        if (r < 0)
+                return refuse(update, &deployment.releases, r, &diag);
+        if (update->record.values.n_items == 0 &&
+            !release_is_unfinished(deployment.releases.outcome) &&
+            changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
+                (void)puts("The last deployment has been taken back already, so nothing changes.");
+                return ROUND_COMPLETE;
+        }
+
+        update_adapt_changes(update, &intent->changes);
+        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
+                cli_warn("%s", intent->folder.warnings.items[i]);
+        intent_print(update->cli, intent);
+        (void)carry_out_apply(update, intent);
+        return judge(update, &intent->changes);
+}
+
+/* Returns as take_back(). */
+static int roll_back(Update *update) {
+        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+        Diag diag = { 0 };
+        const int r = plan(update, &deployment, deployment_find_way_back, &diag);
+
+        if (r == 0)
+                return take_back(update, &deployment.intent);
+        (void)update_fail(update, "Cannot take the deployment back", r, &diag);
+        return r;
+}
+
+static int fail(Update *update) {
+        const UpdateProgress *progress = &update->record.progress;
+        RolloutResult *result = &update->result;
+        Diag diag = { 0 };
+        int r = update_tell(update, UPDATE_EVENT_REVERT, &diag), n_left = INT_MAX;
+
+        if (r < 0)
+                return update_fail(update, "Stopped", r, &diag);
+        /* Give up once a round gains nothing: the former version fails too. */
+        for (size_t i = 0; i < ROUNDS_MAX; i++) {
+                r = roll_back(update);
+                if (update_is_handed_over(update))
+                        return EXIT_FAILED;
+                if (r == 0 || r == n_left)
+                        break;
+                n_left = r;
+        }
+
+        result->has_failed = true;
+        strlist_done(&result->unfinished);
+        must(strlist_copy(progress->failed.n_items > 0 ? &progress->failed
+                                                       : &update->record.services,
+                          &result->unfinished));
+        if (r == 0)
+                return cli_fail("The deployment has failed, and was taken back.");
+        return cli_fail(
+                "The deployment has failed, and not all of it could be taken back. Deploy a version that works, or try again: fleetctl deploy --set=%s --rollback",
+                update->record.set);
+}
+
+int carry_out_deployment(Update *update) {
+        const UpdateRecord *record = &update->record;
+        Round round = ROUND_AGAIN;
+        Diag diag = { 0 };
+        int r;
+
+        update_watch(update, "The deployment is interrupted");
+        r = update_await_later(update->cli->client, record, &diag);
+        if (r < 0)
+                return update_fail(update, "Stopped", r, &diag);
+        /* It pauses only if it was stopped before its first plan, or by a daemon of 2.3.0. */
+        if (record->progress.is_reverting || record->state == UPDATE_PAUSING)
+                return fail(update);
+
+        for (size_t i = 0; i < ROUNDS_MAX && (round == ROUND_AGAIN || round == ROUND_PASSED); i++)
+                round = roll_forward(update, round);
+        if (round == ROUND_COMPLETE)
+                return EXIT_OK;
+        return round == ROUND_STOPPED ? EXIT_FAILED : fail(update);
+}

@@ -1,0 +1,424 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Deployments that meet other commands, and the way back of updates that overlap. What follows a failed
+ * deployment is in test-after-failure.c. With the argument "trace", it prints what happens. */
+
+#include <check.h>
+#include <unistd.h>
+
+#include "lib/base/collections/foreach.h"
+#include "lib/model/record/update.h"
+#include "tests/sim/shop.h"
+#include "tests/unit/fault.h"
+
+enum { POLL_MS = 100 };
+
+static const ShopStyle strict = { "after", "[Unit]\nAfter=migrate.service\n", "",
+                                  .is_strict = true };
+static const FakeProgram crashes = { FAKE_EXITS_1, 100, 500 }, hangs = { FAKE_NEVER_READY };
+
+static Shop shop; /* large */
+static Site *const site = &shop.site;
+static Ctl earlier; /* a command that is under way */
+static bool is_traced;
+
+#define EXPECT(code, ...) \
+        ck_assert_msg(shop_run(&shop, __VA_ARGS__) == (code), "%.3000s", shop.output)
+#define EXPECT_EARLIER(code) \
+        ck_assert_msg(shop_finish(&shop, &earlier) == (code), "%.3000s", shop.output)
+#define EXPECT_SAID(text) ck_assert_msg(strstr(shop.output, text), "%.3000s", shop.output)
+#define EXPECT_TAGS(text) ck_assert_str_eq(tags(), text)
+
+/* The tags of web's processes, of the workers', and of a run of the timer's job: "22 22 2". */
+static const char *tags(void) {
+        static char text[128];
+        char *end = text;
+
+        memset(shop.n_begun[SHOP_REPORT], 0, sizeof(shop.n_begun[SHOP_REPORT]));
+        for (size_t i = 1; i < SITE_MACHINES; i++)
+                (void)fake_machine_trigger(site->sim.machines[i].fake, "report.timer");
+        rig_run_ms(&site->sim.rig, 1000);
+        for (ShopPart part = SHOP_WEB; part <= SHOP_WORKER; part++) {
+                for (size_t i = 0; i < SHOP_INSTANCES_MAX; i++)
+                        for (size_t machine = 1; machine < SITE_MACHINES; machine++)
+                                if (shop.running[part][i][machine] > 0)
+                                        *end++ = (char)('0' + shop.running[part][i][machine]);
+                *end++ = ' ';
+        }
+        for (unsigned tag = 1; tag < SHOP_TAGS; tag++)
+                if (shop.n_begun[SHOP_REPORT][tag] > 0)
+                        *end++ = (char)('0' + tag);
+        *end = '\0';
+        return text;
+}
+
+static void expect_secret(unsigned value) {
+        for (ShopPart part = SHOP_WEB; part <= SHOP_WORKER; part++)
+                for (unsigned i = 0; i < SHOP_INSTANCES; i++) {
+                        unsigned sum = 0;
+
+                        for (size_t machine = 1; machine < SITE_MACHINES; machine++)
+                                sum += shop_secret(&shop, part, i, machine);
+                        ck_assert_uint_eq(sum, value);
+                }
+}
+
+static void set_up(void) {
+        shop_init(&shop, &strict, false);
+        site->is_traced = is_traced;
+}
+
+/* Starts the earlier command, and returns once it has started a process of the part with that tag. */
+static void begin(const char *command, const char *argument, ShopPart part, unsigned tag) {
+        const unsigned n_before = shop.n_begun[part][tag];
+        char line[256];
+
+        (void)snprintf(line, sizeof(line), "%s %s", command, argument);
+        earlier = (Ctl){ 0 };
+        site_start(site, &earlier, "earlier:", line);
+        while (shop.n_begun[part][tag] == n_before)
+                ck_assert_msg(!ctl_wait(&earlier, POLL_MS), "%.3000s", earlier.output.data);
+}
+
+static const char *path_of(const char *name) {
+        static char path[256];
+
+        (void)snprintf(path, sizeof(path), "%s/%s", site->folder, name);
+        return path;
+}
+
+static void append_to(const char *name, const char *lines) {
+        FILE *file = fopen(path_of(name), "ae");
+
+        ck_assert_ptr_nonnull(file);
+        (void)fputs(lines, file);
+        ck_assert_int_eq(fclose(file), 0);
+}
+
+/* Runs the command that the last output has advised. */
+static void follow_advice(void) {
+        const char *advice = strstr(shop.output, "run: fleetctl ");
+
+        ck_assert_msg(advice, "%.3000s", shop.output);
+        advice += strlen("run: fleetctl ");
+        EXPECT(0, "%.*s", (int)strcspn(advice, "\n"), advice);
+}
+
+/* --- the goal --- */
+
+START_TEST(test_a_half_failed_apply_refuses_deployments) {
+        set_up();
+        append_to("worker@.container", "[Container]\nEnvironment=QUEUES=all\n");
+        site_write_file(
+                site, "web@.container",
+                "[Container]\nImage=builds.example/web:9\n[X-Fake]\nProgram=0\n[X-Fleet]\nInstances=2\n");
+        *shop_program(&shop, SHOP_WEB, 9) = crashes;
+        EXPECT(1, "apply %s", site->folder);
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_SAID("worker@.container differs from release 1");
+        follow_advice();
+
+        append_to("mailer.service", "[Service]\nExecStart=/bin/mailer\nEnvironment=TAG={{TAG}}\n");
+        EXPECT(1, "apply %s", site->folder);
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_SAID("mailer.service is not part of release 1");
+        ck_assert_uint_eq(shop.schema, 1);
+        follow_advice();
+        EXPECT(0, "deploy --set=shop TAG=2");
+        EXPECT_TAGS("22 22 2");
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_no_deployment_skips_its_migration) {
+        set_up();
+        EXPECT(0, "unload migrate.container");
+        EXPECT(0, "stop web@2.container");
+        EXPECT(0, "deploy --set=shop TAG=2");
+        EXPECT_TAGS("2 22 2");
+        EXPECT(0, "destroy migrate.container");
+        EXPECT(1, "deploy --set=shop TAG=3");
+        follow_advice();
+        EXPECT(0, "deploy --set=shop TAG=3");
+        ck_assert_uint_eq(shop.early_tag, 0);
+        site_done(site);
+}
+END_TEST
+
+/* --- other commands --- */
+
+START_TEST(test_scale_and_secret_set_follow_a_deployment) {
+        set_up();
+        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 2);
+        EXPECT(0, "scale worker@.container=3");
+        EXPECT_EARLIER(0);
+        EXPECT_TAGS("22 222 2");
+
+        begin("deploy --set=shop", "TAG=3", SHOP_WEB, 3);
+        ck_assert_int_eq(shop_set_secret(&shop, 2), 0);
+        EXPECT_EARLIER(0);
+        EXPECT_TAGS("33 333 3");
+        expect_secret(2);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_deployment_follows_starts_and_stops) {
+        set_up();
+        begin("deploy --set=shop", "TAG=2", SHOP_MIGRATE, 2);
+        EXPECT(0, "stop worker@2.container");
+        EXPECT_EARLIER(0);
+        EXPECT_TAGS("22 2 2");
+
+        begin("deploy --set=shop", "TAG=3", SHOP_MIGRATE, 3);
+        EXPECT(0, "start web@3.container");
+        EXPECT_EARLIER(0);
+        EXPECT_TAGS("333 3 3");
+        ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][2] + shop.n_begun[SHOP_MIGRATE][3], 2);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_rollback_of_one_service_ends_the_whole_deployment) {
+        set_up();
+        *shop_program(&shop, SHOP_WEB, 2) = hangs;
+        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 2);
+        EXPECT(0, "rollback web@*");
+        EXPECT_EARLIER(1);
+        EXPECT_TAGS("11 11 1");
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_set_keeps_its_last_update) {
+        set_up();
+        *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=2");
+        for (unsigned i = 0; i < UPDATES_KEPT + 4; i++) {
+                site_write_folder(site);
+                append_to("blog@.service", i % 2 ? "[Service]\nExecStart=/bin/a\n"
+                                                 : "[Service]\nExecStart=/bin/b\n");
+                EXPECT(0, "apply %s", site->folder);
+        }
+        EXPECT(0, "history --set=shop");
+        EXPECT_SAID("Note: update 2 (fleetctl deploy --set=shop TAG=2");
+        ck_assert(!site_update_has(site, 1, "kind") && !site_update_has(site, 3, "kind"));
+        site_done(site);
+}
+END_TEST
+
+/* --- the way back --- */
+
+START_TEST(test_ci_returns_to_the_previous_values) {
+        set_up();
+        EXPECT(1, "deploy --set=shop --rollback");
+        EXPECT_SAID("no earlier release");
+        EXPECT(2, "deploy --set=shop --rollback TAG=1");
+        EXPECT(2, "deploy --set=shop");
+        EXPECT(0, "deploy --set=shop TAG=2");
+        EXPECT(0, "deploy --set=shop TAG=3");
+        append_to("worker@.container", "[Container]\nEnvironment=QUEUES=all\n");
+        EXPECT(0, "apply %s", site->folder);
+        for (size_t i = 0; i < 2; i++) {
+                EXPECT(0, "deploy --set=shop --rollback");
+                EXPECT_TAGS("22 22 2");
+        }
+        EXPECT(0, "plan --exit-code %s", site->folder);
+
+        begin("deploy --set=shop", "TAG=4", SHOP_WEB, 4);
+        EXPECT(0, "deploy --set=shop --rollback");
+        EXPECT_EARLIER(1);
+        EXPECT_TAGS("22 22 2");
+        ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][2], 1);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_failed_deployment_keeps_an_admins_rollback) {
+        set_up();
+        EXPECT(0, "deploy --set=shop TAG=2");
+        EXPECT(0, "rollback worker@*");
+        *shop_program(&shop, SHOP_WEB, 3) = hangs;
+        *shop_program(&shop, SHOP_MIGRATE, 4) = crashes;
+        begin("deploy --set=shop", "TAG=3", SHOP_WORKER, 3);
+        EXPECT(1, "deploy --set=shop TAG=4");
+        EXPECT_EARLIER(1);
+        EXPECT_TAGS("22 11 2");
+        EXPECT(0, "apply %s", site->folder);
+        EXPECT(0, "deploy --set=shop TAG=5");
+        EXPECT_TAGS("55 55 5");
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_failed_apply_returns_its_job) {
+        set_up();
+        *shop_program(&shop, SHOP_MIGRATE, 2) = crashes;
+        append_to("worker@.container", "Instances=3\n");
+        EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+        EXPECT(0, "scale worker@.container=4");
+        EXPECT_TAGS("11 1111 1");
+
+        *shop_program(&shop, SHOP_WEB, 3) = crashes;
+        EXPECT(1, "apply --var=TAG=3 %s", site->folder);
+        EXPECT_TAGS("11 3333 3");
+        EXPECT(0, "apply --var=TAG=1 %s", site->folder);
+        EXPECT_SAID("changed, not run");
+        EXPECT_TAGS("11 1111 1");
+        ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][1], 1);
+        site_done(site);
+}
+END_TEST
+
+/* The later apply fails before it reaches the untried copy, or with it. */
+START_TEST(test_a_later_apply_inherits_untried_copies) {
+        static const ShopPart failing[] = { SHOP_MIGRATE, SHOP_WEB };
+
+        FOREACH_IN_ARRAY (const ShopPart, part, failing, ELEMENTSOF(failing)) {
+                set_up();
+                *shop_program(&shop, SHOP_WEB, 2) = hangs;
+                *shop_program(&shop, *part, 3) = crashes;
+                begin("apply --var=TAG=2", site->folder, SHOP_WEB, 2);
+                EXPECT(1, "apply --var=TAG=3 %s", site->folder);
+                EXPECT_EARLIER(1);
+                ck_assert_msg(begins_with(tags(), "11 "), "%s", tags());
+                expect_secret(1);
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_a_secret_returns_to_the_value_that_passed) {
+        Ctl first = { 0 };
+        char line[512];
+
+        set_up();
+        site_write_file(site, "second", "2");
+        site_write_file(site, "third", "3");
+        (void)snprintf(line, sizeof(line), "secret set --healthy-for=60 key %s", path_of("second"));
+        site_start(site, &first, "first:", line);
+        ck_assert(!ctl_wait(&first, 20 * 1000ULL));
+        ctl_done(&first);
+
+        *shop_program(&shop, SHOP_WEB, 1) = crashes;
+        begin("secret set key", path_of("third"), SHOP_WEB, 1);
+        while (shop.running[SHOP_WEB][0][shop_find(&shop, SHOP_WEB, 1)] > 0)
+                ck_assert(!ctl_wait(&earlier, 1));
+        shop_repair(&shop);
+        EXPECT_EARLIER(1);
+        expect_secret(1);
+        ck_assert_int_eq(shop_set_secret(&shop, 1), 0);
+        EXPECT_SAID("has this value already");
+        site_done(site);
+}
+END_TEST
+
+/* --- the owner --- */
+
+static unsigned n_children, n_writes_left;
+static Ctl *victim;
+
+/* Until its first change, each read of the child takes almost as long as a request may. */
+static void on_slow_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+        (void)body;
+        if (!streq(method, "GET") && !strstr(target, "/updates"))
+                ctl->latency_us = US_PER_MS;
+}
+
+static void slow_down(Site *unused, SiteChild *child, bool has_ended) {
+        (void)unused;
+        n_children += !has_ended;
+        child->ctl.latency_us = (uint64_t)1000 * US_PER_MS;
+        child->ctl.on_request = on_slow_request;
+}
+
+START_TEST(test_a_slow_plan_keeps_its_deployment) {
+        set_up();
+        site->on_child = slow_down;
+        EXPECT(0, "deploy --set=shop TAG=2");
+        ck_assert_uint_eq(n_children, 1);
+        site_done(site);
+}
+END_TEST
+
+static void fill_store_at_stop(Ctl *ctl, const char *method, const char *target, const char *body) {
+        (void)ctl;
+        (void)body;
+        memory_store_set_full(site->sim.rig.memory,
+                              streq(method, "PUT") && strstr(target, "/updates"));
+}
+
+START_TEST(test_scale_fails_if_it_cannot_stop_an_update) {
+        Ctl scale = { .on_request = fill_store_at_stop };
+
+        set_up();
+        *shop_program(&shop, SHOP_WEB, 2) = hangs;
+        begin("apply --var=TAG=2", site->folder, SHOP_WEB, 2);
+        site_start(site, &scale, "*", "scale worker@.container=3");
+        ck_assert_int_eq(shop_finish(&shop, &scale), 1);
+        EXPECT_SAID("Nothing was changed: cannot stop the update");
+        memory_store_set_full(site->sim.rig.memory, false);
+        ctl_done(&earlier);
+        site_done(site);
+}
+END_TEST
+
+static void count_write(Ctl *ctl, const char *method, const char *target, const char *body) {
+        (void)body;
+        if (!streq(method, "GET") && !strstr(target, "/wait") && !strstr(target, "/versions") &&
+            n_writes_left > 0 && --n_writes_left == 0)
+                victim = ctl;
+}
+
+static void count_writes(Site *unused, SiteChild *child, bool has_ended) {
+        (void)unused;
+        (void)has_ended;
+        child->ctl.on_request = count_write;
+}
+
+START_TEST(test_a_failing_deployment_loses_its_owner_after_each_write) {
+        for (unsigned n = 1; n_writes_left == 0; n++) {
+                set_up();
+                *shop_program(&shop, SHOP_WEB, 2) = crashes;
+                site->on_child = count_writes;
+                n_writes_left = n;
+                earlier = (Ctl){ 0 };
+                site_start(site, &earlier, "*", "deploy --set=shop TAG=2");
+                while (!victim && !ctl_wait(&earlier, 1))
+                        continue;
+                if (victim)
+                        ctl_kill(TAKE(victim));
+                EXPECT_EARLIER(1);
+                EXPECT_TAGS("11 11 1");
+                ck_assert_uint_eq(shop.n_begun[SHOP_WEB][2], 1);
+                ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][1] + shop.n_begun[SHOP_MIGRATE][2], 2);
+                EXPECT(0, "history --set=shop -o json");
+                ck_assert_msg(strstr(shop.output, "\"failed\"") &&
+                                      !strstr(shop.output, "interrupted"),
+                              "%u: %.3000s", n, shop.output);
+                site_done(site);
+        }
+}
+END_TEST
+
+int main(int argc, char **argv) {
+        const TTest *const tests[] = {
+                test_a_half_failed_apply_refuses_deployments,
+                test_no_deployment_skips_its_migration,
+                test_scale_and_secret_set_follow_a_deployment,
+                test_a_deployment_follows_starts_and_stops,
+                test_a_rollback_of_one_service_ends_the_whole_deployment,
+                test_a_set_keeps_its_last_update,
+                test_ci_returns_to_the_previous_values,
+                test_a_failed_deployment_keeps_an_admins_rollback,
+                test_a_failed_apply_returns_its_job,
+                test_a_later_apply_inherits_untried_copies,
+                test_a_secret_returns_to_the_value_that_passed,
+                test_a_slow_plan_keeps_its_deployment,
+                test_scale_fails_if_it_cannot_stop_an_update,
+                test_a_failing_deployment_loses_its_owner_after_each_write,
+        };
+
+        is_traced = argc > 1 && streq(argv[1], "trace");
+        return tests_run("sim deploy", tests, ELEMENTSOF(tests));
+}
