@@ -391,10 +391,17 @@ print(secure.makefile().read())"""
         self.assertEqual(entry.curl("https://safe.example.com/", "-d", "four").ok(), "4")
 
         entry.point("kv.example.com")
-        shutil.copy(entry.authority, self.door.root / "root/root.pem")
+        (self.door.root / "root/root.pem").write_text(entry.host("openssl", "x509", "-in", entry.authority).ok())
         etcdctl = "etcdctl", "--endpoints=https://kv.example.com:443", "--cacert=/root/root.pem", "--command-timeout=20s"
         wait_for(lambda: self.door.exec(*etcdctl, "put", "key", "value").rc == 0, what="a gRPC call is answered")
         self.assertIn("value", self.door.exec(*etcdctl, "watch", "--rev=1", "key", "--", "sh", "-c", "kill $PPID").out, "a stream in both directions")
+
+        entry.fleetctl("stop", "kv.service").ok()
+        self.door.exec("systemd-run", "--unit=held", "-p", "StandardOutput=file:/root/held", *etcdctl, "put", "key", "later").ok()
+        wait_for(lambda: "@fleet-entry-hold" in self.door.exec("ss", "-Hx", "state", "established").out, what="the call is held")
+        self.door.exec("systemctl", "reload", "entry.service").ok()
+        entry.fleetctl("start", "kv.service").ok()
+        wait_for(lambda: (self.door.root / "root/held").read_text().endswith("OK\n"), what="it is answered after a reload")
 
 
 class Connections(OwnCertificateTest):

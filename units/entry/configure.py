@@ -89,11 +89,12 @@ def main() -> None:
     usable = unpack_all(state, faults)
     write_lines("next-change", [str(find_next_change(usable))])
     write_lines("certificates", [str(make_default()), *list_certificates(usable)])  # the first serves all other names
-    replace_file(PROXY / "haproxy.cfg", print_config(state, digest, local, faults))
+    replace_file(PROXY / "next.cfg", print_config(state, digest, local, faults))
     report_faults(PROXY, faults)
     # Each certificate has been checked. Loading hundreds once more would double the time of a reload.
     write_lines("default-only", [str(make_default())])
-    run("env", f"ENTRY_CERTIFICATES={PROXY}/default-only", "haproxy", "-c", "-f", str(PROXY / "haproxy.cfg"))
+    run("env", f"ENTRY_CERTIFICATES={PROXY}/default-only", "haproxy", "-c", "-f", str(PROXY / "next.cfg"))
+    (PROXY / "next.cfg").rename(PROXY / "haproxy.cfg")
 
 
 if __name__ == "__main__":

@@ -80,7 +80,8 @@ def update_proxy() -> tuple[list[str], float]:
             run("systemctl", "reload", "--job-mode=fail", "entry.service")  # by default, it would cancel a stop
         except Failure:
             return ["HAProxy refuses its new configuration; see `fleetctl journal entry.service`", *proxy.find_silent_ports()], RETRY_S
-        time.sleep(max(0, began + RELOAD_S - time.monotonic()))
+        finally:
+            time.sleep(max(0, began + RELOAD_S - time.monotonic()))
     silent = proxy.find_silent_ports()
     unreachable = [f"it cannot reach {server.endpoint[0]} port {server.endpoint[1]}, an endpoint of {server.service}; "
                    "open that port for this machine in the firewalls between them" for server in proxy.list_servers() if server.is_failing and server.endpoint]
