@@ -331,11 +331,12 @@ int folder_read_with(const char *path, const StrList *files, const StrList *assi
         for (size_t n = strlen(trimmed); n > 1 && trimmed[n - 1] == '/'; n--)
                 trimmed[n - 1] = '\0';
 
-        /* tree_read() reports a fleet.set that is no regular file. */
+        /* tree_read() reports a missing folder, and a fleet.set that is no regular file. */
         set_path = source_join(trimmed, "fleet.set");
         if (stat(set_path, &status) < 0 || !S_ISREG(status.st_mode))
                 free(TAKE(set_path));
-        if (variables_read(set_path, files, assignments, ret_folder, &diag) < 0) {
+        if (stat(trimmed, &status) == 0 &&
+            variables_read(set_path, files, assignments, ret_folder, &diag) < 0) {
                 faults_add(ret_faults, "Cannot read the variables", "%s", diag.message);
                 return FOLDER_E_FAULTS;
         }
