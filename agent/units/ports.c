@@ -65,7 +65,7 @@ static AgentStep ports_filter(AgentUnit *unit, AgentStep step) {
 static void ports_report(const AgentUnit *unit, StateRecord *state) {
         if (!state->waits && *awaits_port(unit) &&
             unit->done_generation < unit->assignment.generation)
-                state->waits = "waits for another unit to give up its port";
+                state->waits = "waits for another unit to give up its port or container name";
 }
 
 const AgentFeature ports_feature = {

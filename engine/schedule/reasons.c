@@ -175,7 +175,7 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
         case MISFIT_PORT:
                 (void)ports_clash(&unit->requirements->ports, &misfit.other->requirements->ports,
                                   port);
-                APPENDF(out, "port %s is taken by %s", port, misfit.other->name);
+                APPENDF(out, "%s is taken by %s", port, misfit.other->name);
                 break;
         case MISFIT_REPLACED:
                 clause->has_names_last = true;
@@ -428,7 +428,7 @@ static void write_companion(Reason *reason, Text *out) {
                 if (peer != unit && peer->requirements &&
                     fit_keeps_off(reason->cluster, peer, unit) == MISFIT_PORT &&
                     ports_clash(&unit->requirements->ports, &peer->requirements->ports, port)) {
-                        APPENDF(out, "it must be on the machine of %s, which has port %s, too",
+                        APPENDF(out, "it must be on the machine of %s, which has %s, too",
                                 peer->name, port);
                         return;
                 }

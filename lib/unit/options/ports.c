@@ -21,6 +21,8 @@ enum {
         IPV6 = 1 << 1,
         TCP = 1 << 0, /* in the order of protocols[] */
         UDP = 1 << 1,
+        CONTAINER_NAME = 1 << 3,
+        POD_NAME = 1 << 4,
 };
 
 static const char protocols[][5] = { "tcp", "udp", "sctp" };
@@ -176,8 +178,28 @@ static int add_bound(Ports *ports, const UnitFile *file, const char *name) {
         return r;
 }
 
+static int add_name(Ports *ports, const UnitFile *file, const char *unit) {
+        const bool is_pod = unit_file_has_section(file, "Pod");
+        PortRange range = { .families = IPV4, .protocols = is_pod ? POD_NAME : CONTAINER_NAME };
+        _cleanup_(freep) char *pattern = NULL;
+        char hash[UNIT_HASH_BYTES];
+        QuadletName room;
+        int r = is_pod ? quadlet_get(file, "Pod", "PodName", &pattern)
+                       : quadlet_get(file, "Container", "ContainerName", &pattern);
+
+        if (r < 0 || !pattern)
+                return r;
+        free(TAKE(ports->name));
+        r = specifier_expand(pattern, unit ? quadlet_service(unit, &room) : NULL, &ports->name);
+        if (r < 0 || strpbrk(ports->name, "$%"))
+                return r;
+        unit_text_hash(ports->name, strlen(ports->name), hash);
+        memcpy(range.address, hash, sizeof(range.address));
+        return add_range(ports, &range);
+}
+
 int ports_read(Ports *ports, const UnitFile *file, const char *name) {
-        return add_bound(ports, file, name) ?: add_declared(ports, file, name);
+        return add_bound(ports, file, name) ?: add_declared(ports, file, name) ?: add_name(ports, file, name);
 }
 
 static bool is_loopback(const PortRange *range) {
@@ -285,11 +307,14 @@ int ports_find_published(const UnitFile *file, const char *name, EndpointPort *p
 
 void ports_done(Ports *ports) {
         free(ports->ranges);
+        free(ports->name);
         *ports = (Ports){ 0 };
 }
 
 bool ports_need_option(const UnitOption *option) {
-        return streq(option->section, "Socket") || is_published(option);
+        return streq(option->section, "Socket") || is_published(option) ||
+               unit_option_is(option, "Container", "ContainerName") ||
+               unit_option_is(option, "Pod", "PodName");
 }
 
 bool ports_come_from_socket(const Ports *ports, const char *name, const char *activated) {
@@ -308,9 +333,13 @@ bool ports_clash(const Ports *a, const Ports *b, char *ret_text) {
                 FOREACH_IN_ARRAY (const PortRange, y, b->ranges, b->n_ranges) {
                         if (!ranges_clash(x, y))
                                 continue;
-                        if (ret_text)
+                        if (ret_text && x->protocols >= CONTAINER_NAME)
+                                (void)snprintf(ret_text, PORTS_TEXT_BYTES, "%sName=%s",
+                                               x->protocols == POD_NAME ? "Pod" : "Container",
+                                               a->name);
+                        else if (ret_text)
                                 (void)snprintf(
-                                        ret_text, PORTS_TEXT_BYTES, "%u/%.4s",
+                                        ret_text, PORTS_TEXT_BYTES, "port %u/%.4s",
                                         x->first > y->first ? x->first : y->first,
                                         protocols[__builtin_ctz(x->protocols & y->protocols)]);
                         return true;

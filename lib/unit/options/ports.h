@@ -1,26 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The ports of its machine that a unit publishes, listens on, or names in Port=. */
+/* The ports of its machine that a unit publishes, listens on, or names in Port=.
+ *
+ * ContainerName= and PodName= count like a port: podman removes whatever else has the name. */
 
 #include <stdint.h>
 
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-file.h"
 
-enum { PORTS_TEXT_BYTES = 11 /* for "65535/sctp" */ };
+enum { PORTS_TEXT_BYTES = 96 /* for ports_clash(), which cuts a longer name */ };
 
-/* Consecutive ports. */
+/* Consecutive ports; or a name, as a protocol of its own with the name's hash as the address. */
 typedef struct PortRange {
         uint8_t address[16]; /* all zeros = any address of `families` */
         uint8_t families;    /* a bit each for IPv4 and IPv6 */
-        uint8_t protocols;   /* a bit each for TCP, UDP and SCTP */
+        uint8_t protocols;   /* a bit each for TCP, UDP, SCTP, and the two kinds of names */
         uint16_t first;
         uint16_t last;
 } PortRange;
 
 typedef struct Ports {
         PortRange *ranges; /* owned */
+        char *name;        /* owned: ContainerName= or PodName=, or NULL */
         uint32_t n_ranges;
         bool is_declared; /* some of the ranges come from Port= */
 } Ports;
@@ -49,5 +52,6 @@ bool ports_need_option(const UnitOption *option);
  * it have Port=? Then the two units do not clash, since that Port= names the socket's ports. */
 bool ports_come_from_socket(const Ports *ports, const char *name, const char *activated);
 
-/* Do the two have a port in common? If so, `ret_text` (may be NULL) names one: "80/tcp". */
+/* Do the two have a port in common? If so, `ret_text` (may be NULL) names one: "port 80/tcp",
+ * or "ContainerName=db". */
 bool ports_clash(const Ports *a, const Ports *b, char *ret_text);
