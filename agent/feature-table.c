@@ -24,6 +24,7 @@ const AgentFeature *const agent_features[] = {
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */
         &after_feature,        /* order/after.c: until systemd can keep the order of After= */
         &ports_feature,        /* units/ports.c: until its ports are free */
+        &data_check_feature,   /* units/data-check.c: until its data is there, and free */
         &unstarted_feature,    /* health/unstarted.c: while systemd hangs */
         &together_feature,     /* order/together.c: until units that arrived with it are loaded */
 
@@ -42,6 +43,7 @@ const AgentFeature *const agent_features[] = {
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */
         &provisional_feature, /* health/provisional.c: times the healthy period */
         &check_wait_feature,  /* health/check-wait.c: reports a wait for the health check */
+        &data_use_feature,    /* units/data-use.c: records that it has been active on its data */
 
         /* The lock feature clears AgentUnit.bar, so it comes after jobs and timers, which read it. */
         &lock_feature,         /* units/exclusive.c: takes and releases the lock */

@@ -42,6 +42,8 @@ agent = static_library('agent', [
     'restore/held-secrets.c',
     'restore/local-data.c',
     'units/announce.c',
+    'units/data-check.c',
+    'units/data-use.c',
     'units/dependencies.c',
     'units/differing.c',
     'units/exclusive.c',

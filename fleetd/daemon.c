@@ -231,6 +231,7 @@ static int daemon_make(Daemon *daemon) {
                 .files_directory = daemon->runtime->files_directory,
                 .quadlet_directory = daemon->runtime->quadlet_directory,
                 .checks_directory = daemon->runtime->checks_directory,
+                .data_directory = daemon->runtime->data_directory,
                 .bus_fd = -1,
         };
         int r;

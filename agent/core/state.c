@@ -207,6 +207,7 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->hash);
         digest = digest_string(digest, state->waits);
         digest = digest_string(digest, state->why);
+        digest = digest_string(digest, state->data_warning);
         digest = digest_string(digest, state->relations.needs);
         digest = digest_string(digest, state->relations.after);
         digest = digest_string(digest, state->relations.before);
@@ -250,7 +251,8 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         if (state->is_stopped)
                 host_adopt_stop(unit->agent->host, unit->name);
         free(TAKE(unit->why));
-        if (state->why && !begins_with(state->why, HEALTH_CHECK_REASON) &&
+        if (state->why && !state->is_data_missing &&
+            !begins_with(state->why, HEALTH_CHECK_REASON) &&
             !begins_with(state->why, ENDPOINT_REASON) && !begins_with(state->why, NAMES_REASON))
                 unit->why = strdup(state->why);
         unit->is_unprepared = state->facts.is_unprepared;

@@ -333,10 +333,17 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                 return;
         check_podman(findings, assignment->unit, doctor_file(view, assignment->record.file),
                      assignment->machine, "stays on");
+        if (state->data_warning)
+                findings_add(findings, name, NULL, "on machine %s %s", machine,
+                             state->data_warning);
         if (!assignment->has_state)
                 findings_add(
                         findings, name, "wait a moment, then look at journalctl -u fleet there",
                         "machine %s, to which it is scheduled, reports nothing of it", machine);
+        else if (state->is_data_missing && state->why)
+                findings_add(findings, name,
+                             "bring the data back on that machine; the unit then starts by itself",
+                             "on machine %s it %s", machine, state->why);
         else if (is_stopping_after_failure(assignment))
                 findings_add(
                         findings, name,

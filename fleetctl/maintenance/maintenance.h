@@ -42,6 +42,9 @@ int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, P
 /* Warn of units that differ from a restored store, on the chosen machines or, if none, on all. */
 void maintenance_warn_of_newer(Maintenance *maintenance);
 
+/* data.c: likewise, warn of units that can move and have data that their files do not declare. */
+void maintenance_warn_of_data(Maintenance *maintenance);
+
 /* What messages call the machine. */
 MachineName maintenance_name(const Maintenance *maintenance, const char *id);
 

@@ -65,3 +65,6 @@ void trace_begin(const Cli *cli);
 
 /* Call when the rollout is over: adds its units to the command's trace. */
 void trace_add(const Cli *cli, const Rollout *rollout);
+
+/* data-warnings.c: print the machines' warnings about the data of the units that were brought up. */
+void run_warn_of_data(const Run *run);

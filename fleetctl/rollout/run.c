@@ -449,6 +449,7 @@ static int conclude(Run *run) {
         run_send_verdicts(run, true);
         make_result(run, prunes && code == EXIT_OK);
 
+        run_warn_of_data(run);
         is_ok = rollout_has_succeeded(rollout, false);
         if (rollout->policy->words && !is_ok)
                 print_failure(run);

@@ -25,6 +25,7 @@
 #include "lib/unit/options/ports.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/options/undeclared-data.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -391,6 +392,7 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
         check_variables(file, ret_warnings);
         check_attached_program(file, ret_warnings);
         check_exclusive(name, file, ret_warnings);
+        must(undeclared_data_find(file, name, ret_warnings));
         check_empty_boolean(file, "Exclusive", ret_warnings);
         check_empty_boolean(file, "Global", ret_warnings);
         check_empty_boolean(file, "TryElsewhere", ret_warnings);

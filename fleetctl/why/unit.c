@@ -114,6 +114,8 @@ static void add_reported(Story *story) {
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));
         if (verdict->why && verdict->kind != STATE_WAITING)
                 lines_add(lines, "Cause", "%s", verdict->why);
+        if (state->data_warning && *state->data_warning)
+                lines_add(lines, "Warning", "%s", state->data_warning);
         if (state->is_stale)
                 lines_add(lines, "Cause",
                           "systemd there does not answer, so this is the last known state");

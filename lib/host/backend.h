@@ -9,6 +9,7 @@
  * backend only carries out operations that have begun.
  */
 
+#include "lib/host/files/data.h"
 #include "lib/host/host.h"
 
 typedef struct HostOp HostOp;
@@ -94,6 +95,11 @@ typedef struct HostVtable {
 
         /* See host_skip_starts(). May be NULL. */
         void (*skip_starts)(Host *host, const char *name, bool skips);
+
+        /* See host_expect_data(); and the text of a message of lib/host/files/data.h, or NULL. Both
+         * are NULL if the backend has no disks. */
+        int (*expect_data)(Host *host, const char *name, DataExpectation expected);
+        const char *(*data_message)(const Host *host, const char *name, const char *suffix);
 
         /* See host_guard_until() and host_guarded_until_us(). */
         int (*guard_until)(Host *host, uint64_t until_us);

@@ -27,6 +27,7 @@ static const struct {
         { "api.sock", offsetof(Runtime, socket_path) },
         { "guard", offsetof(Runtime, guard_path) },
         { "checks", offsetof(Runtime, checks_directory) },
+        { "data", offsetof(Runtime, data_directory) },
         { "quadlet", offsetof(Runtime, quadlet_directory) },
         { "names", offsetof(Runtime, names_directory) },
         { "files", offsetof(Runtime, files_directory) },

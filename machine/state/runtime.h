@@ -18,6 +18,7 @@ typedef struct Runtime {
         char *quadlet_directory; /* owned; the folder of Quadlet units */
         char *names_directory;   /* owned; the folder of the answers for the resolver */
         char *checks_directory;  /* owned; the folder of health checks */
+        char *data_directory;    /* owned; the folder of the checks of local data */
         int lock_fd;             /* owned; -1 = none */
 } Runtime;
 

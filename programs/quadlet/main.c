@@ -4,6 +4,7 @@
  * (lib/host/systemd/helper.c), and they exchange files (lib/host/files/generated.h).
  *
  *   prepare   generate the services of the unit and of its networks and volumes; pull its images
+ *   inspect   look for volumes in the image of a unit that an older version has prepared
  *   explain   find what podman said when the unit failed to start
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this
@@ -47,16 +48,28 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
         return task_pull(task, diag);
 }
 
-static int run(Task *task, bool prepares, Diag *diag) {
+static int inspect(Task *task, Diag *diag) {
+        _cleanup_(freep) char *sources = NULL;
+        int r = read_sources(task, &sources, diag);
+
+        if (r == 0)
+                task_inspect(task);
+        return r;
+}
+
+static int run(Task *task, const char *command, Diag *diag) {
         int lock_fd = open(task->quadlet_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
         char path[PATH_MAX];
 
         /* The lock is released when the process exits. */
         if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0)
                 return -errno;
-        if (prepares)
+        if (streq(command, "prepare"))
                 return prepare(task, lock_fd, diag);
+        if (streq(command, "inspect"))
+                return inspect(task, diag);
 
+        (void)volumes_report(task, NULL);
         r = file_remove_tree(task_join(task->quadlet_directory, ".", task->name, path));
         return r < 0 ? r : task_tidy(task, true);
 }
@@ -114,10 +127,10 @@ int main(int argc, char **argv) {
                                       argv[4], argv[2], strerror(-r));
                 return r < 0;
         }
-        if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "explain", "remove") ||
+        if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "inspect", "explain", "remove") ||
             unit_name_check(argv[2], NULL) < 0) {
                 (void)fputs(
-                        "Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
+                        "Usage, by fleetd: fleet-quadlet prepare|inspect|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
                         stderr);
                 return 2;
         }
@@ -128,8 +141,7 @@ int main(int argc, char **argv) {
                        .units_directory = argv[5],
                        .link_directory = argv[6],
                        .files_directory = argv[7] };
-        r = streq(argv[1], "explain") ? explain(&task)
-                                      : run(&task, streq(argv[1], "prepare"), &diag);
+        r = streq(argv[1], "explain") ? explain(&task) : run(&task, argv[1], &diag);
         if (r < 0)
                 report(&task, r, &diag);
         return r < 0;

@@ -32,6 +32,9 @@ static const struct {
         { "Variant", "--variant" },
 };
 
+static const char volumes_format[] =
+        "--format={{range $path, $_ := .Config.Volumes}}{{println $path}}{{end}}";
+
 /* A command being built. After an error nothing more is added. */
 typedef struct Command {
         const Task *task;
@@ -179,7 +182,8 @@ static bool has_policy(const Source *source, const char *policy) {
 /* Is a variable or specifier left in podman's arguments? */
 static bool needs_systemd(const StrList *words) {
         for (size_t i = words->n_items; i > 0 && !streq(words->items[i - 1], "podman"); i--)
-                if (strpbrk(words->items[i - 1], "$%"))
+                if (strpbrk(words->items[i - 1], "$%") &&
+                    !streq(words->items[i - 1], volumes_format))
                         return true;
         return false;
 }
@@ -191,19 +195,21 @@ static bool has_own_user(const UnitFile *file) {
                unit_file_is_true(file, "Service", "DynamicUser");
 }
 
-int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words) {
+int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words) {
         Command command = { task, source, source->section, ret_words, 0 };
         _cleanup_(strlist_done) StrList images = read_list(&command, command.section, "Image");
         const char *image = images.n_items > 0 ? images.items[images.n_items - 1] : NULL;
 
-        if (!image || quadlet_kind(image) == QUADLET_IMAGE || has_policy(source, "never") ||
-            has_own_user(source->file))
+        if (!image || quadlet_kind(image) == QUADLET_IMAGE ||
+            (!inspects && has_policy(source, "never")) || has_own_user(source->file))
                 return command.error;
 
         add_program(&command);
-        add(&command, NULL, exists ? "image" : "pull");
-        add(&command, NULL, exists ? "exists" : "--quiet");
-        if (!exists)
+        add(&command, NULL, inspects ? "image" : "pull");
+        add(&command, NULL, inspects ? "inspect" : "--quiet");
+        if (inspects)
+                add(&command, NULL, volumes_format);
+        else
                 add_settings(&command);
         add(&command, NULL, "--");
         add(&command, NULL, image);
@@ -244,32 +250,62 @@ static void check_login(const Task *task, const char *image, Diag *ret_hint) {
         }
 }
 
-/* Returns as podman_run(). */
-static int run(const Task *task, const Source *source, bool exists, Diag *diag) {
-        _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
-        _cleanup_(strlist_done) StrList words = { 0 };
+/* Returns as podman_run(); 0 for an empty command. */
+static int run(const StrList *words, int fd, Buf *out) {
         _cleanup_(freep) const char **argv = NULL;
-        Diag hint = { 0 };
-        char *error;
-        int r = pull_command(task, source, exists, &words);
 
-        if (r < 0 || words.n_items == 0)
-                return r;
-        argv = calloc(words.n_items + 1, sizeof(*argv));
+        if (words->n_items == 0)
+                return 0;
+        argv = calloc(words->n_items + 1, sizeof(*argv));
         if (!argv)
                 return -ENOMEM;
-        memcpy(argv, words.items, words.n_items * sizeof(*argv));
+        memcpy(argv, words->items, words->n_items * sizeof(*argv));
+        return podman_run(argv, fd, out);
+}
 
-        r = podman_run(argv, STDERR_FILENO, &said);
+/* Returns as podman_run(). */
+static int pull(const Task *task, const Source *source, Diag *diag) {
+        _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        _cleanup_(strlist_done) StrList words = { 0 };
+        Diag hint = { 0 };
+        char *error;
+        int r = pull_command(task, source, false, &words);
+
+        if (r < 0)
+                return r;
+        r = run(&words, STDERR_FILENO, &said);
         if (r <= 0)
                 return r;
         /* Skip the warnings about each attempt, which precede the error. */
         error = text_trim(strstr(said.data, "\nError: ") ?: said.data);
         task_mask(task, error, sizeof(diag->message));
-        if (!exists)
-                check_login(task, argv[words.n_items - 1], &hint);
-        return diag_set(diag, r, "cannot pull %s%s: %s", argv[words.n_items - 1],
+        check_login(task, words.items[words.n_items - 1], &hint);
+        return diag_set(diag, r, "cannot pull %s%s: %s", words.items[words.n_items - 1],
                         *hint.message ? hint.message : pull_advice(source), error);
+}
+
+/* Is this the source whose image the unit itself runs? */
+static bool has_own_image(const Task *task, const Source *source) {
+        return source == task->sources ||
+               (source->kind == QUADLET_IMAGE &&
+                quadlet_says(task->sources->file, "Container", "Image", source->name));
+}
+
+/* Returns as podman_run(), so 0 if the image is there. A warning that is lost delays no start. */
+static int inspect(const Task *task, const Source *source) {
+        _cleanup_(buf_done) Buf volumes = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = pull_command(task, source, true, &words) ?: run(&words, STDOUT_FILENO, &volumes);
+
+        if (r == 0 && has_own_image(task, source))
+                (void)volumes_report(task, volumes.data);
+        return r;
+}
+
+void task_inspect(const Task *task) {
+        for (size_t i = 0; i < task->n_sources; i++)
+                if (has_own_image(task, &task->sources[i]))
+                        (void)inspect(task, &task->sources[i]);
 }
 
 int task_pull(const Task *task, Diag *diag) {
@@ -280,8 +316,11 @@ int task_pull(const Task *task, Diag *diag) {
 
                 if (i > 0 && !source->is_installed_here)
                         continue;
-                if (has_policy(source, "always") || run(task, source, true, NULL) != 0)
-                        r = run(task, source, false, diag);
+                if (!has_policy(source, "always") && inspect(task, source) == 0)
+                        continue;
+                r = pull(task, source, diag);
+                if (r == 0)
+                        (void)inspect(task, source);
         }
         return r > 0 ? -EAGAIN : r;
 }

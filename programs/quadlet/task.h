@@ -94,12 +94,15 @@ int address_record(const char *path, const char *kind, const char *name, const c
 
 /* pull.c */
 
-/* Build the command that pulls a source's image or, with `exists`, checks whether it is present. It
+/* Build the command that pulls a source's image or, with `inspects`, lists its volumes. It
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
-int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words);
+int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
 
-/* Pull the images that are missing. */
+/* Pull the images that are missing, and call volumes_report() for the unit's own. */
 int task_pull(const Task *task, Diag *diag);
+
+/* Only call volumes_report(), if the image is there. */
+void task_inspect(const Task *task);
 
 /* secrets.c */
 
@@ -117,3 +120,11 @@ int task_own_secrets(const Task *task, Diag *diag);
 /* Remove the services of networks, volumes and images that no unit uses. If one was removed, remove
  * unused networks too. With `is_thorough` (the unit is gone), always do so, and delete its files. */
 int task_tidy(const Task *task, bool is_thorough);
+
+/* volumes.c. `paths` has a line for each VOLUME of the unit's image, and is modified. */
+
+/* Append a warning about the first few that the unit does not keep, if there are any. Pure. */
+int volumes_describe(const Task *task, char *paths, Buf *out);
+
+/* Leave that warning for fleetd, or remove it. `paths` may be NULL, for none. */
+int volumes_report(const Task *task, char *paths);

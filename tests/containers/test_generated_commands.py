@@ -30,7 +30,7 @@ SETTINGS = {"BindReadOnlyPaths", "EnvironmentFile", "FinalKillSignal", "LoadCred
 SERVICES = (
     r"fleet-check-.*",  # has the settings of its unit
     r"fleet-[0-9a-f]{7}-.*-(network|volume)",  # podman's, from a file of its own
-    r"fleet-after@.*|fleet-quadlet-.*",  # have nothing of the unit's environment
+    r"fleet-after@.*|fleet-data(-note)?@.*|fleet-quadlet-.*",  # have nothing of the unit's environment
     r"fleet-(dns|guard|health|names)",  # installed
 )
 

@@ -193,6 +193,7 @@ class QuadletLife(QuadletTest):
         host.exec("systemctl", "stop", "web.service").ok()
         podman(host, "network", "prune", "--force", "--filter=label=fleet.unit")
         self.assertNotIn("systemd-late", names(host, "network"))
+        wait_for(lambda: host.show("fleet-data-note@web.service", "ActiveState") == "inactive", what="the volume is known to have no data")
         podman(host, "volume", "rm", "systemd-late")
         host.exec("systemctl", "start", "web.service").ok()
         self.assertEqual(podman(host, "volume", "inspect", "--format={{.Labels.a}}", "systemd-late").strip(), "b")

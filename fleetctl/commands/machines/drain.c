@@ -36,6 +36,7 @@ static int run_drain(Cli *cli) {
                 return code;
 
         maintenance_warn_of_newer(&maintenance);
+        maintenance_warn_of_data(&maintenance);
         for (size_t i = 0; i < maintenance.chosen.n_items; i++) {
                 const OperationSpec operation = drain_of(&maintenance, i);
                 int r = operations_request(&maintenance.operations, &operation, &maintenance.diag);
@@ -165,6 +166,7 @@ static int run_rebalance(Cli *cli) {
                 return code;
 
         maintenance_warn_of_newer(&maintenance);
+        maintenance_warn_of_data(&maintenance);
         r = cli->options.automatic ? set_automatic(&maintenance) : rebalance(&maintenance);
         return r < 0 ? maintenance_fail(&maintenance, "rebalancing", NULL, r) : EXIT_OK;
 }

@@ -83,6 +83,7 @@ static int reboot_all(Maintenance *maintenance) {
                                                           maintenance->chosen.items[i]) };
 
         maintenance_warn_of_newer(maintenance);
+        maintenance_warn_of_data(maintenance);
         code = ask_all(maintenance, turns, n_turns);
         if (code == EXIT_OK)
                 code = take_turns(maintenance, turns, n_turns);

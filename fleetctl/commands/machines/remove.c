@@ -314,6 +314,7 @@ static int drain(Remove *self) {
         if (r < 0)
                 return r;
         maintenance_warn_of_newer(maintenance);
+        maintenance_warn_of_data(maintenance);
         text_print_line(stdout, "Machine %s is being drained", self->name);
         r = take_out_if_down(self) ?: read_removal(self);
         if (r < 0 || !self->removal.is_member)

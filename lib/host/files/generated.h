@@ -18,6 +18,9 @@ static const char generated_service[] = "service";
 static const char generated_refusal[] = "refusal";
 static const char generated_delay[] = "delay";
 
+/* From fleet-quadlet, empty: it has looked for volumes in the image (lib/host/files/data.h). */
+static const char generated_inspected[] = "inspected";
+
 /* From fleet-quadlet, after a start has failed: podman's error line as plain text, or nothing. */
 static const char generated_error[] = "error";
 

@@ -167,13 +167,17 @@ bool systemd_is_held(const Host *base, const char *name) {
 
 static void hold_begin(HostSystemd *host, Hold *hold) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        char description[sizeof(hold_description) + UNIT_NAME_MAX_BYTES];
+        char description[sizeof(hold_description) + UNIT_NAME_MAX_BYTES], room[PATH_MAX];
+        const char *checker = systemd_data_checker(host, hold->node.key, room);
         int r;
 
         (void)snprintf(description, sizeof(description), "%s%s", hold_description, hold->node.key);
         r = barrier_open(host, &for_hold, description, &hold->barrier, &call);
         if (r >= 0)
                 r = sd_bus_message_append_basic(call, 's', hold->node.key);
+        /* In an update, the data that counts is that of the new file. */
+        if (r >= 0 && checker)
+                r = sd_bus_message_append_basic(call, 's', checker);
         send_or_disconnect(host, call, barrier_close(call, r));
 }
 

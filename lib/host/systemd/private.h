@@ -20,6 +20,7 @@
  *                files.c     unit files changed by others
  *                facts.c     how runs have ended, and when timers fire
  *                checks.c    health checks
+ *                data.c      the check of local data
  *                names.c     the names of units, and keeping their resolver running
  *                after.c     After= a unit whose check systemd does not wait for
  *                barrier.c   delaying starts and stops that systemd has a job for
@@ -61,6 +62,7 @@ enum {
 typedef struct HostSystemd HostSystemd;
 typedef struct SystemdBatch SystemdBatch;
 typedef struct SystemdChecks SystemdChecks;
+typedef struct SystemdData SystemdData;
 typedef struct SystemdOp SystemdOp;
 typedef struct SystemdReading SystemdReading;
 
@@ -203,6 +205,8 @@ struct HostSystemd {
         const char *guard_path;        /* owned; or NULL */
         const char *checks_directory;  /* owned; or NULL */
         SystemdChecks *checks;         /* owned; NULL while no unit has a health check */
+        const char *data_directory;    /* owned; or NULL */
+        SystemdData *data;             /* owned; NULL until a unit has local data or an image */
         char address[ADDRESS_BYTES];   /* this machine's, for health checks; may be empty */
         bool use_user_manager;
         bool has_names; /* see HostSystemdOptions */

@@ -169,6 +169,34 @@ const char *systemd_checks_reason(const Host *base, const char *name);
 /* Stop following the results, and free the state of all checks. */
 void systemd_checks_clear(HostSystemd *host);
 
+/* data.c. Names are those of services. */
+
+/* Give the check to the units of an older daemon, and follow the messages. Returns 0 or -ENOMEM. */
+int systemd_data_adopt(HostSystemd *host);
+
+/* Have fleet-quadlet look at the images of the containers that an older daemon has prepared. */
+void systemd_data_inspect_images(HostSystemd *host);
+
+/* Begin to follow the messages of lib/host/files/data.h, if not done yet. Returns 0 or -ENOMEM. */
+int systemd_data_follow(HostSystemd *host);
+
+/* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns
+ * 0 or a negative errno. */
+int systemd_data_bind(HostSystemd *host, const char *name, const char *text);
+
+/* The unit may have got data without a start: have its folders noted, if it has a check. */
+void systemd_data_note(HostSystemd *host, const char *name);
+
+/* The name of the service that checks the unit's data, in `room`; NULL if it has no check. */
+const char *systemd_data_checker(const HostSystemd *host, const char *name, char room[PATH_MAX]);
+
+/* See HostVtable. */
+int systemd_data_expect(Host *base, const char *name, DataExpectation expected);
+const char *systemd_data_message(const Host *base, const char *name, const char *suffix);
+
+/* Stop following the messages, and free them. */
+void systemd_data_clear(HostSystemd *host);
+
 /* names.c */
 
 /* The unit of the resolver. */

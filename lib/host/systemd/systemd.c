@@ -60,6 +60,8 @@ static void connection_ready(HostSystemd *host) {
                 FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                         host_entry_changed(&host->base, entry);
         systemd_names_connect(host);
+        if (!host->is_adopted)
+                systemd_data_inspect_images(host);
         systemd_relations_renew_all(host);
         host->is_adopted = true;
         host_set_ready(&host->base, true, NULL);
@@ -350,6 +352,8 @@ static int host_systemd_start(Host *base) {
                 r = systemd_quadlet_adopt(host);
         if (r == 0)
                 r = systemd_checks_adopt(host);
+        if (r == 0)
+                r = systemd_data_adopt(host);
         if (r < 0)
                 return r;
 
@@ -431,6 +435,7 @@ static void host_systemd_close(Host *base) {
         timer_clear(&host->retry);
         directory_watch_stop(&host->files);
         systemd_checks_clear(host);
+        systemd_data_clear(host);
         systemd_names_clear(host);
         connection_drop(host);
         FOREACH_IN_MAP (SystemdUnit, unit, &base->units, base.unit.node)
@@ -449,6 +454,7 @@ static void host_systemd_free(Host *base) {
         free(host->link_directory);
         free_text(host->guard_path);
         free_text(host->checks_directory);
+        free_text(host->data_directory);
         free_text(host->quadlet_directory);
         free_text(host->files_directory);
         free(host);
@@ -486,6 +492,8 @@ static const HostVtable host_systemd_vtable = {
         .is_held = systemd_is_held,
         .release_hold = systemd_release,
         .skip_starts = systemd_outcome_skip,
+        .expect_data = systemd_data_expect,
+        .data_message = systemd_data_message,
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
         .address = systemd_names_address,
@@ -545,6 +553,8 @@ int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *opti
                 r = text_copy(options->guard_path, &host->guard_path);
         if (r >= 0)
                 r = text_copy(options->checks_directory, &host->checks_directory);
+        if (r >= 0)
+                r = text_copy(options->data_directory, &host->data_directory);
         if (r >= 0)
                 r = text_copy(options->files_directory, &host->files_directory);
         if (r >= 0)

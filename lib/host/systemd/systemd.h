@@ -18,6 +18,8 @@ typedef struct HostSystemdOptions {
         const char *quadlet_directory;
         /* For HealthCheck= (lib/host/files/check.h); NULL = units that have it cannot be loaded. */
         const char *checks_directory;
+        /* For local data (lib/host/files/data.h); NULL = it is not checked. */
+        const char *data_directory;
         int bus_fd; /* for tests: a socket to a service manager, which the host then owns; or -1 */
 } HostSystemdOptions;
 

@@ -117,7 +117,9 @@ typedef struct UnitState {
         bool is_differing;   /* our addition ("differs"): as in StateRecord */
         bool is_stale;       /* our addition ("stale"): as in StateRecord */
         bool is_stopped;     /* our addition ("stopped"): as in StateRecord */
-        HeldSecrets secrets; /* our additions ("secrets", "secretsAt"): as in StateRecord */
+        /* our addition ("dataWarning"): as in StateRecord */
+        const char *data_warning;
+        HeldSecrets secrets;     /* our additions ("secrets", "secretsAt"): as in StateRecord */
         UnitRelations relations; /* our additions ("needs", "after", "before") */
         UnitFacts facts;         /* our additions, if asked for */
 } UnitState;

@@ -26,6 +26,7 @@ static const Field state_fields[] = {
         { "after", MEMBER(UnitState, relations.after) },
         { "before", MEMBER(UnitState, relations.before) },
         { "needs", MEMBER(UnitState, relations.needs) },
+        { "dataWarning", MEMBER(UnitState, data_warning) },
         { "differs", MEMBER(UnitState, is_differing) },
         { "secrets", MEMBER(UnitState, secrets.pins) },
         { "secretsAt", MEMBER(UnitState, secrets.at_s) },

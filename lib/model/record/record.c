@@ -148,6 +148,8 @@ static const Field state_fields[] = {
         { "active", MEMBER(StateRecord, active), FIELD_NOT_NULL },
         { "after", MEMBER(StateRecord, relations.after) },
         { "before", MEMBER(StateRecord, relations.before) },
+        { "dataMissing", MEMBER(StateRecord, is_data_missing) },
+        { "dataWarning", MEMBER(StateRecord, data_warning) },
         { "differs", MEMBER(StateRecord, is_differing) },
         { "endpoint", MEMBER(StateRecord, endpoint) },
         { "fell", MEMBER(StateRecord, fell) },

@@ -112,8 +112,7 @@ typedef struct StateRecord {
         const char *sub;            /* SubState, e.g. "running"; once decoded, not NULL */
         char hash[UNIT_HASH_BYTES]; /* of the unit file there; empty if not installed */
         JobState state;      /* loaded, launched (start requested), or inactive (the load failed) */
-        uint64_t generation; /* of the last completed request, successful or not; smaller than the
-                                assignment's while the agent still works on it */
+        uint64_t generation; /* of the last request that has ended, successfully or not */
         const char *waits;   /* what the request waits for on that machine, or NULL */
         const char *why;     /* why the request failed (e.g. systemd's error), or NULL */
         bool is_stuck;       /* it must leave the machine, but cannot be stopped; see `why` */
@@ -121,8 +120,9 @@ typedef struct StateRecord {
         bool is_differing;   /* it runs newer content than the restored store has */
         bool is_stale;       /* its systemd does not answer: this is the last known state */
         bool is_stopped;     /* it is launched, but was stopped by hand or with another unit */
-        /* How the unit stopped unexpectedly since the last request, even if it is up again; or NULL. */
-        const char *fell;
+        bool is_data_missing;     /* its start waits for its local data; `why` says for which */
+        const char *data_warning; /* data that it began without, or loses at a restart; or NULL */
+        const char *fell; /* how it went down unasked since the last request, even if up; or NULL */
         uint64_t endpoint;   /* endpoint_record_digest() of its endpoint; 0 = it has none */
         HeldSecrets secrets; /* only with `is_differing` */
         UnitRelations relations;

@@ -30,7 +30,7 @@ static const char *find_flag(const char *list, const char *word, const char *end
         return list + strlen(word);
 }
 
-static bool is_read_only(const char *flags) {
+bool unit_mount_is_read_only(const char *flags) {
         /* "O" is an overlay mount, whose changes podman discards. */
         static const char words[][16] = { "ro", "ro=true", "readonly", "readonly=true", "O" };
 
@@ -49,7 +49,7 @@ static bool source_holds_data(const char *source, const char *flags) {
         for (size_t i = 0; i < ELEMENTSOF(passing); i++)
                 if (begins_with_word(source, passing[i], "/:,"))
                         return false;
-        return source[0] != '/' || !is_read_only(flags);
+        return source[0] != '/' || !unit_mount_is_read_only(flags);
 }
 
 /* [SOURCE:]TARGET[:FLAGS]. A volume without a source is removed with its container. */
@@ -319,9 +319,10 @@ DataKind unit_data_kind(const char *name, const char **ret_rest) {
 
 int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume) {
         _cleanup_(freep) char *given = NULL;
+        const char *usual = unit_name_is_instance(unit) ? "systemd-%p_%i" : "systemd-%N";
 
         return quadlet_get(file, "Volume", "VolumeName", &given)
-                       ?: specifier_expand(given ?: "systemd-%N", unit, ret_volume);
+                       ?: specifier_expand(given ?: usual, unit, ret_volume);
 }
 
 /* The part of the name below /var/lib, or NULL. */

@@ -60,6 +60,9 @@ bool unit_data_is_declared(const UnitFile *file);
 /* Does the file have Data=shared or Data=disposable? */
 bool unit_data_is_waived(const UnitFile *file);
 
+/* Do the options of a mount, as in "ro,z", keep the container from changing its source? */
+bool unit_mount_is_read_only(const char *flags);
+
 /* Check the value of Data=, or those of DataPath=. Return 0, or -EINVAL with a message. */
 int unit_data_check(const UnitFile *file, Diag *diag);
 int unit_data_check_paths(const UnitFile *file, Diag *diag);

@@ -9,6 +9,8 @@
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
+#define HASH "8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7"
+
 static UnitFile *parse(const char *text) {
         UnitFile *file = NULL;
 
@@ -96,6 +98,20 @@ START_TEST(test_warnings) {
                 { "a.container",
                   "[Container]\nImage=a:1.build\nExec=date +%%h %\nVolume=%t/a:/a\n" },
                 { "a.service", "[Service]\nExecStart=%h/a\n" },
+                { "a.service", "[Service]\nStateDirectory=a\n", "add Data=local" },
+                { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nData=shared\n" },
+                { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nDataPath=/srv/a\n" },
+                { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nGlobal=true\n" },
+                { "a@.container", "[Container]\nVolume=/var/db\n",
+                  "write Volume=a-var-db-%i:/var/db," },
+                { "a.container", "[Container]\nVolume=/db\n[X-Fleet]\nData=disposable\n" },
+                { "a.container", "[Container]\nMount=type=volume,dst=/db\n", "has no source" },
+                { "a.pod", "[Pod]\nVolume=./up:/up:z\n[X-Fleet]\nFile=up/a " HASH "\n",
+                  "./up writable" },
+                { "a.pod", "[Pod]\nVolume=./up:/up:z,ro\n[X-Fleet]\nFile=up/a " HASH "\n" },
+                { "a.container",
+                  "[Container]\nMount=type=bind,src=./up,dst=/up\n[X-Fleet]\nFile=up/a " HASH "\n",
+                  "./up writable" },
                 { "a.socket", "[Socket]\nListenStream=[::1]:80\n[X-Fleet]\nPort=80\n",
                   "ListenStream=" },
                 { "a.socket", "[Socket]\nListenStream=[::1]:80\nListenStream=10.0.0.1:80\n[X-Fleet]"

@@ -67,6 +67,9 @@ test('fleetd bodies', import('python').find_installation('python3'),
 test('fleetd api_listen', import('python').find_installation('python3'),
   args: [files('test_api_listen.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: ['unit', 'slow'], timeout: 240)
 
+test('fleetd data', import('python').find_installation('python3'),
+  args: [files('test_data.py'), data_program], depends: data_program, suite: ['unit', 'slow'], timeout: 120)
+
 test('fleetd guard', import('python').find_installation('python3'),
   args: [files('test_guard.py'), guard], depends: guard, suite: ['unit', 'slow'])
 

@@ -59,6 +59,41 @@ START_TEST(test_pull_commands) {
 }
 END_TEST
 
+START_TEST(test_volumes_of_an_image_that_are_not_kept) {
+        static const struct {
+                const char *container, *pod;
+                bool warns;
+        } rows[] = {
+                { "Volume=a:/var", "", true },
+                { "Volume=a:/var/db/17", "", true },
+                { "Volume=/var/db:/other", "", true },
+                { "Volume=a:/var/db\nVolume=", "", true },
+                { "Volume=a:/var/db/:Z", "", false },
+                { "Volume=/var/db:/var/db", "", false },
+                { "Mount=type=volume,dst=/var/db,src=a", "", false },
+                { "Tmpfs=/var/db", "", false },
+                { "PodmanArgs=-v a:/var/db -t", "", false },
+                { "Pod=p.pod", "Volume=a:/var/db", false },
+                { "[X-Fleet]\nData=disposable", "", false },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(buf_done) Buf sources = buf_make(1024), text = buf_make(1024);
+                _cleanup_(task_done) Task task = { 0 };
+                char paths[] = "/var/db/\n\n";
+
+                ck_assert_int_eq(buf_printf(&sources,
+                                            "a.container%c[Container]\n%s\n%cp.pod%c[Pod]\n%s\n%c",
+                                            0, rows[i].container, 0, 0, rows[i].pod, 0),
+                                 0);
+                ck_assert_int_eq(task_parse(&task, sources.data, sources.n_bytes, NULL), 0);
+                ck_assert_int_eq(volumes_describe(&task, paths, &text), 0);
+                ck_assert_msg((text.n_bytes > 0) == rows[i].warns, "%s", rows[i].container);
+                ck_assert(!rows[i].warns || strstr(text.data, "add Volume=a-var-db:/var/db to"));
+        }
+}
+END_TEST
+
 START_TEST(test_dependencies_get_their_names_on_the_machine) {
         static const char sources[] =
                 "a.container\0[Unit]\nAfter=b.container n-network.service c.target\n\0n.network\0";
@@ -182,6 +217,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_pull_commands,
+                                       test_volumes_of_an_image_that_are_not_kept,
                                        test_the_address_is_that_in_the_first_network,
                                        test_an_instance_gets_a_name_that_every_podman_takes,
                                        test_dependencies_get_their_names_on_the_machine,

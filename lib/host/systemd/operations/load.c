@@ -82,6 +82,8 @@ static void load_done(SystemdOp *op) {
 
         if (unit && !systemd_unit_is_down(&unit->base.unit))
                 systemd_relations_renew(systemd_of_op(op), unit->base.unit.name);
+        if (unit && streq(unit->base.unit.active, "active"))
+                systemd_data_note(systemd_of_op(op), unit->base.unit.name);
         systemd_reload_unit_close(op);
         attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
         secret_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base),
@@ -136,6 +138,8 @@ static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
                 r = guard_bind(directory, name, file);
         if (r >= 0)
                 r = systemd_checks_bind(host, name, text);
+        if (r >= 0)
+                r = systemd_data_bind(host, name, text);
         if (r >= 0)
                 r = systemd_after_bind(host, name, file);
         if (r >= 0)

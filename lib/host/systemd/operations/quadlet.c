@@ -99,7 +99,7 @@ void systemd_prepare_begin(SystemdOp *op) {
 
         if (!host->quadlet_directory || !host->link_directory || !host->files_directory)
                 host_op_end(&op->base, HOST_E_LOAD, "Quadlet files need a runtime directory");
-        else if (!host_origin_get(&host->base, op->base.origin))
+        else if (systemd_data_follow(host) < 0 || !host_origin_get(&host->base, op->base.origin))
                 host_op_end(&op->base, -ENOMEM, "out of memory");
         else
                 systemd_helper_stop(op, prepare_run);

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/host/data.h"
+
+#include "lib/host/backend.h"
+#include "lib/unit/quadlet.h"
+
+int host_expect_data(Host *host, const char *name, DataExpectation expected) {
+        QuadletName room;
+
+        if (!host->vtable->expect_data)
+                return 0;
+        return host->vtable->expect_data(host, quadlet_service(name, &room), expected);
+}
+
+static const char *message_of(const Host *host, const char *name, const char *suffix) {
+        QuadletName room;
+
+        if (!host->vtable->data_message)
+                return NULL;
+        return host->vtable->data_message(host, quadlet_service(name, &room), suffix);
+}
+
+const char *host_missing_data(const Host *host, const char *name) {
+        return message_of(host, name, data_file_missing);
+}
+
+const char *host_data_warning(const Host *host, const char *name) {
+        return message_of(host, name, data_file_image) ?: message_of(host, name, data_file_empty);
+}

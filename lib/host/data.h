@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The host's part in looking after the data of units. A backend without disks checks nothing. */
+
+#include "lib/host/files/data.h"
+#include "lib/host/host.h"
+
+/* Say what the cluster knows of the unit's data; the unit need not be loaded yet. From then on each
+ * start, whoever requests it, waits while data is missing. It also applies to a start that waits
+ * already, and outlasts this daemon. An ID of 0 ends that. Returns 0 or a negative errno. */
+int host_expect_data(Host *host, const char *name, DataExpectation expected);
+
+/* Which data the unit's start waits for, and what to do; or NULL. When this changes, the unit is
+ * reported. Borrowed until control returns to the loop. */
+const char *host_missing_data(const Host *host, const char *name);
+
+/* Likewise, which data the unit has begun without, or loses at each restart. */
+const char *host_data_warning(const Host *host, const char *name);

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What fleetd exchanges with fleet-data and fleet-quadlet about the data of units. Each file is in the
+ * folder "data" of the runtime directory, and is named after the service: db.service.missing. */
+
+#include <limits.h>
+#include <stdint.h>
+
+#include "lib/model/record/data.h"
+
+/* Written by fleetd: a DataExpectation. Without this file, nothing is checked. */
+static const char data_file_expected[] = ".expected";
+
+/* Messages for people. From fleet-data: why the start waits; that the unit was let start empty. From
+ * fleet-quadlet: which volumes of its image the unit does not keep. */
+static const char data_file_missing[] = ".missing";
+static const char data_file_empty[] = ".empty";
+static const char data_file_image[] = ".image";
+
+/* What the cluster knows of a unit's data; as in its assignment. */
+typedef struct DataExpectation {
+        uint32_t id; /* 0 = it has no local data */
+        DataUse use;
+} DataExpectation;
+
+/* Write the path of a file to `room`, and return it. A path that is too long becomes "". */
+const char *data_file_path(const char *directory, const char *service, const char *suffix,
+                           char room[PATH_MAX]);
+
+/* Write a file unless it has this text, or remove it if `text` is NULL. Returns 0 or a negative errno.
+ */
+int data_file_set(const char *directory, const char *service, const char *suffix, const char *text);
+
+/* Write the expectation, or remove it if its ID is 0. Returns 0 or a negative errno. */
+int data_expectation_write(const char *directory, const char *service, DataExpectation expected);
+
+/* Read the expectation; its ID is 0 if there is none. Returns 0 or a negative errno. */
+int data_expectation_read(const char *directory, const char *service,
+                          DataExpectation *ret_expected);

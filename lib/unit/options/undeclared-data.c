@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/unit/options/undeclared-data.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include "lib/base/text.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/quadlet.h"
+
+bool unit_data_is_disposable(const UnitFile *file) {
+        return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "disposable");
+}
+
+const char *undeclared_volume_line(const char *name, const char *target,
+                                   char room[VOLUME_LINE_BYTES]) {
+        const char *at = strchr(name, '@'), *end = at ?: strrchr(name, '.');
+        char volume[VOLUME_LINE_BYTES / 3];
+
+        (void)snprintf(volume, sizeof(volume), "%.*s%s", (int)(end - name), name, target);
+        for (char *c = volume; *c; c++)
+                if (!isalnum((unsigned char)*c))
+                        *c = '-';
+        (void)snprintf(room, VOLUME_LINE_BYTES, "Volume=%s%s:%.112s", volume, at ? "-%i" : "",
+                       target);
+        return room;
+}
+
+__attribute__((format(printf, 2, 3))) static int warn(StrList *warnings, const char *format, ...) {
+        _cleanup_(freep) char *text = NULL;
+        va_list args;
+
+        va_start(args, format);
+        text = text_vformat(format, args);
+        va_end(args);
+        return text ? strlist_add(warnings, text) : -ENOMEM;
+}
+
+static int check_unnamed(const UnitOption *option, const char *name, StrList *warnings) {
+        const char *value = option->value;
+        char line[VOLUME_LINE_BYTES];
+
+        if (streq(option->name, "Volume") && *value == '/' && !strchr(value, ':'))
+                return warn(
+                        warnings,
+                        "Volume=%s has no source, so each restart deletes it: write %s, or add Data=disposable to [X-Fleet]",
+                        value, undeclared_volume_line(name, value, line));
+        if (streq(option->name, "Mount") && strstr(value, "type=volume") &&
+            !strstr(value, "source=") && !strstr(value, "src="))
+                return warn(
+                        warnings,
+                        "Mount=%s has no source, so each restart deletes it: add source=NAME, or Data=disposable to [X-Fleet]",
+                        value);
+        return 0;
+}
+
+/* Returns 1 if the source of a mount is an attached file or folder, 0 if not, or -ENOMEM. */
+static int is_attached(const UnitFile *file, const char *path) {
+        _cleanup_(freep) char *name = NULL;
+
+        if (begins_with(path, "/run/fleet/files/") || begins_with(path, "%t/fleet/files/"))
+                return 1;
+        if (strchr("/%$", *path))
+                return 0;
+        name = strdup(path);
+        if (!name)
+                return -ENOMEM;
+        attached_path_to_name(name);
+        return attached_find(file, &(const char *){ name }) != NULL;
+}
+
+static int check_attached(const UnitFile *file, const UnitOption *option, StrList *warnings) {
+        _cleanup_(freep) char *value = strdup(option->value);
+        const char *colon = streq(option->name, "Volume") ? strrchr(option->value, ':') : NULL;
+        char *rest = value;
+        const char *path;
+        int r;
+
+        if (!value)
+                return -ENOMEM;
+        path = attached_cut_path(option->name, &rest);
+        if (!path || unit_mount_is_read_only(colon ? colon + 1 : option->value))
+                return 0;
+        r = is_attached(file, path);
+        if (r <= 0)
+                return r;
+        return warn(
+                warnings,
+                "%s= mounts the attached %s writable, but an update or a move deletes what is written there: add the option ro, use a named volume, or add Data=disposable to [X-Fleet]",
+                option->name, path);
+}
+
+static int check_state_directory(const UnitFile *file, const char *name, StrList *warnings) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        int r;
+
+        if (!unit_file_get_last(file, "Service", "StateDirectory") ||
+            unit_file_get_last(file, "X-Fleet", "Data") || unit_data_is_local(file))
+                return 0;
+        r = requirements_new(&requirements, file, name);
+        if (r < 0 || requirements->global)
+                return r;
+        return strlist_add(
+                warnings,
+                "StateDirectory= stays behind when the unit moves, and it starts empty: add Data=local to [X-Fleet], or Data=disposable");
+}
+
+int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings) {
+        static const char keys[][8] = { "Volume", "Mount" };
+        const char *section = quadlet_section(quadlet_kind(name));
+        int r = 0;
+
+        if (unit_data_is_disposable(file))
+                return 0;
+        for (size_t i = 0; *section && i < ELEMENTSOF(keys); i++)
+                FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
+                        r = r ?: check_unnamed(option, name, warnings) ?: check_attached(file, option, warnings);
+        return r ?: check_state_directory(file, name, warnings);
+}

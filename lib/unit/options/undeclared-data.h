@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Data that a unit seems to write, but that fleet will not keep for it. These are only warnings: making
+ * such data local would end the failover of existing units. Pure. */
+
+#include "lib/base/collections/strlist.h"
+#include "lib/unit/unit-file.h"
+
+enum { VOLUME_LINE_BYTES = 192 /* room for undeclared_volume_line(), which cuts a longer line */ };
+
+/* Does the file have Data=disposable, which silences all of these warnings? */
+bool unit_data_is_disposable(const UnitFile *file);
+
+/* Append a warning for each volume without a source, each attached path that is mounted writable, and
+ * StateDirectory= without Data=. Returns 0 or -ENOMEM. */
+int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings);
+
+/* Write the line that gives the container `name` a named volume at `target`, and return it:
+ * "Volume=db-data:/data". */
+const char *undeclared_volume_line(const char *name, const char *target,
+                                   char room[VOLUME_LINE_BYTES]);

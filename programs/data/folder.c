@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/data/folder.h"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
+
+enum { DEPTH_MAX = 64, NANOSECONDS_PER_S = 1000000000 };
+
+/* What a walk looks for: any file, or only one that has changed near a time. */
+typedef struct Search {
+        unsigned span_s; /* 0 = any file */
+        int64_t now_s;
+} Search;
+
+static bool matches(const Search *search, const struct stat *st) {
+        if (search->span_s == 0)
+                return !S_ISDIR(st->st_mode);
+        /* Files from the future, after the clock was set back, must not count for ever. */
+        return llabs(search->now_s - st->st_ctime) <= search->span_s;
+}
+
+static DIR *open_folder(int parent, const char *name, int flags) {
+        const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | flags);
+        DIR *stream = fd < 0 ? NULL : fdopendir(fd);
+
+        if (fd >= 0 && !stream)
+                (void)close(fd);
+        return stream;
+}
+
+/* Returns 1 if anything in the tree matches, 0 if not, or a negative errno if its top is unreadable. */
+static int find(const char *path, const Search *search) {
+        DIR *streams[DEPTH_MAX] = { open_folder(AT_FDCWD, path, 0) };
+        bool is_found = false;
+        size_t depth = 1;
+
+        if (!streams[0])
+                return -errno;
+        while (depth > 0) {
+                DIR *stream = streams[depth - 1];
+                const struct dirent *item = is_found ? NULL : readdir(stream);
+                struct stat st;
+
+                if (!item) {
+                        (void)closedir(streams[--depth]);
+                        continue;
+                }
+                if (STREQ_ANY(item->d_name, ".", "..") ||
+                    fstatat(dirfd(stream), item->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+                        continue;
+                is_found = matches(search, &st);
+                if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX) {
+                        streams[depth] = open_folder(dirfd(stream), item->d_name, O_NOFOLLOW);
+                        depth += streams[depth] != NULL;
+                }
+        }
+        return is_found;
+}
+
+static bool is_in_memory(const char *path) {
+        char nearest[PATH_MAX];
+        struct statfs fs;
+
+        (void)path_format(nearest, "/%s", path);
+        while (statfs(nearest, &fs) < 0) {
+                char *slash = strrchr(nearest, '/');
+
+                if (!slash)
+                        return false;
+                *slash = '\0';
+        }
+        return fs.f_type == TMPFS_MAGIC;
+}
+
+static FolderContent content_of(const char *path, const struct statx *st) {
+        int r;
+
+        if (S_ISREG(st->stx_mode))
+                return st->stx_size > 0 ? FOLDER_FILLED : FOLDER_EMPTY;
+        if (!S_ISDIR(st->stx_mode))
+                return FOLDER_UNCHECKED;
+        r = find(path, &(Search){ 0 });
+        if (r == -EACCES) /* as on NFS with root_squash; the unit's own user may be let in */
+                return FOLDER_UNCHECKED;
+        if (r < 0)
+                return FOLDER_MISSING;
+        return r > 0 ? FOLDER_FILLED : FOLDER_EMPTY;
+}
+
+Folder folder_examine(const char *path) {
+        Folder folder = { FOLDER_MISSING, .is_in_memory = is_in_memory(path) };
+        struct statx st;
+
+        if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
+                return folder;
+        folder.content = content_of(path, &st);
+        folder.identity.inode = st.stx_ino;
+        if (st.stx_mask & STATX_BTIME)
+                folder.identity.born_ns = (uint64_t)st.stx_btime.tv_sec * NANOSECONDS_PER_S +
+                                          st.stx_btime.tv_nsec;
+        return folder;
+}
+
+bool folder_has_changed(const char *path, unsigned span_s) {
+        const Search search = { span_s, (int64_t)(env_wall_us(env_system()) / US_PER_S) };
+        struct stat st;
+
+        return stat(path, &st) == 0 && (matches(&search, &st) || find(path, &search) > 0);
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Looks at a folder, or a single file, with a unit's data. It reads only names and inodes, and writes
+ * nothing, so the folder's owner gains nothing by putting links there. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* What is at a path. */
+typedef enum FolderContent {
+        FOLDER_MISSING,
+        FOLDER_EMPTY, /* it has at most empty folders, as a new file system has lost+found */
+        FOLDER_FILLED,
+        FOLDER_UNCHECKED, /* a socket or device, or a volume that podman mounts only at the start */
+} FolderContent;
+
+/* Tells a folder from another one at the same path, such as the mount point below it. Device numbers
+ * are of no use, since they change from boot to boot. Zeroed, it matches no folder. */
+typedef struct FolderIdentity {
+        uint64_t inode;
+        uint64_t born_ns; /* 0 if the file system has no birth times */
+} FolderIdentity;
+
+/* A folder at one moment. */
+typedef struct Folder {
+        FolderContent content;
+        FolderIdentity identity;
+        bool is_in_memory; /* it is on a tmpfs, or would be if it were created */
+} Folder;
+
+/* Look at the path, following links to the folder but none in it. What cannot be read is missing. */
+Folder folder_examine(const char *path);
+
+/* Has anything in the folder changed within the last `span_s` seconds? */
+bool folder_has_changed(const char *path, unsigned span_s);

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A line is "INODE BIRTH filled|empty disk|memory NAME". The last one is "end", since a file that was
+ * cut off must not pass for one with fewer folders. */
+
+#include "programs/data/notes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
+
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 64) };
+
+static const char last_line[] = "end\n";
+
+static int parse_line(const char *line, Notes *notes) {
+        char content[8], place[8];
+        Folder folder = { 0 };
+        int name_at = 0;
+
+        if (sscanf(line, "%" SCNu64 " %" SCNu64 " %7s %7s %n", &folder.identity.inode,
+                   &folder.identity.born_ns, content, place, &name_at) != 4)
+                return -EBADMSG;
+        folder.content = streq(content, "empty") ? FOLDER_EMPTY : FOLDER_FILLED;
+        folder.is_in_memory = streq(place, "memory");
+        notes_add(notes, line + name_at, &folder);
+        return 0;
+}
+
+int notes_read(const char *path, Notes *ret_notes) {
+        _cleanup_(freep) char *text = NULL;
+        int r = file_read(path, FILE_MAX_BYTES, &text, NULL);
+
+        ret_notes->n_items = 0;
+        for (char *rest = text; r == 0 && !streq_optional(rest, last_line);)
+                r = rest ? parse_line(strsep(&rest, "\n"), ret_notes) : -EBADMSG;
+        if (r < 0)
+                ret_notes->n_items = 0;
+        return r;
+}
+
+int notes_write(const char *path, const Notes *notes) {
+        _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < notes->n_items; i++) {
+                const Folder *folder = &notes->items[i].folder;
+
+                r = buf_printf(&text, "%" PRIu64 " %" PRIu64 " %s %s %s\n", folder->identity.inode,
+                               folder->identity.born_ns,
+                               folder->content == FOLDER_EMPTY ? "empty" : "filled",
+                               folder->is_in_memory ? "memory" : "disk", notes->items[i].name);
+        }
+        r = r ?: buf_append_string(&text, last_line);
+        if (r < 0 || file_has_text(path, text.data))
+                return r;
+        return durable_write(path, text.data, text.n_bytes, 0600);
+}
+
+/* Returns `n_items` if there is no such note. */
+static size_t index_of(const Notes *notes, const char *name) {
+        size_t i = 0;
+
+        while (i < notes->n_items && !streq(notes->items[i].name, name))
+                i++;
+        return i;
+}
+
+const Folder *notes_find(const Notes *notes, const char *name) {
+        const size_t i = index_of(notes, name);
+
+        return i < notes->n_items ? &notes->items[i].folder : NULL;
+}
+
+bool notes_recognize(const Notes *notes, const char *name, const Folder *now) {
+        const Folder *noted = notes_find(notes, name);
+
+        return noted && now->content != FOLDER_MISSING &&
+               noted->identity.inode == now->identity.inode &&
+               noted->identity.born_ns == now->identity.born_ns;
+}
+
+bool notes_miss(const Notes *notes, const char *name, const Folder *now) {
+        const Folder *noted = notes_find(notes, name);
+
+        if (!noted || now->content == FOLDER_FILLED || now->content == FOLDER_UNCHECKED)
+                return false;
+        /* Like /run, a tmpfs is meant to be empty after a boot. */
+        if (noted->is_in_memory && now->is_in_memory)
+                return false;
+        return !notes_recognize(notes, name, now);
+}
+
+void notes_add(Notes *notes, const char *name, const Folder *now) {
+        size_t i = index_of(notes, name);
+
+        if (now->content != FOLDER_FILLED && (now->content != FOLDER_EMPTY || i < notes->n_items))
+                return;
+        if (i == NOTES_MAX) {
+                notes_remove(notes, notes->items[0].name);
+                i--;
+        }
+        if (i == notes->n_items)
+                notes->n_items++;
+        (void)snprintf(notes->items[i].name, sizeof(notes->items[i].name), "%s", name);
+        notes->items[i].folder = *now;
+}
+
+void notes_remove(Notes *notes, const char *name) {
+        const size_t i = index_of(notes, name);
+
+        if (i == notes->n_items)
+                return;
+        notes->n_items--;
+        memmove(&notes->items[i], &notes->items[i + 1], (notes->n_items - i) * sizeof(Note));
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Finds where on this machine the data is that a loaded unit names. */
+
+#include <limits.h>
+
+#include "lib/unit/quadlet.h"
+#include "programs/data/notes.h"
+
+/* The arguments of a run; borrowed. */
+typedef struct DataArguments {
+        const char *service;
+        const char *units_directory, *quadlet_directory;
+        const char *data_directory;  /* lib/host/files/data.h */
+        const char *notes_directory; /* notes.h */
+        const char *state_root;      /* where systemd makes StateDirectory= */
+} DataArguments;
+
+/* One folder or volume of the unit. */
+typedef struct DataItem {
+        char name[NOTE_NAME_BYTES]; /* "/var/lib/db", or "volume:db" with podman's name */
+        bool may_be_private;        /* it is a StateDirectory= of a unit with DynamicUser= */
+        /* Set by data_item_examine(): */
+        char path[PATH_MAX]; /* empty for a volume that has no folder */
+        Folder folder;
+} DataItem;
+
+/* A unit with its data. */
+typedef struct DataUnit {
+        QuadletName name; /* as people know it: db.container, not db.service */
+        DataItem items[DATA_NAMES_MAX];
+        size_t n_items;
+} DataUnit;
+
+/* Read the unit's file. Leaves out data whose name has a variable, a pattern, or a specifier that only
+ * systemd knows, and all data of a unit that runs mount(8) in ExecStartPre=. Returns 0 or a negative errno. */
+int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit);
+
+/* Find the item's folder, and look at it. For a volume, this runs podman. */
+void data_item_examine(const DataArguments *arguments, DataItem *item);

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The machine checks a unit's local data before each start, and fleetctl warns of data that a file does not declare."""
+
+import tiers
+from harness import DOCTOR_PAUSE_S, ClusterTest, service, wait_for
+
+WAIT_S = 20
+
+
+def database(folder, *service_lines, fleet_lines=("Data=local",)):
+    """A service that adds a line to a file in its folder at each start."""
+    return service(f"/bin/sh -c 'echo start >>{folder}/starts; exec sleep infinity'", service_lines=["Restart=always", *service_lines], fleet_lines=fleet_lines)
+
+
+class DataCheck(ClusterTest):
+    n_machines = 1
+    store_apart = True
+    ttl_s = 5
+    options = {"m1": ["keep_schedule=true"]}
+
+    @property
+    def machine(self):
+        return self.machines[0]
+
+    def shell(self, script):
+        return self.machine.exec("sh", "-ec", script).ok()
+
+    def await_starts(self, folder, n):
+        wait_for(lambda: self.shell(f"cat {folder}/starts") == "start\n" * n, WAIT_S, f"{n} starts on {folder}")
+
+    def start(self, name, folder, *lines, **more):
+        self.cluster.start({name: database(folder, *lines, **more)}).ok()
+        self.await_starts(folder, 1)
+        wait_for(lambda: self.shell(f"grep -r 'filled disk {folder}$' /var/lib/fleet/data"), WAIT_S, "the folder is noted")
+
+    def await_reason(self, name, text):
+        wait_for(lambda: text in self.machine.fleetctl("why", name).out, WAIT_S, f"why says: {text}")
+        self.assertEqual(self.machine.main_pid(name), 0)
+
+    @tiers.smoke
+    @tiers.trixie
+    def test_a_restart_by_systemd_waits_for_the_disk(self):
+        self.shell("mkdir /disk /var/lib/db; mount --bind /disk /var/lib/db")
+        self.start("db.service", "/var/lib/db", "StateDirectory=db")
+        self.shell("umount /var/lib/db; systemctl kill db.service")
+        self.await_reason("db.service", "/var/lib/db is empty")
+        doctor = self.machine.fleetctl("doctor")
+        self.assertEqual(doctor.rc, 1, doctor)
+        self.assertIn("fleetctl data forget db.service", doctor.out)
+        self.assertEqual(self.shell("ls -A /var/lib/db /disk"), "/disk:\nstarts\n\n/var/lib/db:\n")
+
+        self.shell("systemctl restart fleet")
+        self.assertEqual(self.machine.fleetctl("start", "--block-attempts=1", "db.service").rc, 1)
+        self.shell("mount --bind /disk /var/lib/db")
+        self.await_starts("/disk", 2)
+        wait_for(lambda: "its data" not in self.machine.fleetctl("doctor").out, WAIT_S, "doctor is content", DOCTOR_PAUSE_S)
+
+    def test_a_boot_without_the_store_waits_for_the_disk(self):
+        self.shell("mkdir -p /disk2 /srv/pg; mount --bind /disk2 /srv/pg")
+        self.start("pg.service", "/srv/pg", fleet_lines=["DataPath=/srv/pg"])
+        wait_for(lambda: b"/srv/pg" in (self.machine.root / "var/lib/fleet/schedule").read_bytes(), WAIT_S, "the schedule on disk has the unit")
+        self.cluster.members[0].stop()
+        self.machine.power_off()
+        self.machine.power_on()
+        wait_for(lambda: "/srv/pg is empty" in self.machine.journal("fleet-data@pg.service"), WAIT_S, "the check waits")
+        self.assertEqual(self.shell("ls -A /srv/pg; mount --bind /disk2 /srv/pg"), "")
+        self.await_starts("/disk2", 2)
+
+    def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
+        self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")
+        wait_for(lambda: self.shell("cat /run/fleet/data/new.service.expected").endswith(" 1\n"), WAIT_S, "the cluster knows of the data")
+        self.shell("rm -r /var/lib/new /var/lib/private/new /var/lib/fleet/data")
+        self.machine.power_off()
+        self.machine.power_on()
+        self.await_reason("new.service", "/var/lib/new is missing")
+        self.machine.fleetctl("stop", "new.service").ok()
+        wait_for(lambda: self.machine.show("fleet-data@new.service", "ActiveState") == "inactive", WAIT_S, "a stop ends the check")
+        self.machine.fleetctl("start", "--no-block", "new.service").ok()
+        wait_for(lambda: self.cluster.states()[0]["why"].startswith("waits for its data"), WAIT_S, "it waits again")
+        self.machine.fleetctl("data", "forget", "new.service").ok()
+        self.await_starts("/var/lib/new", 1)
+
+    def test_an_update_back_to_a_deleted_folder_waits(self):
+        self.start("two.service", "/var/lib/a", "StateDirectory=a")
+        self.machine.put_unit("two.service", database("/var/lib/b", "StateDirectory=b"))
+        self.machine.fleetctl("start", "--replace", "--healthy-for=0", "two.service").ok()
+        self.shell("mv /var/lib/a /var/lib/away")
+        self.machine.put_unit("two.service", database("/var/lib/a", "StateDirectory=a"))
+        self.machine.fleetctl("start", "--replace", "--no-block", "two.service").ok()
+        self.await_reason("two.service", "/var/lib/a is missing")
+        self.shell("mv /var/lib/away /var/lib/a")
+        self.await_starts("/var/lib/a", 2)
+
+    def test_a_destroyed_unit_starts_empty_with_a_warning(self):
+        self.start("old.service", "/var/lib/old", "StateDirectory=old")
+        self.machine.fleetctl("destroy", "old.service").ok()
+        wait_for(lambda: not self.machine.unit_files(), WAIT_S, "it is gone")
+        self.shell("rm -r /var/lib/old")
+        result = self.machine.fleetctl("start", "old.service")
+        self.assertEqual(result.rc, 0, result)
+        self.assertIn("/var/lib/old was missing", result.err)
+
+    def test_a_state_directory_without_data_is_warned_of(self):
+        self.machine.put_unit("cache.service", database("/var/lib/cache", "StateDirectory=cache", fleet_lines=["Data=disposable"]))
+        self.machine.put_unit("loose.service", database("/var/lib/loose", "StateDirectory=loose", fleet_lines=[]))
+        self.addCleanup(self.machine.fleetctl, "undrain", "m1")
+        units = "cache.service", "loose.service"
+        for command in ("verify", *units), ("start", *units), ("rebalance", "--dry-run"), ("drain", "m1"):
+            result = self.machine.fleetctl(*command)
+            self.assertEqual(result.rc, 0, result)
+            self.assertRegex(result.err, "loose.service.*add Data=local")
+            self.assertNotIn("cache.service", result.err)
+        self.assertNotIn("fleet-data", "".join(self.machine.show(unit, "Requires") for unit in units))
