@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The data and the names of containers, with a real Redis."""
+
+from harness import ClusterTest, wait_for
+from podman import podman
+from rows import IMAGE, Story, import_redis, make_cluster
+
+WAIT_S = 30
+
+
+class Volumes(ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = make_cluster(cls.install_root, has_containers=True)
+
+    def redis(self, *lines, image=IMAGE):
+        return "\n".join(["[X-Fleet]", "MachineMetadata=hostname=m1", "[Container]", f"Image={image}", "Network=none", "Notify=true",
+                          "Exec=/usr/bin/redis-server --dir /data --appendonly yes --supervised systemd", *lines, ""])
+
+    def await_reason(self, name, text):
+        wait_for(lambda: text in self.cluster.fleetctl("why", name).out, WAIT_S, f"why says: {text}")
+
+    def test_a_container_keeps_every_row(self):
+        for seed in 1, 3:
+            Story(self.cluster, seed, has_containers=True).run()
+
+    def test_a_pruned_volume_is_awaited(self):
+        machine = self.machines[0]
+        machine.put_unit("kept@.volume", "[Volume]\nLabel=a=b\n")
+        machine.fleetctl("submit", "kept@1.volume").ok()
+        self.cluster.start({"db.container": self.redis("Volume=kept@1.volume:/data")}).ok()
+        machine.fleetctl("stop", "db.container").ok()
+        wait_for(lambda: machine.show("fleet-data-note@db.service", "ActiveState") == "inactive", WAIT_S, "the volume is noted")
+        podman(machine, "volume", "export", "--output=/root/kept.tar", "systemd-kept_1")
+        podman(machine, "volume", "prune", "--force")
+        machine.fleetctl("start", "--no-block", "db.container").ok()
+        self.await_reason("db.container", "for its data: volume:systemd-kept_1")
+        self.assertEqual(podman(machine, "ps", "-q"), "")
+
+        machine.fleetctl("stop", "db.container").ok()
+        podman(machine, "volume", "create", "--ignore", "systemd-kept_1")
+        podman(machine, "volume", "import", "systemd-kept_1", "/root/kept.tar")
+        machine.fleetctl("start", "db.container").ok()
+
+    def test_a_volume_of_the_image_is_named(self):
+        machine, image, line = self.machines[0], "localhost/declares:1", "Volume=cache-data:/data"
+        import_redis(machine, image, "--change", "VOLUME /data")
+        result = self.cluster.start({"cache.container": self.redis(image=image)})
+        self.assertEqual(result.rc, 0, result)
+        self.assertIn(line, result.err)
+        self.assertIn(line, machine.fleetctl("doctor").out)
+        self.assertIn(line, machine.fleetctl("rebalance", "--dry-run").err)
+
+        # As after an upgrade: the image of the running container was never looked at.
+        machine.exec("sh", "-ec", "rm /run/fleet/data/cache.service.image /run/fleet/quadlet/cache.container/inspected").ok()
+        wait_for(lambda: "dataWarning" not in self.cluster.states()[0], WAIT_S, "the warning is gone")
+        machine.exec("systemctl", "restart", "fleet").ok()
+        self.await_reason("cache.container", line)
+
+        machine.put_unit("cache.container", self.redis(line, image=image))
+        machine.fleetctl("start", "--replace", "--healthy-for=0", "cache.container").ok()
+        self.assertNotIn("VOLUME", machine.fleetctl("doctor").out)
+
+    def test_a_container_name_is_taken_like_a_port(self):
+        machine, text = self.machines[0], self.redis("ContainerName=redis", "Tmpfs=/data")
+        self.cluster.start({"shop.container": text}).ok()
+        container = podman(machine, "ps", "-q")
+        machine.put_unit("wiki.container", text)
+        machine.fleetctl("start", "--no-block", "wiki.container").ok()
+        self.await_reason("wiki.container", "ContainerName=redis is taken by shop.container")
+        self.assertEqual(podman(machine, "ps", "-q"), container)
+        machine.fleetctl("destroy", "shop.container").ok()
+        self.cluster.wait_active("wiki.container", timeout_s=WAIT_S)
