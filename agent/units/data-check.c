@@ -50,6 +50,12 @@ static bool data_update(AgentUnit *unit) {
         return true;
 }
 
+/* A unit whose start waits looks inactive. Only a stop keeps it from starting when the data is back. */
+static void data_describe(const AgentUnit *unit, AgentSituation *situation) {
+        if (!situation->assignment || !agent_assignment_starts(situation->assignment))
+                situation->must_stop |= host_missing_data(unit->agent->host, unit->name) != NULL;
+}
+
 static bool list_data(const AgentUnit *unit, StrList *ret_names) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -116,6 +122,7 @@ const AgentFeature data_check_feature = {
         .unit_bytes = sizeof(UnitData),
         .on_assignment = data_on_assignment,
         .update = data_update,
+        .describe = data_describe,
         .filter = data_filter,
         .ended = data_ended,
         .report = data_report,

@@ -80,6 +80,14 @@ class DataCheck(ClusterTest):
         self.machine.fleetctl("data", "forget", "new.service").ok()
         self.await_starts("/var/lib/new", 1)
 
+    @tiers.trixie
+    def test_a_stop_cancels_a_restart_that_waits(self):
+        self.start("off.service", "/var/lib/off", "StateDirectory=off")
+        self.shell("rm -r /var/lib/off; systemctl kill off.service")
+        self.await_reason("off.service", "/var/lib/off is missing")
+        self.machine.fleetctl("stop", "off.service").ok()
+        self.assertEqual(self.machine.show("off.service", "Job"), "")
+
     def test_an_update_back_to_a_deleted_folder_waits(self):
         self.start("two.service", "/var/lib/a", "StateDirectory=a")
         self.machine.put_unit("two.service", database("/var/lib/b", "StateDirectory=b"))
