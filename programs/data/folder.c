@@ -65,7 +65,9 @@ static int find(const char *path, const Search *search) {
         return is_found;
 }
 
-static bool is_in_memory(const char *path) {
+/* Returns a missing folder on the file system that has the path, or its nearest parent. */
+static Folder locate(const char *path) {
+        Folder folder = { FOLDER_MISSING };
         char nearest[PATH_MAX];
         struct statfs fs;
 
@@ -74,10 +76,13 @@ static bool is_in_memory(const char *path) {
                 char *slash = strrchr(nearest, '/');
 
                 if (!slash)
-                        return false;
+                        return folder;
                 *slash = '\0';
         }
-        return fs.f_type == TMPFS_MAGIC;
+        folder.is_in_memory = fs.f_type == TMPFS_MAGIC;
+        if (folder.is_in_memory)
+                memcpy(&folder.tmpfs_id, &fs.f_fsid, sizeof(folder.tmpfs_id));
+        return folder;
 }
 
 static FolderContent content_of(const char *path, const struct statx *st) {
@@ -96,7 +101,7 @@ static FolderContent content_of(const char *path, const struct statx *st) {
 }
 
 Folder folder_examine(const char *path) {
-        Folder folder = { FOLDER_MISSING, .is_in_memory = is_in_memory(path) };
+        Folder folder = locate(path);
         struct statx st;
 
         if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)

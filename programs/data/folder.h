@@ -27,6 +27,7 @@ typedef struct Folder {
         FolderContent content;
         FolderIdentity identity;
         bool is_in_memory; /* it is on a tmpfs, or would be if it were created */
+        uint64_t tmpfs_id; /* of that tmpfs, and new whenever it is mounted; 0 = not known */
 } Folder;
 
 /* Look at the path, following links to the folder but none in it. What cannot be read is missing. */

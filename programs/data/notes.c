@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A line is "INODE BIRTH filled|empty disk|memory NAME". The last one is "end", since a file that was
- * cut off must not pass for one with fewer folders. */
+/* A line is "TMPFS INODE BIRTH filled|empty disk|memory NAME". The last one is "end", since a file that
+ * was cut off must not pass for one with fewer folders. */
 
 #include "programs/data/notes.h"
 
@@ -12,7 +12,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 64) };
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 96) };
 
 static const char last_line[] = "end\n";
 
@@ -21,8 +21,8 @@ static int parse_line(const char *line, Notes *notes) {
         Folder folder = { 0 };
         int name_at = 0;
 
-        if (sscanf(line, "%" SCNu64 " %" SCNu64 " %7s %7s %n", &folder.identity.inode,
-                   &folder.identity.born_ns, content, place, &name_at) != 4)
+        if (sscanf(line, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %7s %7s %n", &folder.tmpfs_id,
+                   &folder.identity.inode, &folder.identity.born_ns, content, place, &name_at) != 5)
                 return -EBADMSG;
         folder.content = streq(content, "empty") ? FOLDER_EMPTY : FOLDER_FILLED;
         folder.is_in_memory = streq(place, "memory");
@@ -49,8 +49,8 @@ int notes_write(const char *path, const Notes *notes) {
         for (size_t i = 0; r == 0 && i < notes->n_items; i++) {
                 const Folder *folder = &notes->items[i].folder;
 
-                r = buf_printf(&text, "%" PRIu64 " %" PRIu64 " %s %s %s\n", folder->identity.inode,
-                               folder->identity.born_ns,
+                r = buf_printf(&text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s %s\n",
+                               folder->tmpfs_id, folder->identity.inode, folder->identity.born_ns,
                                folder->content == FOLDER_EMPTY ? "empty" : "filled",
                                folder->is_in_memory ? "memory" : "disk", notes->items[i].name);
         }
@@ -88,8 +88,9 @@ bool notes_miss(const Notes *notes, const char *name, const Folder *now) {
 
         if (!noted || now->content == FOLDER_FILLED || now->content == FOLDER_UNCHECKED)
                 return false;
-        /* Like /run, a tmpfs is meant to be empty after a boot. */
-        if (noted->is_in_memory && now->is_in_memory)
+        /* Like /run, a tmpfs is meant to be empty when it is mounted anew. */
+        if (noted->is_in_memory && now->is_in_memory &&
+            (now->tmpfs_id == 0 || now->tmpfs_id != noted->tmpfs_id))
                 return false;
         return !notes_recognize(notes, name, now);
 }

@@ -84,7 +84,7 @@ static const char *origin_of(const char *service, const char *text, QuadletName 
         return service;
 }
 
-/* A disk that the unit mounts itself would be awaited for ever. If the mount fails, so does the start. */
+/* A disk that the unit mounts itself would be awaited for ever. */
 static bool mounts_at_start(const UnitFile *file) {
         FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStartPre") {
                 const char *command = option->value + strspn(option->value, "-@:+!");
