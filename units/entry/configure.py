@@ -8,7 +8,7 @@ from pathlib import Path
 
 from common import ACCOUNT, PROXY, Failure, State, decrypt, hosts_of, is_valid, load_state, replace_file, report_faults, run, thumbprint
 from keys import find_next_change, list_certificates, make_default, unpack_all
-from local import Local, read_local
+from local import Local, globals_first, read_local
 from proxy import TEST_SOURCE
 
 FILES = Path(__file__).parent
@@ -89,7 +89,7 @@ def main() -> None:
     usable = unpack_all(state, faults)
     write_lines("next-change", [str(find_next_change(usable))])
     write_lines("certificates", [str(make_default()), *list_certificates(usable)])  # the first serves all other names
-    replace_file(PROXY / "next.cfg", print_config(state, digest, local, faults))
+    replace_file(PROXY / "next.cfg", globals_first(print_config(state, digest, local, faults)))
     report_faults(PROXY, faults)
     # Each certificate has been checked. Loading hundreds once more would double the time of a reload.
     write_lines("default-only", [str(make_default())])

@@ -10,7 +10,8 @@ from typing import NamedTuple
 import proxy
 from common import Failure
 
-SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers)\b", re.MULTILINE)
+SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers"
+                     rb"|program|fcgi-app|log-forward|crt-store)(?=\s|$)", re.MULTILINE)
 TCP_ADDRESS = re.compile(r"(?:(?:ipv|tcp)[46]?@)?\[?([^@/]*?)\]?:(\d+)(?:-(\d+))?")
 
 
@@ -26,6 +27,20 @@ class Local(NamedTuple):
 
     def has_defaults(self, name: str) -> bool:
         return name.encode() in re.findall(rb"^[ \t]*defaults[ \t]+(\S+)", self.sections, re.MULTILINE)
+
+
+def globals_first(text: bytes) -> bytes:
+    """Move an admin's `global` sections up to the entry's. Newer versions of HAProxy refuse some of their settings after any other section."""
+    first, others, depth = [], [], 0
+    starts = [0, *(section.start() for section in SECTION.finditer(text)), len(text)]
+    for section in (text[start:end] for start, end in zip(starts, starts[1:])):
+        n_opened = len(re.findall(rb"(?m)^\s*\.if\b", section)) - len(re.findall(rb"(?m)^\s*\.endif\b", section))
+        if section.lstrip().startswith(b"global") and depth == n_opened == 0:
+            first.append(section)
+        else:
+            others.append(section)
+        depth += n_opened
+    return b"".join(first + others)
 
 
 def check_port(host: str, port: int) -> None:

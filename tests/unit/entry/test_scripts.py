@@ -16,6 +16,7 @@ import settings  # noqa: E402
 from acme import Cause, Refusal, read_refusal, read_retry_after  # noqa: E402
 from common import Certificate, Failure  # noqa: E402
 from keys import Unpacked, list_certificates  # noqa: E402
+from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
@@ -71,6 +72,10 @@ class Scripts(unittest.TestCase):
         usable = [one("own.bare", "a.test b.test x.w.test", False), one("own.wild", "*.w.test"), one("acme.a", "a.test"), one("acme.b", "b.test", left_s=-1),
                   one("acme.y", "y.w.test")]
         self.assertEqual(list_certificates(usable), ["own.wild", "acme.a", "own.bare b.test"])
+
+    def test_global_sections_come_first_unless_they_are_conditional(self):
+        conditional = b"backend b\n.if 0\nglobal\n three\n.endif\n"
+        self.assertEqual(globals_first(b"global\n one\nbackend a\nglobal\n two\n" + conditional), b"global\n one\nglobal\n two\nbackend a\n" + conditional)
 
     def test_no_frontend_has_the_name_of_another_section(self):
         """HAProxy 3.3 refuses that."""
