@@ -40,6 +40,7 @@ jansson = dependency('jansson')
 libcurl = dependency('libcurl', version: '>=7.87')
 libevent = dependency('libevent_core')
 libevent_extra = dependency('libevent_extra')
+libyaml = dependency('yaml-0.1')
 openssl = dependency('openssl', version: '>=3.0')
 if get_option('daemon')
   libsystemd = dependency('libsystemd', static: false) # every machine has its own

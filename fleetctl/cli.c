@@ -20,6 +20,13 @@ void cli_done(Cli *cli) {
         strlist_done(&cli->args);
         strlist_done(&cli->unreached);
         strlist_done(&cli->options.vars);
+        strlist_done(&cli->options.domains);
+        strlist_done(&cli->options.profiles);
+        strlist_done(&cli->options.without);
+        strlist_done(&cli->options.attached_paths);
+        strlist_done(&cli->options.data_paths);
+        strlist_done(&cli->options.secret_names);
+        strlist_done(&cli->options.plain_names);
         strlist_done(&cli->options.var_files);
         cli->client = client_free(cli->client);
         cli->ssh = ssh_free(cli->ssh);

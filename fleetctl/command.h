@@ -105,6 +105,9 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
         cmd_secrets_key, cmd_data;
 
+/* The commands for containers from elsewhere. */
+extern const Command cmd_import, cmd_lock;
+
 /* The commands that are defined in commands/access/. */
 extern const Command cmd_login, cmd_logout, cmd_list_clusters, cmd_use_cluster, cmd_whoami,
         cmd_list_users, cmd_set_role, cmd_revoke, cmd_invite, cmd_create_token, cmd_list_tokens,

@@ -7,7 +7,7 @@ logs=$top/build/logs # the output of each step; .gitignore covers build/
 
 build_tool_packages=(gcc meson ninja-build pkg-config protobuf-c-compiler)
 library_packages=(libc6-dev libcurl4-openssl-dev libevent-dev libjansson-dev libnghttp2-dev libprotobuf-c-dev libsqlite3-dev libssl-dev
-        libsystemd-dev)
+        libsystemd-dev libyaml-dev)
 build_packages=("${build_tool_packages[@]}" "${library_packages[@]/%/${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}}") # see scripts/cross
 deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib

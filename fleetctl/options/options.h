@@ -70,6 +70,13 @@ typedef struct Options {
         bool exact;              /* rollback: also create, destroy, start and stop units */
         bool no_revert;          /* leave a unit that failed as it is */
 
+        /* import; the lists are owned */
+        StrList domains;                    /* "SERVICE[:PORT]=HOST" */
+        StrList profiles, without;          /* profiles to enable, and services to leave out */
+        StrList attached_paths, data_paths; /* what the project's mounted paths are */
+        StrList secret_names, plain_names;  /* variables that are passwords, and that are none */
+        bool stores_secrets;
+
         /* drain, rebalance, reboot */
         const char *automatic; /* "on", "off", or NULL */
         uint64_t timeout_ms;   /* how long to wait for a machine to come back */

@@ -28,6 +28,7 @@ BuildRequires:  pkgconfig(libprotobuf-c)
 BuildRequires:  pkgconfig(libsystemd)
 BuildRequires:  pkgconfig(openssl) >= 3.0
 BuildRequires:  pkgconfig(sqlite3) >= 3.37
+BuildRequires:  pkgconfig(yaml-0.1)
 BuildRequires:  firewalld-filesystem
 BuildRequires:  selinux-policy-devel
 BuildRequires:  systemd-rpm-macros
@@ -55,6 +56,7 @@ Installing it starts nothing.
 %package client
 Summary:        Command line for a cluster that runs systemd units
 Recommends:     openssh-clients
+Suggests:       skopeo
 
 %description client
 fleetctl starts, stops, updates and lists the units of a fleet cluster. It

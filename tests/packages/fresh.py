@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import Cluster, ClusterTest, keep_journals_if_failed, service
 
 # Debian's base system itself needs OpenSSL and SQLite.
-LIBRARIES = ("libevent-", "libjansson", "libnghttp2", "libprotobuf-c", "libcurl", "curl")
+LIBRARIES = ("libevent-", "libjansson", "libnghttp2", "libprotobuf-c", "libyaml", "libcurl", "curl")
 INSTALL = "apt-get install -y --reinstall --no-install-recommends"
 UNITS = ("one.service", "two.service", "only.service")
 
