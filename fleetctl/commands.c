@@ -32,6 +32,8 @@ const Command *const commands[] = {
         &cmd_diff,
         &cmd_history,
         &cmd_export,
+        &cmd_import,
+        &cmd_lock,
 
         &cmd_start,
         &cmd_stop,

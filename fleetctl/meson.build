@@ -30,6 +30,10 @@ fleetctl_parts = static_library('fleetctl-parts',
   'units/offer.c', 'units/plan.c', 'units/remove.c', 'units/service-name.c', 'units/services.c',
   'units/wait.c',
   'remote/entry-format.c', 'remote/fan.c', 'remote/former.c', 'remote/journals.c', 'remote/place.c', 'remote/remote.c', 'remote/tail.c', 'remote/way.c',
+  'compose/configs.c', 'compose/disk.c', 'compose/environment.c', 'compose/interpolate.c', 'compose/load.c', 'compose/merge.c', 'compose/mounts.c',
+  'compose/networks.c', 'compose/node.c', 'compose/order.c', 'compose/output.c', 'compose/passwords.c', 'compose/paths.c', 'compose/ports.c',
+  'compose/process.c', 'compose/project.c', 'compose/quote.c', 'compose/secrets.c', 'compose/settings.c', 'compose/yaml.c',
+  'commands/import.c', 'commands/lock.c', 'folder/attachments.c', 'folder/images.c', 'folder/lock.c', 'plan/entry-ports.c', 'units/podman-traps.c',
   'export/disk.c', 'export/set.c', 'export/unit.c', 'commands/export.c',
   'predict/predict.c', 'predict/simulation.c',
   'plan/data.c', 'plan/data-notes.c',
@@ -58,7 +62,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/data.c',
   'commands/scale.c', 'commands/secret.c', 'commands/secrets-key.c', 'commands/take-down.c', 'commands/verify.c',
   c_args: '-DFLEET_ADMIN="@0@"'.format(guard_dir / 'fleet-admin'),
-  include_directories: root, link_with: [http, placement, generation, backup, pki], dependencies: libcurl)
+  include_directories: root, link_with: [http, placement, generation, backup, pki], dependencies: [libcurl, libyaml])
 
 fleetctl = executable('fleetctl', 'main.c', include_directories: root,
   link_with: [fleetctl_parts, model, unit, base], dependencies: [libcurl, jansson], install: true)

@@ -30,6 +30,14 @@ int secrets_list(Client *client, SecretList *ret_list, Diag *diag) {
         return r;
 }
 
+int secrets_check_endpoint(const char *endpoint, Diag *diag) {
+        if (!endpoint || !strcasestr(endpoint, "http://"))
+                return 0;
+        return diag_set(
+                diag, -EINVAL,
+                "A secret is not sent over plain HTTP: use the socket, on a machine or with --tunnel, or an https:// endpoint");
+}
+
 int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
                 SecretEntry *ret_entry, Diag *diag) {
         ClientCall call = { "PUT",

@@ -11,6 +11,10 @@ enum { SECRET_VALUE_MAX_BYTES = 64 * 1024 /* the server's limit (docs/reference/
 /* Read the list, sorted by name. The caller calls secret_list_done(). */
 int secrets_list(Client *client, SecretList *ret_list, Diag *diag);
 
+/* May values be sent to this endpoint, which may be NULL? Returns 0, or -EINVAL with a message. The
+ * server refuses plain HTTP, too, but only after a value has crossed the network. */
+int secrets_check_endpoint(const char *endpoint, Diag *diag);
+
 /* Give a secret a value. `by` NULL = client_author(). The caller calls secret_entry_done(). */
 int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
                 SecretEntry *ret_entry, Diag *diag);

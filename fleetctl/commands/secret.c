@@ -119,10 +119,8 @@ static int run_set(Cli *cli) {
         Diag diag = { 0 };
         int r, code = EXIT_FAILED;
 
-        /* The server refuses plain HTTP, too, but only after the value has crossed the network. */
-        if (cli->options.endpoint && strcasestr(cli->options.endpoint, "http://"))
-                return cli_fail(
-                        "A secret is not sent over plain HTTP: use the socket, on a machine or with --tunnel, or an https:// endpoint");
+        if (secrets_check_endpoint(cli->options.endpoint, &diag) < 0)
+                return cli_fail("%s", diag.message);
 
         (void)prctl(PR_SET_DUMPABLE, 0);
         r = read_value(name, cli->args.n_items > 2 ? cli->args.items[2] : NULL, &value, &diag);

@@ -8,6 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/folder/images.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/intent.h"
 #include "fleetctl/units/args.h"
@@ -144,6 +145,8 @@ static void verify_folder(const char *path, Report *report) {
         int r = folder_read_with(path, &report->options->var_files, &report->options->vars, &folder,
                                  ret_findings);
 
+        if (!lock_apply(path, &folder, ret_findings))
+                lock_warn_of_moving_tags(path, &folder);
         variables_finish(&folder, ret_findings);
         check_deployed_as_root(&folder, ret_warnings);
         for (size_t i = 0; i < folder.warnings.n_items; i++)
@@ -155,6 +158,7 @@ static void verify_folder(const char *path, Report *report) {
         for (size_t i = 0; i < folder.n_units; i++) {
                 check_unit(&folder.units[i], unit_check, ret_findings);
                 check_unit(&folder.units[i], unit_check_warnings, ret_warnings);
+                check_unit(&folder.units[i], unit_check_podman_traps, ret_warnings);
         }
         check_shared_names(&folder, ret_warnings);
         apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings);
@@ -201,6 +205,7 @@ static void check_file(const char *name, const char *path, const UnitFile *file,
         _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
 
         unit_check_warnings(name, file, &warnings);
+        unit_check_podman_traps(name, file, &warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
                 (void)cli_fail("warning: %s: %s", path, warnings.items[i]);
         unit_check(name, file, &findings);

@@ -34,23 +34,9 @@ void export_done(Export *export) {
  * File=conf/a is stored under the name "a", but File=conf/ stores it as "conf/a". So names with a slash
  * are written as the largest directories that produce the same names in the same order. */
 
-enum { NAME_BYTES = ATTACHED_NAME_MAX_BYTES + 1 };
-
-/* Would apply take this file, or a directory above it, for a unit, drop-ins, fleet.set or the like? */
-static bool has_meaning(const char *name) {
-        char copy[NAME_BYTES], *rest = copy;
-        const char *part;
-
-        (void)snprintf(copy, sizeof(copy), "%s", name);
-        while ((part = strsep(&rest, "/")) && *part != '.')
-                if (entry_kind(part, rest != NULL) != (rest ? ENTRY_FOLDER : ENTRY_OTHER))
-                        return true;
-        return false;
-}
-
 /* Where an attached file goes, relative to its unit's file. The caller frees it. */
 static char *place_of(const char *name) {
-        return xformat("%s%s", has_meaning(name) ? ".attached/" : "", name);
+        return xformat("%s%s", attachment_has_meaning(name) ? ".attached/" : "", name);
 }
 
 /* Is path `a` read before `b`? Directories are read in the byte order of the names at each level. */
@@ -100,7 +86,7 @@ static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
                         continue;
                 xstrlist_add_bytes(ret_names, attached.name, attached.n_name_bytes);
                 name = ret_names->items[ret_names->n_items - 1];
-                if (strchr(name, '/') && has_meaning(name))
+                if (strchr(name, '/') && attachment_has_meaning(name))
                         r = diag_set(diag, -EINVAL, "in a folder, %s would be read as a unit",
                                      name);
         }

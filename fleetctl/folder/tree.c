@@ -35,6 +35,7 @@ typedef struct Walk {
         Tree *tree;      /* borrowed, like the next two */
         StrList *faults; /* gets what is wrong */
         Folder *folder;
+        StrList attachments; /* owned; from attachments_find() */
         size_t n_entries;
         size_t n_bytes; /* total size of the unit files read so far */
 } Walk;
@@ -209,6 +210,9 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
                 return 0;
         }
 
+        if (attachments_have(&walk->attachments, path))
+                return 0;
+
         switch (entry_kind(name, S_ISDIR(status.st_mode))) {
         case ENTRY_FOLDER:
                 return read_folder(walk, path, &status, level);
@@ -272,15 +276,36 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
         return r;
 }
 
+static void shorten(StrList *list, size_t n_items) {
+        while (list->n_items > n_items)
+                free(list->items[--list->n_items]);
+}
+
 int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults) {
         Walk walk = { .tree = ret_tree, .faults = ret_faults, .folder = folder };
+        const size_t n_faults = ret_faults->n_items, n_warnings = folder->warnings.n_items;
         struct stat status;
+        int r;
 
         if (stat(path, &status) < 0) {
                 faults_add(ret_faults, path, "%s", strerror(errno));
                 return 0;
         }
-        return read_folder(&walk, path, &status, NULL);
+        r = read_folder(&walk, path, &status, NULL);
+        attachments_find(ret_tree, &walk.attachments);
+        if (walk.attachments.n_items == 0)
+                return r;
+
+        /* Only now is it known that some of the files were no units, so start over without them. */
+        tree_done(ret_tree);
+        shorten(ret_faults, n_faults);
+        shorten(&folder->warnings, n_warnings);
+        strlist_done(&folder->drop_in_places);
+        free(TAKE(folder->set));
+        walk.n_entries = walk.n_bytes = 0;
+        r = read_folder(&walk, path, &status, NULL);
+        strlist_done(&walk.attachments);
+        return r;
 }
 
 /* --- the files taken together --- */

@@ -73,3 +73,14 @@ TreeFile *tree_find_template(const Tree *tree, const char *name);
 /* Check the sorted drop-ins. It is a fault if two have the same owner and name, or if one applies to no
  * unit (see drop_ins_claim()). */
 void tree_check_drop_ins(const Tree *tree, StrList *ret_faults);
+
+/* --- attachments.c: files in attached directories, which tree_read() leaves out. */
+
+/* Is an attached file, or a directory in its name, named like a unit, drop-ins or fleet.set? */
+bool attachment_has_meaning(const char *name);
+
+/* Append the absolute paths of such files in the directories that the tree's units attach, sorted. */
+void attachments_find(const Tree *tree, StrList *ret_places);
+
+/* Is the file at `path` one of these, or a directory that has only such files? */
+bool attachments_have(const StrList *places, const char *path);

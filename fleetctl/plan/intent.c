@@ -12,6 +12,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/folder/images.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/contents.h"
@@ -53,6 +54,8 @@ static int read_folder(Cli *cli, Intent *intent) {
         int r = folder_read_with(intent->name, &cli->options.var_files, &cli->options.vars,
                                  &intent->folder, &faults);
 
+        if (r == 0)
+                (void)lock_apply(intent->name, &intent->folder, &faults);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
         if (r == 0 && intent->folder.n_units == 0 && !streq_optional(cli->options.prune, "all"))
@@ -143,6 +146,7 @@ static int compare(const Cli *cli, Intent *intent) {
         warn(&intent->changes);
         warn_of_others(intent);
         entry_rules_warn(cli->client, &intent->changes);
+        entry_ports_warn(cli->client, intent);
         return 0;
 }
 

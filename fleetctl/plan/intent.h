@@ -64,6 +64,9 @@ typedef struct Intent {
 /* Free everything and zero the struct. */
 void intent_done(Intent *intent);
 
+/* Print a warning for each unit that takes port 80 or 443 beside an entry (entry-ports.c). */
+void entry_ports_warn(Client *client, const Intent *intent);
+
 /* Fill in `updates` and `is_cluster_old`. An error leaves the list empty. */
 void intent_read_updates(Client *client, Intent *intent);
 

@@ -29,6 +29,9 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
  * name: what the server would refuse, and values in [X-Fleet] that can never apply. */
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings);
 
+/* Append warnings of values that work with Docker, but not with podman (podman-traps.c). */
+void unit_check_podman_traps(const char *name, const UnitFile *file, StrList *ret_warnings);
+
 /* Does its program run with root's rights on the machine, as far as the file shows? */
 bool unit_check_is_root(const char *name, const UnitFile *file);
 

@@ -35,6 +35,7 @@ static const struct {
         [FEATURE_DEPLOY] = { LEVEL_2_3, "deployments and registry logins" },
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
         [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },
+        [FEATURE_DOTTED_SECRETS] = { LEVEL_2_4, "dots or hyphens in the variable of a Secret=" },
         [FEATURE_DATA] = { LEVEL_2_4, "DataPath= or the records of data" },
 };
 
@@ -67,6 +68,8 @@ static bool has_service_options(const UnitFile *file) {
 }
 
 Feature feature_of_content(const UnitFile *file) {
+        if (secret_has_dotted_variable(file))
+                return FEATURE_DOTTED_SECRETS;
         if (unit_file_get_last(file, "X-Fleet", "DataPath"))
                 return FEATURE_DATA;
         if (domain_is_used(file) || unit_file_get_last(file, "X-Fleet", "UpdateOrder"))

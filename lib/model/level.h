@@ -74,6 +74,7 @@ typedef enum Feature {
         FEATURE_DEPLOY,
         FEATURE_UPDATES,
         FEATURE_DOMAINS,
+        FEATURE_DOTTED_SECRETS,
         FEATURE_DATA,
         FEATURE_DEPLOY_ROLLBACK,
 } Feature;

@@ -13,6 +13,7 @@ fuzz_targets = {
   'authority': [pki_parts, pki, base],
   'backup': [backup, base],
   'check-reply': [health_parts, host, unit, base],
+  'compose': [fleetctl_parts, model, unit, base],
   'content-type': api_libraries,
   'config': [fleetd_parts, serve, etcd, store, model, unit, loop, base],
   'crl': [pki, base],

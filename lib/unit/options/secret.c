@@ -268,6 +268,11 @@ static const char *check_target(const SecretUse *use) {
                 return consists_of(use->target, ALPHANUMERIC "-_.+@/")
                                ? NULL
                                : "the target must have letters, digits and \"-_.+@/\"";
+        /* fleet-env sets any name, unlike systemd. A secret's own name with such characters is refused:
+         * there, target= was probably forgotten. */
+        if (use->form == SECRET_CONTAINER_VARIABLE && !streq(use->target, use->name) &&
+            consists_of(use->target, ALPHANUMERIC "_.-") && !strchr("0123456789.-", *use->target))
+                return NULL;
         return consists_of(use->target, ALPHANUMERIC "_") && !isdigit((unsigned char)*use->target)
                        ? NULL
                        : "name the variable with target=, in letters, digits and \"_\"";
@@ -372,6 +377,16 @@ static unsigned forms_of(const UnitFile *file, const char *name) {
 
 bool secret_has_login(const UnitFile *file) {
         return forms_of(file, NULL) & (1U << SECRET_LOGIN);
+}
+
+bool secret_has_dotted_variable(const UnitFile *file) {
+        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
+
+        (void)secret_uses_read(file, &uses, NULL);
+        FOREACH_IN_ARRAY (const SecretUse, use, uses.items, uses.n_items)
+                if (use->form == SECRET_CONTAINER_VARIABLE && strpbrk(use->target, ".-"))
+                        return true;
+        return false;
 }
 
 bool secret_pins_login(const UnitFile *file, const UnitOption *option) {

@@ -16,7 +16,7 @@ endforeach
 
 # The program itself, against an API in Python on a socket of its own.
 python3 = import('python').find_installation('python3')
-foreach name : ['apply', 'commands', 'endpoint', 'events', 'export', 'facts', 'files', 'habits', 'hints', 'local', 'login', 'plans', 'ports', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'secret', 'trouble', 'versions', 'why']
+foreach name : ['apply', 'commands', 'endpoint', 'events', 'export', 'facts', 'files', 'habits', 'hints', 'import', 'local', 'login', 'plans', 'ports', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'secret', 'trouble', 'versions', 'why']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
     suite: name in ['commands', 'endpoint', 'hints', 'login', 'plans', 'reach', 'remote', 'requests', 'scripts', 'trouble', 'why'] ? ['unit', 'slow'] : 'unit', timeout: 120, priority: 1)
 endforeach

@@ -1170,7 +1170,7 @@ class Verify(CommandTest):
 
     def test_quadlet_references(self):
         """A template will do for a volume. What a template names by specifiers is checked for its instances."""
-        self.file("d/a@.container", "[Container]\nImage=a:%i\nVolume=v@%i.volume:/v\nNetwork=n-%i.network\n[X-Fleet]\nInstances=1\n")
+        self.file("d/a@.container", "[Container]\nImage=localhost/a:%i\nVolume=v@%i.volume:/v\nNetwork=n-%i.network\n[X-Fleet]\nInstances=1\n")
         self.file("d/v@.volume", "[Volume]\n")
         for words in ("d", "d/a@1.container"):
             self.assertEqual(self.verify_quadlet(words), (1, ["d/a@.container: it names n-1.network, which is missing here or cannot be read"]))
@@ -1179,7 +1179,7 @@ class Verify(CommandTest):
 
     def test_quadlet_service(self):
         """A finding in the service is reported for the Quadlet file, with the option in place of the line."""
-        self.file("d/a.container", "[Container]\nImage=a\n[Service]\nRestart=secret\n")
+        self.file("d/a.container", "[Container]\nImage=localhost/a\n[Service]\nRestart=secret\n")
         script = 'n=0; while read -r line; do n=$((n + 1)); [ "$line" != Restart=secret ] || echo "$5:$n: Failed to parse secret"; done <"$5"\n'
         for words in ("d", "d/a.container"):
             self.assertEqual(self.verify_quadlet(words, script), (1, ["d/a.container: in its service: Restart=: the value cannot be parsed"]))

@@ -12,7 +12,7 @@ from request_test import IDS, RequestTest
 from test_commands import PLAIN
 
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../units/examples")
-BOX = "[Container]\nImage=a\n"
+BOX = "[Container]\nImage=localhost/a\n"
 NET, VOLUME = BOX + "Network=n.network\n", BOX + "Volume=v.volume:/v\n"
 OF_DB = "apart: add MachineOf=db.container to [X-Fleet]"
 

@@ -248,7 +248,7 @@ class Quadlet(RequestTest):
         self.do("submit d/a.kube")
 
     def test_rootless_file_gets_a_warning(self):
-        self.file("d/a.container", "[Container]\nImage=a\nVolume=%h/secret:/a\n")
+        self.file("d/a.container", "[Container]\nImage=localhost/a\nVolume=%h/secret:/a\n")
         for command, code in (("verify d", 0), ("verify d/a.container", 0), ("plan d", 0), ("submit d/a.container", 0)):
             err = self.do(command, code).stderr
             self.assertIn("a.container: Volume= looks written for rootless podman", err)

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* All that an import does on the disk: it reads the project, and writes the folder. */
+
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/compose/compose.h"
+#include "fleetctl/export/disk.h"
+#include "fleetctl/folder/source.h"
+#include "fleetctl/units/check.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/quadlet.h"
+
+static PathKind real_kind(const char *path) {
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return errno == ENOENT && lstat(path, &status) < 0 ? PATH_ABSENT : PATH_UNREADABLE;
+        if (S_ISDIR(status.st_mode))
+                return PATH_FOLDER;
+        return S_ISREG(status.st_mode) ? PATH_FILE : PATH_UNREADABLE;
+}
+
+static int real_read(const char *path, char **ret_text, size_t *ret_n_bytes) {
+        struct stat status;
+
+        /* A pipe or a device may never end. */
+        if (stat(path, &status) == 0 && !S_ISREG(status.st_mode))
+                return S_ISDIR(status.st_mode) ? -EISDIR : -EMEDIUMTYPE;
+        return file_read(path, COMPOSE_FILE_MAX_BYTES, ret_text, ret_n_bytes);
+}
+
+static int real_list(const char *path, StrList *ret_names) {
+        _cleanup_(directory_closep) DIR *folder = opendir(path);
+
+        if (!folder)
+                return -errno;
+        for (const struct dirent *entry; (entry = readdir(folder));)
+                if (!STREQ_ANY(entry->d_name, ".", ".."))
+                        xstrlist_add(ret_names, entry->d_name);
+        strlist_sort(ret_names);
+        return 0;
+}
+
+const ComposeSystem compose_real_system = { real_kind, real_read, real_list, getenv };
+
+/* --- what an import replaces --- */
+
+static bool is_imported(const char *folder, const char *name) {
+        _cleanup_(freep) char *path = source_join(folder, name), *text = NULL;
+
+        return real_read(path, &text, NULL) == 0 && begins_with(text, COMPOSE_HEADER);
+}
+
+char *compose_find_placed_with(const char *folder) {
+        _cleanup_(strlist_done) StrList entries = { 0 };
+
+        (void)real_list(folder, &entries);
+        FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
+                _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
+
+                if (quadlet_kind(*name) == QUADLET_CONTAINER && real_read(path, &text, NULL) == 0 &&
+                    begins_with(text, COMPOSE_HEADER) && !strstr(text, "\nMachineOf="))
+                        return xstrndup(*name, strlen(*name) - strlen(".container"));
+        }
+        return NULL;
+}
+
+/* Appends `name`, or the files below it, unless the result has them. Follows no link. */
+static void find_stale_below(const char *folder, const char *name, const ComposeResult *result,
+                             StrList *ret_paths) {
+        _cleanup_(freep) char *path = source_join(folder, name);
+        _cleanup_(strlist_done) StrList entries = { 0 };
+        struct stat status;
+
+        if (lstat(path, &status) < 0)
+                return;
+        if (S_ISDIR(status.st_mode))
+                (void)real_list(path, &entries);
+        else if (!compose_item_find(result->files, result->n_files, name))
+                xstrlist_add(ret_paths, name);
+        for (size_t i = 0; i < entries.n_items; i++) {
+                _cleanup_(freep) char *inner = source_join(name, entries.items[i]);
+
+                find_stale_below(folder, inner, result, ret_paths);
+        }
+}
+
+/* The files of an earlier import that this one lacks. */
+static void find_stale(const char *folder, const ComposeResult *result, StrList *ret_paths) {
+        _cleanup_(strlist_done) StrList entries = { 0 };
+
+        (void)real_list(folder, &entries);
+        FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items)
+                if (streq(*name, COMPOSE_ATTACHED) ||
+                    (quadlet_kind(*name) != QUADLET_NONE && is_imported(folder, *name)))
+                        find_stale_below(folder, *name, result, ret_paths);
+}
+
+void compose_find_overwritten(const char *folder, const ComposeResult *result, StrList *ret_paths) {
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files) {
+                _cleanup_(freep) char *path = source_join(folder, file->name), *text = NULL;
+                size_t n_bytes = 0;
+
+                if (real_kind(path) != PATH_ABSENT &&
+                    (real_read(path, &text, &n_bytes) < 0 || n_bytes != file->content.n_bytes ||
+                     memcmp(text, file->content.data ?: "", n_bytes) != 0))
+                        xstrlist_add(ret_paths, file->name);
+        }
+        find_stale(folder, result, ret_paths);
+        strlist_sort(ret_paths);
+}
+
+/* --- writing --- */
+
+/* Finds what is wrong only with a unit as a whole, such as too many files or an invalid domain. */
+static void check_units(const char *path, StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList faults = { 0 };
+        _cleanup_(folder_done) Folder folder = { 0 };
+
+        (void)folder_read(path, &folder, &faults);
+        FOREACH_IN_ARRAY (char *, fault, faults.items, faults.n_items)
+                xstrlist_add(ret_faults,
+                             *fault + (begins_with(*fault, path) ? strlen(path) + 1 : 0));
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder.units, folder.n_units) {
+                _cleanup_(strlist_done) StrList findings = { 0 };
+
+                unit_check(unit->name, unit->file, &findings);
+                for (size_t i = 0; i < findings.n_items; i++)
+                        faults_add(ret_faults, unit->name, "%s", findings.items[i]);
+        }
+}
+
+static void write_aside(const char *aside, const char *folder, const ComposeResult *result,
+                        StrList *ret_faults) {
+        Diag diag = { 0 };
+
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files)
+                if (disk_create(aside, file->name, &file->content, DISK_PUBLIC, &diag) < 0) {
+                        faults_add(ret_faults, folder, "%s", diag.message);
+                        return;
+                }
+        check_units(aside, ret_faults);
+}
+
+/* Moves the entry `name` from `aside` into `folder`. If `aside` lacks it, it is only removed. */
+static int replace(const char *aside, const char *folder, const char *name) {
+        _cleanup_(freep) char *from = source_join(aside, name), *to = source_join(folder, name);
+        _cleanup_(freep) char *former = xformat("%s.former", from);
+
+        if (real_kind(from) != PATH_FILE && rename(to, former) < 0 && errno != ENOENT)
+                return -errno;
+        return rename(from, to) < 0 && errno != ENOENT ? -errno : 0;
+}
+
+static void move_into_place(const char *aside, const char *folder, const ComposeResult *result,
+                            StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList names = { 0 }, paths = { 0 };
+
+        /* fleet.set first: by it, the next import knows the folder even if this one is interrupted. */
+        xstrlist_add(&paths, "fleet.set");
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files)
+                xstrlist_add(&paths, file->name);
+        find_stale(folder, result, &paths);
+        FOREACH_IN_ARRAY (char *, path, paths.items, paths.n_items) {
+                *strchrnul(*path, '/') = '\0';
+                xstrlist_add_once(&names, *path);
+        }
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items) {
+                const int r = replace(aside, folder, *name);
+
+                if (r < 0)
+                        faults_add(ret_faults, folder,
+                                   "cannot replace %s, so the folder is incomplete: %s", *name,
+                                   strerror(-r));
+        }
+}
+
+void compose_write(const char *folder, const ComposeResult *result, StrList *ret_faults) {
+        _cleanup_(freep) char *aside = xformat("%s/.import-XXXXXX", folder);
+        _cleanup_(freep) char *attached = source_join(folder, COMPOSE_ATTACHED);
+        const size_t n_before = ret_faults->n_items;
+        const bool is_new = real_kind(folder) == PATH_ABSENT;
+
+        if (real_kind(attached) == PATH_FOLDER && !is_imported(folder, "fleet.set")) {
+                faults_add(ret_faults, attached,
+                           "no import has written this: rename it, or name a new folder");
+                return;
+        }
+        if ((is_new && mkdir(folder, 0777) < 0) || !mkdtemp(aside)) {
+                faults_add(ret_faults, folder, "cannot write there: %s", strerror(errno));
+                return;
+        }
+        write_aside(aside, folder, result, ret_faults);
+        if (ret_faults->n_items == n_before)
+                move_into_place(aside, folder, result, ret_faults);
+        (void)file_remove_tree(aside);
+        if (is_new && ret_faults->n_items > n_before)
+                (void)rmdir(folder);
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A project's networks, and the names that its containers have in them. */
+
+#include "fleetctl/compose/project.h"
+
+static void add_option(Project *project, Node *node, const char *option, StrList *lines) {
+        const char *value = secrets_bare_text(project, node);
+
+        if (value)
+                xstrlist_addf(lines, "%s=%s", option, value);
+}
+
+static void add_addresses(Project *project, const Node *network, StrList *lines) {
+        Document *document = project->document;
+        const Node *ipam = node_expect(document, node_get(network, "ipam"), NODE_MAP);
+        Node *driver = node_get(ipam, "driver");
+
+        if (!streq(node_text(document, driver) ?: "default", "default"))
+                node_refuse(document, driver,
+                            "podman has none of Docker's plugins: remove the driver");
+        FOREACH_CHILD (entry, node_expect(document, node_get(ipam, "config"), NODE_LIST)) {
+                const Node *range = node_expect(document, entry, NODE_MAP);
+
+                add_option(project, node_get(range, "subnet"), "Subnet", lines);
+                add_option(project, node_get(range, "gateway"), "Gateway", lines);
+                add_option(project, node_get(range, "ip_range"), "IPRange", lines);
+        }
+        if (node_boolean(document, node_get(network, "enable_ipv6"), false))
+                xstrlist_add(lines, "IPv6=true");
+}
+
+static void add_driver(Project *project, const Node *network, StrList *lines) {
+        Document *document = project->document;
+        const char *driver = node_text(document, node_get(network, "driver")) ?: "bridge";
+
+        /* Unlike Docker, podman lets bridges reach each other by default. */
+        if (STREQ_ANY(driver, "bridge", "default", ""))
+                xstrlist_add(lines, "Options=isolate=true");
+        else if (STREQ_ANY(driver, "macvlan", "ipvlan"))
+                xstrlist_addf(lines, "Driver=%s", driver);
+        else
+                node_refuse(
+                        document, node_get(network, "driver"),
+                        "podman has bridge, macvlan and ipvlan, and no networks of Swarm: remove the driver, since the project runs on one machine");
+
+        FOREACH_CHILD (option, node_entries(document, node_get(network, "driver_opts"))) {
+                if (streq(option->key, "parent"))
+                        add_option(project, option, "Options=parent", lines);
+                else if (STREQ_ANY(option->key, "macvlan_mode", "ipvlan_mode"))
+                        add_option(project, option, "Options=mode", lines);
+                else if (streq(option->key, "com.docker.network.driver.mtu"))
+                        add_option(project, option, "Options=mtu", lines);
+                else
+                        node_ignore(document, option, "it is an option of Docker's own driver");
+        }
+}
+
+/* Adds the file of a network. Returns its name for Network=. */
+static const char *use_network(Project *project, const char *key, const Node *place) {
+        Document *document = project->document;
+        const char *file = document_format(document, "%s-%s.network", project->name, key),
+                   *external;
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        Node *network = NULL;
+
+        if (compose_item_find(document->result->files, document->result->n_files, file))
+                return file;
+        if (!streq(key, "default") || node_find(node_find(document->root, "networks"), key)) {
+                network = project_use(project, "networks", key, place);
+                if (!network)
+                        return file;
+                external = project_external_name(project, network);
+                if (external) {
+                        node_note(
+                                document, network,
+                                "the machine must have this network: run 'podman network create %s' there",
+                                external);
+                        return external;
+                }
+        }
+        xstrlist_addf(&lines, "NetworkName=%s_%s", project->name, key);
+        if (!streq_optional(node_text(document, node_get(network, "name")),
+                            strchr(lines.items[0], '=') + 1))
+                node_ignore(document, node_get(network, "name"),
+                            "a network is named after its set; make it external to share it");
+        node_ignore(document, node_get(network, "attachable"), NULL);
+        add_driver(project, network, &lines);
+        if (node_boolean(document, node_get(network, "internal"), false))
+                xstrlist_add(&lines, "Internal=true");
+        add_addresses(project, network, &lines);
+        settings_add_pairs(project, node_get(network, "labels"), "Label", &lines);
+        project_add_unit(project, file, &(const char *){ "Network" }, &lines, 1);
+        return file;
+}
+
+/* `value` may be NULL. */
+static void add_setting(Document *document, const Node *place, const char *key, const char *value,
+                        StrList *settings) {
+        if (!value || !*value)
+                return;
+        if (!text_consists_of(value, ALPHANUMERIC "-_.:"))
+                node_fault(
+                        document, place,
+                        "\"%.100s\" is no name or address in a network: use letters, digits and \"-_.\"",
+                        value);
+        else if (document_grow(document, place, sizeof(Node) + strlen(value)))
+                xstrlist_add_once(settings, document_format(document, "%s=%s", key, value));
+}
+
+/* `entry` has the container's settings for this network, or is NULL. */
+static void join_network(Container *container, const char *key, Node *entry) {
+        Document *document = container->document;
+        const Node *place = entry ?: container->node, *own = node_expect(document, entry, NODE_MAP);
+        const char *network = use_network(container->project, key, place);
+        _cleanup_(strlist_done) StrList settings = { 0 };
+        _cleanup_(freep) char *joined = NULL;
+
+        add_setting(document, place, "alias", container->node->key, &settings);
+        for (size_t i = 0; i < container->aliases.n_items; i++)
+                add_setting(document, place, "alias", container->aliases.items[i], &settings);
+        FOREACH_CHILD (alias, node_expect(document, node_get(own, "aliases"), NODE_LIST))
+                add_setting(document, alias, "alias", node_text(document, alias), &settings);
+        add_setting(document, place, "ip", node_text(document, node_get(own, "ipv4_address")),
+                    &settings);
+        add_setting(document, place, "ip6", node_text(document, node_get(own, "ipv6_address")),
+                    &settings);
+        add_setting(document, place, "mac", node_text(document, node_get(own, "mac_address")),
+                    &settings);
+        node_ignore(document, node_get(own, "priority"),
+                    "podman does not order a container's networks");
+
+        joined = must_have(strlist_join(&settings, ","));
+        container_add(container, IN_CONTAINER, "Network=%s:%s", network, joined);
+}
+
+void networks_translate(Container *container) {
+        Document *document = container->document;
+        Node *networks = node_entries(document, node_get(container->node, "networks"));
+        Node *mode_node = node_get(container->node, "network_mode");
+        const char *mode = node_text(document, mode_node) ?: "";
+
+        /* container_name is only an alias: as a name, it would collide with that of another project. */
+        xstrlist_add(&container->aliases,
+                     node_text(document, node_get(container->node, "container_name")) ?: "");
+        xstrlist_add(&container->aliases,
+                     node_text(document, node_get(container->node, "hostname")) ?: "");
+
+        if (*mode && node_first(networks))
+                node_refuse(document, networks,
+                            "a service has either networks or a network_mode: remove one");
+        else if (container->joined)
+                container_add(container, IN_CONTAINER, "Network=%s.container",
+                              container->joined->name);
+        else if (STREQ_ANY(mode, "host", "none", "bridge"))
+                container_add(container, IN_CONTAINER, "Network=%s", mode);
+        else if (*mode && !begins_with(mode, "service:"))
+                node_refuse(document, mode_node, "write host, none, bridge or service:NAME");
+        else if (!node_first(networks))
+                join_network(container, "default", NULL);
+        FOREACH_CHILD (entry, networks)
+                join_network(container, entry->key, entry);
+}

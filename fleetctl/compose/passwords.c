@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A Compose file does not mark its passwords. They are recognised by the name of their variable or
+ * flag, by their place in a URL, and by being equal to one that was recognised elsewhere. --secret and
+ * --plain correct that. */
+
+#include <ctype.h>
+
+#include "fleetctl/compose/project.h"
+
+enum { VALUE_START_BYTES = 32 }; /* enough to tell a password from a path or a boolean */
+
+static bool ends_with(const char *text, const char *end) {
+        return strlen(text) >= strlen(end) && streq(text + strlen(text) - strlen(end), end);
+}
+
+static bool is_password_word(const char *word) {
+        static const char *const endings[] = { "password", "passwords", "passwd",     "passphrase",
+                                               "pass",     "pwd",       "secret",     "secrets",
+                                               "token",    "tokens",    "key",        "keys",
+                                               "salt",     "pepper",    "credentials" };
+
+        for (size_t i = 0; i < ELEMENTSOF(endings); i++)
+                if (ends_with(word, endings[i]))
+                        return !STREQ_ANY(word, "bypass", "compass", "valkey", "monkey", "misskey");
+        return STREQ_ANY(word, "pw", "psk", "masterauth");
+}
+
+/* DB_PASSWORD and SECRET_KEY_BASE are, but PASSWORD_FILE and TOKEN_TTL only describe one. */
+static bool is_password_name(const char *name) {
+        _cleanup_(freep) char *copy = xstrdup(name);
+        bool is_password = false;
+
+        for (char *c = copy; *c; c++)
+                *c = (char)tolower((unsigned char)*c);
+        if (streq(name, "PWD") || ends_with(copy, "public_key"))
+                return false;
+        if (ends_with(copy, "erlang_cookie"))
+                return true;
+        for (char *rest = copy, *word; (word = strsep(&rest, "-_." DIGITS));)
+                if (is_password_word(word))
+                        is_password = true;
+                else if (
+                        text_has_word(
+                                "file path dir directory location url uri endpoint host port name user username id type length size ttl timeout expiry expiration lifetime algorithm method plugin policy prefix header enabled",
+                                word))
+                        is_password = false;
+        return is_password;
+}
+
+static bool is_password(const Project *project, const char *name, const char *value) {
+        if (!*value || strlist_has(&project->options->plain_names, name))
+                return false;
+        if (strlist_has(&project->options->secret_names, name))
+                return true;
+        return boolean_parse(value) < 0 && !begins_with(value, "/run/secrets/") &&
+               is_password_name(name);
+}
+
+/* A password such as "postgres" is also the name of a user and of a host, so it is not searched for. */
+static bool is_distinctive(const char *value) {
+        return strlen(value) >= 20 ||
+               (strlen(value) >= 8 && !text_consists_of(value, LOWER_CASE "-_./"));
+}
+
+static void collect(Project *project, const char *name, const Node *variable) {
+        if (!is_password(project, variable->key, variable->text) || !is_distinctive(variable->text))
+                return;
+        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
+                if (streq(password->value, variable->text))
+                        return;
+        if (project->n_passwords == PROJECT_MAX_SECRETS)
+                node_fault(project->document, NULL,
+                           "more than %d passwords, the most that fleet imports",
+                           PROJECT_MAX_SECRETS);
+        else
+                *XARRAY_APPEND(project->passwords,
+                               project->n_passwords) = (Password){ name, variable->text };
+}
+
+/* Services that take a password from one variable share its secret. */
+static const char *name_secret(const Container *container, const Node *variable) {
+        const Node *shared = node_find(container->document->variables, variable->key);
+
+        for (const Substitution *use = variable->substitutions; use; use = use->next)
+                if (!use->is_inner && streq(use->value, variable->text))
+                        return use->name;
+        if (shared && streq(shared->text, variable->text))
+                return variable->key;
+        return document_format(container->document, "%s.%s", container->node->key, variable->key);
+}
+
+void passwords_collect(Project *project) {
+        FOREACH_CHILD (variable, project->document->variables)
+                collect(project, variable->key, variable);
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)
+                FOREACH_CHILD (variable, container->environment)
+                        collect(project, name_secret(container, variable), variable);
+}
+
+/* --- passwords within a text --- */
+
+/* The earliest password found so far; of those that begin there, the longest. */
+typedef struct Match {
+        const char *at;
+        size_t n_bytes;
+        const char *name;
+} Match;
+
+static void offer(Match *best, Match match) {
+        if (match.at && match.n_bytes > 0 &&
+            (!best->at || match.at < best->at ||
+             (match.at == best->at && match.n_bytes > best->n_bytes)))
+                *best = match;
+}
+
+/* A shell in the container expands $NAME, ${NAME} and $(COMMAND), so these hold no password. */
+static bool is_reference(const char *text) {
+        return *text == '$' && strspn(text + 1, UPPER_CASE "{(") > 0;
+}
+
+/* In SCHEME://USER:PASSWORD@HOST, and in USER:PASSWORD@tcp(HOST) of Go's programs. */
+static Match find_in_url(const char *text) {
+        const char *end = strstr(text, "@tcp("),
+                   *colon = end ? memrchr(text, ':', (size_t)(end - text)) : NULL;
+
+        for (const char *at = text; !colon && (at = strstr(at, "://"));) {
+                at += strlen("://");
+                end = memrchr(at, '@', strcspn(at, "/ \t\n"));
+                colon = end ? memchr(at, ':', (size_t)(end - at)) : NULL;
+                if (colon && (colon + 1 == end || is_reference(colon + 1)))
+                        colon = NULL;
+        }
+        return colon ? (Match){ colon + 1, (size_t)(end - colon - 1) } : (Match){ 0 };
+}
+
+/* After a flag, a path names the file with the password, and a dash begins the next flag. */
+static bool is_argument_password(const Project *project, const char *name, const char *value) {
+        return !is_reference(value) && !strchr("/-", *value) &&
+               is_password(project, name + strspn(name, "-"), value);
+}
+
+/* In password=VALUE, "password": "VALUE", ['password'] = 'VALUE' and --password VALUE. */
+static Match find_after_name(const Project *project, const char *text) {
+        static const char name_characters[] = ALPHANUMERIC "-_.";
+
+        for (const char *at = text; *(at += strcspn(at, name_characters));) {
+                _cleanup_(freep) char *name = xstrndup(at, strspn(at, name_characters)),
+                                      *value = NULL;
+                const bool is_whole_flag = at == text && *at == '-' && at[strlen(name)] == '=';
+                const char *begin = at + strlen(name);
+                size_t n_bytes;
+
+                at = begin;
+                begin += strspn(begin, "\"'] ");
+                if (*begin == '=' || (*begin == ':' && strspn(begin + 1, "\" ") > 0))
+                        begin += 1 + strspn(begin + 1, " ");
+                else if (*name == '-' && *at == ' ')
+                        begin = at + strspn(at, " ");
+                else
+                        continue;
+
+                value = xstrndup(begin, VALUE_START_BYTES);
+                value[strcspn(value, " \t\n&;,")] = '\0';
+                if (!is_argument_password(project, name, value + strspn(value, "\"'")))
+                        continue;
+                if (*begin == '"' || *begin == '\'') {
+                        begin++;
+                        n_bytes = (size_t)(strchrnul(begin, begin[-1]) - begin);
+                } else {
+                        n_bytes = is_whole_flag ? strlen(begin) : strcspn(begin, " \t\n&;\"'");
+                }
+                if (n_bytes > 0)
+                        return (Match){ begin, n_bytes };
+        }
+        return (Match){ 0 };
+}
+
+const char *passwords_find(Project *project, const Node *node, const char *previous,
+                           const char *text, Password *ret_password) {
+        Match best = { 0 };
+
+        /* Each search counts, so that a long text with many variables cannot take minutes. */
+        for (const Substitution *use = node->substitutions; use; use = use->next)
+                if (document_grow(project->document, node, 1 + strlen(text) / 64) &&
+                    is_password(project, use->name, use->value))
+                        offer(&best,
+                              (Match){ strstr(text, use->value), strlen(use->value), use->name });
+        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
+                offer(&best, (Match){ strstr(text, password->value), strlen(password->value),
+                                      password->name });
+        offer(&best, find_in_url(text));
+        offer(&best, find_after_name(project, text));
+        if (previous && *previous == '-' && text_consists_of(previous, ALPHANUMERIC "-_.") &&
+            is_argument_password(project, previous, text))
+                offer(&best, (Match){ text, strlen(text) });
+
+        if (!best.at || !document_grow(project->document, node, strlen(text)))
+                return NULL;
+        *ret_password = (Password){ best.name, document_keep(project->document,
+                                                             xstrndup(best.at, best.n_bytes)) };
+        return best.at;
+}
+
+const char *passwords_name_variable(const Container *container, const Node *variable) {
+        Project *project = container->project;
+
+        if (strlist_has(&project->options->plain_names, variable->key))
+                return NULL;
+        if (is_password(project, variable->key, variable->text) ||
+            strstr(variable->text, "PRIVATE KEY-----") ||
+            passwords_find(project, variable, NULL, variable->text, &(Password){ 0 }))
+                return name_secret(container, variable);
+        return NULL;
+}
+
+void passwords_check_words(Project *project, Node *command, const StrList *words) {
+        _cleanup_(freep) char *all = must_have(strlist_join(words, "\n"));
+
+        for (const Substitution *use = command->substitutions; use; use = use->next)
+                if (is_password(project, use->name, use->value) &&
+                    strpbrk(use->value, " \t\"'\\") && !strstr(all, use->value)) {
+                        node_fault(
+                                project->document, command,
+                                "the password %s has blanks, quotes or backslashes, which this command would lose: write it as a list of words",
+                                use->name);
+                        return;
+                }
+}
+
+bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_bytes) {
+        static const char key[] = "PRIVATE KEY-----";
+
+        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
+                if (memmem(bytes, n_bytes, password->value, strlen(password->value)))
+                        return true;
+        return memmem(bytes, n_bytes, key, strlen(key));
+}

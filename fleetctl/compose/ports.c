@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* ports, expose and --domain. */
+
+#include "fleetctl/compose/project.h"
+
+/* An entry of ports or expose. Absent parts are empty, and a port may be a range. */
+typedef struct Mapping {
+        const char *address, *published, *target, *protocol;
+} Mapping;
+
+/* A --domain. `port` and `host` are NULL if they are absent. */
+typedef struct DomainFlag {
+        const char *service, *port, *host;
+} DomainFlag;
+
+static bool is_port_range(const char *text) {
+        unsigned long first, last;
+        char *end;
+
+        if (!text_consists_of(text, DIGITS "-"))
+                return false;
+        first = strtoul(text, &end, 10);
+        last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+        return !*end && first > 0 && first <= last && last <= UINT16_MAX;
+}
+
+/* Cuts off and returns what follows the last colon, or else the whole text. */
+static const char *cut_last(char **text) {
+        char *colon = *text ? strrchr(*text, ':') : NULL;
+
+        if (!colon)
+                return TAKE(*text) ?: "";
+        *colon = '\0';
+        return colon + 1;
+}
+
+static bool read_mapping(Document *document, Node *node, Mapping *ret_mapping) {
+        Mapping port;
+
+        if (node->kind == NODE_MAP) {
+                port.address = node_text(document, node_get(node, "host_ip")) ?: "";
+                port.published = node_text(document, node_get(node, "published")) ?: "";
+                port.target = node_text(document, node_get(node, "target")) ?: "";
+                port.protocol = node_text(document, node_get(node, "protocol")) ?: "";
+                node_ignore(document, node_get(node, "mode"), NULL);
+                node_ignore(document, node_get(node, "name"), NULL);
+                node_ignore(document, node_get(node, "app_protocol"), NULL);
+        } else {
+                char *protocol = document_format(document, "%s", node->text ?: ""),
+                     *rest = strsep(&protocol, "/");
+
+                port.protocol = protocol ?: "";
+                port.target = cut_last(&rest);
+                port.published = cut_last(&rest);
+                port.address = rest ?: "";
+        }
+        if (strcasecmp(port.protocol, "tcp") == 0)
+                port.protocol = "";
+        if (streq(port.protocol, "UDP"))
+                port.protocol = "udp";
+        if (streq(port.published, "0"))
+                port.published = "";
+        if (strchr(port.address, ':') && *port.address != '[')
+                port.address = document_format(document, "[%s]", port.address);
+
+        *ret_mapping = port;
+        if (!is_port_range(port.target) || (*port.published && !is_port_range(port.published)) ||
+            !STREQ_ANY(port.protocol, "", "udp", "sctp") ||
+            (*port.address && !text_consists_of(port.address, DIGITS "abcdefABCDEF.:[]")))
+                node_refuse(
+                        document, node,
+                        "write a port as [[ADDRESS:]PUBLISHED:]TARGET[/udp], with numbers from 1 to 65535");
+        else if (*port.published && !strchr(port.published, '-') != !strchr(port.target, '-'))
+                node_refuse(document, node,
+                            "podman maps a range only to one of the same length: choose one port");
+        return !node->is_skipped;
+}
+
+static void publish(Container *container, const Mapping *port) {
+        container_add(container, IN_CONTAINER, "PublishPort=%s%s%s%s%s%s%s", port->address,
+                      *port->address ? ":" : "", port->published,
+                      *port->address || *port->published ? ":" : "", port->target,
+                      *port->protocol ? "/" : "", port->protocol);
+}
+
+static DomainFlag read_flag(Document *document, const char *text) {
+        char *host = document_format(document, "%s", text), *port = strsep(&host, "=");
+        const char *service = strsep(&port, ":");
+
+        return (DomainFlag){ service, port, host };
+}
+
+void ports_check_domains(Project *project) {
+        const StrList *flags = &project->options->domains;
+
+        FOREACH_IN_ARRAY (char *, text, flags->items, flags->n_items) {
+                const DomainFlag flag = read_flag(project->document, *text);
+
+                if (!flag.host || !text_consists_of(flag.host, ALPHANUMERIC "-._~/*") ||
+                    (flag.port && !text_consists_of(flag.port, DIGITS)))
+                        node_fault(
+                                project->document, NULL,
+                                "--domain=%s: write SERVICE=HOST or SERVICE:PORT=HOST, such as web=shop.example.com",
+                                *text);
+                else if (!project_find(project, flag.service))
+                        node_fault(project->document, NULL,
+                                   "--domain: %s is not among the imported services", flag.service);
+        }
+}
+
+/* Writes Domain=, and appends the ports that the flags name. Returns whether there is a domain. */
+static bool add_domains(Container *container, StrList *ret_ports) {
+        const StrList *flags = &container->project->options->domains;
+        bool has_domain = false;
+
+        FOREACH_IN_ARRAY (char *, text, flags->items, flags->n_items) {
+                const DomainFlag flag = read_flag(container->document, *text);
+
+                if (!flag.host || !streq(flag.service, container->node->key))
+                        continue;
+                has_domain = true;
+                container_add(container, IN_FLEET, "Domain=%s", flag.host);
+                if (flag.port)
+                        xstrlist_add_once(ret_ports, flag.port);
+        }
+        return has_domain;
+}
+
+static bool may_be_http(const Mapping *port) {
+        return !*port->protocol && !strchr(port->target, '-') &&
+               !STREQ_ANY("443", port->published, port->target) && !streq(port->target, "22");
+}
+
+void ports_translate(Container *container) {
+        Document *document = container->document;
+        _cleanup_(strlist_done) StrList chosen = { 0 }, possible = { 0 };
+        const bool has_domain = add_domains(container, &chosen);
+        const char *mode = node_text(document, node_get(container->node, "network_mode"));
+        const StrList *http;
+        Mapping port;
+
+        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "ports"), NODE_LIST)) {
+                if (!read_mapping(document, node, &port))
+                        continue;
+                if (may_be_http(&port))
+                        xstrlist_add_once(
+                                chosen.n_items == 0 && STREQ_ANY("80", port.published, port.target)
+                                        ? &chosen
+                                        : &possible,
+                                port.target);
+                if (streq(port.published, "53") && STREQ_ANY(port.address, "", "0.0.0.0"))
+                        node_note(
+                                document, node,
+                                "podman's own DNS server has port 53: publish it on one address of the machine, or set dns_bind_port in containers.conf there");
+                if (has_domain && STREQ_ANY(port.published, "80", "443"))
+                        node_ignore(document, node,
+                                    "the entry serves this port, because of --domain");
+                else if (container->joined || STREQ_ANY(mode, "host", "none"))
+                        node_ignore(document, node,
+                                    "with this network_mode, a container publishes no ports");
+                else
+                        publish(container, &port);
+        }
+        /* Containers in one network reach all of each other's ports, so expose only documents them. */
+        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "expose"), NODE_LIST))
+                if (read_mapping(document, node, &port) && may_be_http(&port))
+                        xstrlist_add_once(&possible, port.target);
+        if (!has_domain)
+                return;
+
+        http = chosen.n_items > 0 ? &chosen : &possible;
+        if (http->n_items == 1)
+                container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);
+        else
+                node_fault(
+                        document, container->node,
+                        "say which one of the container's ports serves HTTP: --domain=%s:PORT=HOST",
+                        container->node->key);
+}

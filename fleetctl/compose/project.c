@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Chooses the services of a project, and takes them through the steps of the translation. */
+
+#include "fleetctl/compose/project.h"
+
+static const char flatten_advice[] =
+        "fleet does not follow this: run 'docker compose config --no-path-resolution >flat.yaml', and import that file";
+
+static void project_done(Project *project) {
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
+                for (Section section = 0; section < _SECTION_MAX; section++)
+                        strlist_done(&container->lines[section]);
+                strlist_done(&container->aliases);
+        }
+        free(project->containers);
+        free(project->passwords);
+        strlist_done(&project->variables);
+        strlist_done(&project->written_paths);
+        strlist_done(&project->used_paths);
+}
+
+static bool is_profile_active(Project *project, const char *profile) {
+        const StrList *given = &project->options->profiles;
+        _cleanup_(freep) char *list = NULL;
+
+        if (given->n_items > 0)
+                return strlist_has(given, profile) || strlist_has(given, "*");
+        list = xstrdup_optional(document_variable(project->document, "COMPOSE_PROFILES", NULL));
+        for (char *rest = list, *word; (word = strsep(&rest, ", "));)
+                if (STREQ_ANY(word, profile, "*"))
+                        return true;
+        return false;
+}
+
+/* Returns why the service is left out, or NULL. Adds those of its profiles that a flag names. */
+static const char *find_exclusion(Project *project, Node *service, StrList *ret_profiles) {
+        Document *document = project->document;
+        Node *replicas = node_get(node_get(service, "deploy"), "replicas"),
+             *scale = node_get(service, "scale");
+        const char *profile = NULL;
+        bool is_active = false;
+        unsigned n_copies;
+
+        FOREACH_CHILD (node, node_expect(document, node_get(service, "profiles"), NODE_LIST)) {
+                profile = node_text(document, node) ?: "";
+                is_active |= is_profile_active(project, profile);
+                if (strlist_has(&project->options->profiles, profile))
+                        xstrlist_add_once(ret_profiles, profile);
+        }
+        if (strlist_has(&project->options->without, service->key))
+                return "--without names it";
+        if (profile && !is_active)
+                return document_format(document, "it needs --profile=%s", profile);
+
+        n_copies = node_count(document, scale ?: replicas, 1);
+        if (n_copies > 1)
+                node_refuse(
+                        document, scale ?: replicas,
+                        "a service becomes one container: remove this, and afterwards make its file a template with Instances=");
+        return n_copies == 0 ? "it has no replicas" : NULL;
+}
+
+static void add_container(Project *project, Node *service) {
+        Document *document = project->document;
+
+        if (project->n_containers == PROJECT_MAX_SERVICES) {
+                node_fault(document, service->parent,
+                           "more than %d services, the most that fleet imports: split the project",
+                           PROJECT_MAX_SERVICES);
+                service->is_skipped = true;
+        } else if (service->kind != NODE_MAP) {
+                node_refuse(document, service, "write a mapping here, with at least an image");
+        } else if (project_check_key(project, service)) {
+                node_refuse(document, node_get(service, "extends"), flatten_advice);
+                *XARRAY_APPEND(project->containers, project->n_containers) = (Container){
+                        project, document, service,
+                        document_format(document, "%s-%s", project->name, service->key)
+                };
+        }
+}
+
+static void choose_services(Project *project) {
+        Document *document = project->document;
+        const Options *options = project->options;
+        const Node *services = node_entries(document, node_get(document->root, "services"));
+        _cleanup_(strlist_done) StrList profiles = { 0 };
+
+        FOREACH_CHILD (service, services) {
+                const char *exclusion = find_exclusion(project, service, &profiles);
+
+                if (exclusion)
+                        node_ignore(document, service, exclusion);
+                else
+                        add_container(project, service);
+        }
+        FOREACH_IN_ARRAY (char *, name, options->without.items, options->without.n_items)
+                if (!node_find(services, *name))
+                        node_fault(document, NULL, "--without: there is no service %s", *name);
+        FOREACH_IN_ARRAY (char *, name, options->profiles.items, options->profiles.n_items)
+                if (!streq(*name, "*") && !strlist_has(&profiles, *name))
+                        node_fault(document, NULL, "--profile: no service has the profile %s",
+                                   *name);
+        if (project->n_containers == 0)
+                node_fault(
+                        document, document->root,
+                        "there is no service to import: list some under \"services\", or enable theirs with --profile");
+}
+
+static void read_top_level(Document *document) {
+        static const char *const sections[] = { "configs", "networks", "secrets", "volumes" };
+
+        node_ignore(document, node_get(document->root, "version"), NULL);
+        node_ignore(document, node_get(document->root, "name"), NULL);
+        node_refuse(document, node_get(document->root, "include"), flatten_advice);
+        /* As in Compose, a declaration counts only if a service uses it: see project_use(). */
+        for (size_t i = 0; i < ELEMENTSOF(sections); i++)
+                FOREACH_CHILD (node, node_entries(document, node_get(document->root, sections[i])))
+                        node->is_skipped = true;
+}
+
+static void add_files(Project *project) {
+        static const char *const headings[_SECTION_MAX] = { "Unit", "Container", "Service",
+                                                            "X-Fleet" };
+        _cleanup_(buf_done) Buf set = xbuf_make();
+
+        xbuf_printf(&set, COMPOSE_HEADER "\n%s\n", project->name);
+        strlist_sort(&project->variables);
+        for (size_t i = 0; i < project->variables.n_items; i++)
+                xbuf_printf(&set, "%s\n", project->variables.items[i]);
+        project_add_file(project, "fleet.set", set.data, set.n_bytes);
+
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)
+                project_add_unit(
+                        project,
+                        document_format(project->document, "%s.container", container->name),
+                        headings, container->lines, _SECTION_MAX);
+}
+
+/* By file, and then by the number of the line. */
+static int compare_messages(const void *a, const void *b) {
+        return strverscmp(*(char *const *)a, *(char *const *)b);
+}
+
+void compose_translate(const ComposeRequest *request, ComposeResult *ret_result) {
+        _cleanup_(document_done) Document document = { request, ret_result };
+        _cleanup_(project_done) Project project = { &document, request->options, request->project };
+
+        if (!document_load(&document))
+                return;
+        read_top_level(&document);
+        choose_services(&project);
+
+        /* First what one service means for the others. */
+        order_translate(&project);
+        FOREACH_IN_ARRAY (Container, container, project.containers, project.n_containers) {
+                environment_read(container);
+                mounts_survey(container);
+        }
+        passwords_collect(&project);
+
+        FOREACH_IN_ARRAY (Container, container, project.containers, project.n_containers) {
+                if (!document_grow(&document, NULL, 0))
+                        return;
+                process_translate_image(container);
+                process_translate_command(container);
+                networks_translate(container);
+                ports_translate(container);
+                mounts_translate(container);
+                environment_translate(container);
+                configs_translate(container);
+                settings_translate(container);
+                process_translate_supervision(container);
+        }
+        order_tie(&project);
+        add_files(&project);
+
+        ports_check_domains(&project);
+        paths_check_flags(&project);
+        node_report(&document, document.root);
+        ARRAY_SORT(ret_result->faults.items, ret_result->faults.n_items, compare_messages);
+        ARRAY_SORT(ret_result->notes.items, ret_result->notes.n_items, compare_messages);
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Makes secrets of passwords. A name depends only on where its password stands, and never on the value.
+ * It is "PROJECT.NAME", and a project's name has no dot, so two projects share no secret. */
+
+#include <ctype.h>
+
+#include "fleetctl/client/secrets.h"
+#include "fleetctl/compose/project.h"
+#include "lib/unit/options/secret.h"
+
+static const char *make_name(const Container *container, const char *name, unsigned attempt) {
+        Document *document = container->document;
+        char *full;
+
+        if (attempt == 1)
+                full = document_format(document, "%s.%.200s", container->project->name, name);
+        else
+                full = document_format(document, "%s.%.200s-%u", container->project->name, name,
+                                       attempt);
+        for (char *c = full; *c; c++)
+                *c = strchr(ALPHANUMERIC ".", *c) ? (char)tolower(*c) : '-';
+        return full;
+}
+
+const char *secrets_add(Container *container, const Node *place, const char *name,
+                        const char *bytes, size_t n_bytes) {
+        Document *document = container->document;
+        ComposeResult *result = document->result;
+        const char *full = make_name(container, name, 1);
+        const ComposeItem *other;
+        Buf value = xbuf_make();
+
+        if (n_bytes == 0 || n_bytes > SECRET_VALUE_MAX_BYTES) {
+                node_fault(document, place, "this would be a secret, which must have 1 to %d bytes",
+                           SECRET_VALUE_MAX_BYTES);
+                return full;
+        }
+        if (result->n_secrets == PROJECT_MAX_SECRETS) {
+                node_fault(document, NULL, "more than %d passwords, the most that fleet imports",
+                           PROJECT_MAX_SECRETS);
+                return full;
+        }
+        for (unsigned attempt = 2;
+             (other = compose_item_find(result->secrets, result->n_secrets, full)); attempt++) {
+                if (other->content.n_bytes == n_bytes &&
+                    memcmp(other->content.data, bytes, n_bytes) == 0)
+                        return full;
+                if (!document_grow(document, place, sizeof(Node)))
+                        return full;
+                full = make_name(container, name, attempt);
+        }
+        if (!secret_name_is_valid(full))
+                node_fault(
+                        document, place,
+                        "the name of its secret would have more than %d characters: shorten the name of the set",
+                        SECRET_NAME_MAX_BYTES);
+        xbuf_append(&value, bytes, n_bytes);
+        *XARRAY_APPEND(result->secrets, result->n_secrets) =
+                (ComposeItem){ xstrdup(full), value, xformat("%s:%u", place->path, place->line) };
+        return full;
+}
+
+/* systemd inserts a value as it is, so one for a JSON array is stored with its escapes. */
+static Password escape_for_json(Document *document, Password password) {
+        _cleanup_(buf_done) Buf out = xbuf_make();
+
+        for (const char *c = password.value; *c; c++)
+                if ((unsigned char)*c < ' ' || strchr("\"\\", *c))
+                        xbuf_printf(&out, "\\u%04x", (unsigned)*c);
+                else
+                        xbuf_append(&out, c, 1);
+        if (out.n_bytes == strlen(password.value))
+                return password;
+        return (Password){ document_format(document, "%s.json", password.name),
+                           document_keep(document, xbuf_take_string(&out)) };
+}
+
+/* Gives the password to the service that runs podman, and returns the name of its variable there. */
+static const char *add_service_variable(Container *container, const Node *node, Password password) {
+        const char *secret = secrets_add(container, node, password.name, password.value,
+                                         strlen(password.value));
+        char *variable = document_format(container->document, "SECRET%s",
+                                         secret + strlen(container->project->name));
+
+        for (char *c = variable; *c; c++)
+                *c = isalnum(*c) ? (char)toupper(*c) : '_';
+        container_add(container, IN_FLEET, "Secret=%s,type=env,target=%s", secret, variable);
+        return variable;
+}
+
+const char *secrets_quote(Container *container, const Node *node, const char *previous,
+                          const char *text, Quoting quoting) {
+        _cleanup_(buf_done) Buf out = xbuf_make();
+        Password password;
+
+        for (const char *at;
+             (at = passwords_find(container->project, node, TAKE(previous), text, &password));) {
+                quote_append(&out, text, (size_t)(at - text), quoting);
+                text = at + strlen(password.value);
+                if (!password.name)
+                        password.name = document_format(container->document, "%s.%s",
+                                                        container->node->key,
+                                                        node->key ?: node->parent->key);
+                if (quoting == QUOTE_JSON)
+                        password = escape_for_json(container->document, password);
+                xbuf_printf(&out, "${%s}", add_service_variable(container, node, password));
+        }
+        quote_append(&out, text, strlen(text), quoting);
+        return quote_finish(container->document, out.data ?: "", quoting);
+}
+
+const char *secrets_bare_text(Project *project, Node *node) {
+        const char *text = node_text(project->document, node);
+
+        if (!text || !*text)
+                return NULL;
+        if (passwords_find(project, node, NULL, text, &(Password){ 0 }))
+                node_fault(
+                        project->document, node,
+                        "this has a password, which cannot be a secret here: keep it in a file on the machine, or let it into the folder with --plain=NAME");
+        return quote_bare(project->document, node, text);
+}
+
+const char *secrets_target(Document *document, const Node *place, const char *path) {
+        if (!text_consists_of(path, ALPHANUMERIC "-_.+@/") ||
+            strlen(path) > SECRET_TARGET_MAX_BYTES)
+                node_fault(
+                        document, place,
+                        "the path of a secret has up to %d letters, digits and \"-_.+@/\": choose another target",
+                        SECRET_TARGET_MAX_BYTES);
+        return path;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A locked image reaches the cluster as IMAGE:TAG@DIGEST. So a new digest is new content of the unit,
+ * which is rolled out and reverted like any other, and the daemon needs to know nothing of locks. */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/folder/images.h"
+#include "fleetctl/folder/source.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/config-text.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/quadlet.h"
+
+enum { LOCK_MAX_BYTES = 1024 * 1024 };
+
+static const char lock_name[] = "fleet.lock";
+
+const char *lock_find(const StrList *lock, const char *image) {
+        FOREACH_IN_ARRAY (char *, line, lock->items, lock->n_items)
+                if (begins_with(*line, image) && (*line)[strlen(image)] == ' ')
+                        return *line + strlen(image) + 1;
+        return NULL;
+}
+
+bool lock_is_possible(const char *image) {
+        return image && image_is_valid(image) && !strchr(image, '@') &&
+               !*image_missing_prefix(image);
+}
+
+static int on_line(char *line, unsigned number, void *userdata, Diag *diag) {
+        const char *image = strsep(&line, " \t"), *digest = line ? text_trim(line) : "";
+        StrList *lock = userdata;
+
+        (void)number;
+        if (!lock_is_possible(image) || !image_digest_is_valid(digest))
+                return diag_set(diag, -EINVAL,
+                                "write IMAGE sha256:DIGEST, or run 'fleetctl lock' again");
+        if (lock_find(lock, image))
+                return diag_set(diag, -EINVAL, "an earlier line has the same image: remove one");
+        xstrlist_addf(lock, "%s %s", image, digest);
+        return 0;
+}
+
+bool lock_read(const char *path, StrList *ret_lock, StrList *ret_faults) {
+        _cleanup_(freep) char *file = source_join(path, lock_name), *text = NULL;
+        Diag diag = { 0 };
+        size_t n_bytes;
+        const int r = file_read(file, LOCK_MAX_BYTES, &text, &n_bytes);
+
+        if (r == -ENOENT || r == -ENOTDIR)
+                return false;
+        if (r < 0)
+                faults_add(ret_faults, file, "%s", strerror(-r));
+        else if (config_text_lines(file, text, n_bytes, on_line, ret_lock, &diag) < 0)
+                faults_add(ret_faults, "Cannot read the lock", "%s", diag.message);
+        return true;
+}
+
+int lock_write(const char *path, StrList *lock) {
+        _cleanup_(freep) char *file = xformat("%s/%s", path, lock_name);
+        _cleanup_(buf_done) Buf text = xbuf_make();
+
+        strlist_sort(lock);
+        xbuf_append_string(
+                &text,
+                "# The images that plan and apply use. 'fleetctl lock' looks for newer ones.\n");
+        for (size_t i = 0; i < lock->n_items; i++)
+                xbuf_printf(&text, "%s\n", lock->items[i]);
+        return durable_write(file, text.data, text.n_bytes, 0644);
+}
+
+static void set_image(const FolderUnit *unit, const char *image, const char *digest) {
+        const char *section = quadlet_section(quadlet_kind(unit->name));
+
+        for (size_t i = unit->file->n_options; i > 0; i--) {
+                UnitOption *option = &unit->file->options[i - 1];
+
+                if (unit_option_is(option, section, "Image")) {
+                        free(option->value);
+                        option->value = xformat("%s@%s", image, digest);
+                        return;
+                }
+        }
+}
+
+bool lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList lock = { 0 };
+
+        if (!lock_read(path, &lock, ret_faults))
+                return false;
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
+                _cleanup_(freep) char *image = image_of_unit(unit->name, unit->file);
+
+                if (!lock_is_possible(image))
+                        continue;
+                if (lock_find(&lock, image))
+                        set_image(unit, image, lock_find(&lock, image));
+                else
+                        faults_add(&folder->warnings, unit->path,
+                                   "fleet.lock lacks its Image=: run 'fleetctl lock %s'", path);
+        }
+        faults_sort(&folder->warnings);
+        return true;
+}
+
+void lock_warn_of_moving_tags(const char *path, Folder *folder) {
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
+                _cleanup_(freep) char *image = image_of_unit(unit->name, unit->file);
+                const char *tag = lock_is_possible(image) ? image + image_repository_bytes(image)
+                                                          : NULL;
+
+                if (tag && (!strpbrk(tag, "0123456789") || strstr(tag, "latest")))
+                        faults_add(
+                                &folder->warnings, unit->path,
+                                "the tag of Image= names no version, so a revert or a failover may start another image: run 'fleetctl lock %s'",
+                                path);
+        }
+}

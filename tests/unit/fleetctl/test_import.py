@@ -1,0 +1,205 @@
+# SPDX-License-Identifier: Apache-2.0
+"""test_import.py FLEETCTL: import, fleet.lock and the warnings about containers, against an API in memory (stub_api.py).
+
+tests/containers/test_compose.py compares the running containers with those of Compose.
+"""
+
+import os
+import re
+import sys
+import unittest
+from pathlib import Path
+
+import test_commands
+from test_commands import CommandTest
+
+GUIDE = Path(__file__).resolve().parents[3] / "docs/guides/compose.md"
+WEB = "services:\n  web:\n    image: nginx:1\n"
+DIGEST = "sha256:" + "ab" * 32
+
+
+class ImportTest(CommandTest):
+    def say(self, line, code=0, **environment):
+        done = self.run_raw(*line.split(), **environment)
+        self.assertEqual(done.returncode, code, done)
+        return done.stdout + done.stderr
+
+    def written(self, folder="app"):
+        top = Path(self.directory, folder)
+        return {str(path.relative_to(top)): path.read_text() for path in top.rglob("*") if path.is_file()}
+
+    def translate(self, *lines, flags="", code=0, rest=""):
+        """Import the service web with these further lines. Return the output."""
+        self.file("compose.yaml", WEB + "".join(f"    {line}\n" for line in lines) + rest)
+        return self.say("import --force compose.yaml app " + flags, code)
+
+    def values(self, option, unit="app-web.container"):
+        return re.findall(rf"(?m)^{option}=(.*)$", self.written()[unit])
+
+    def secrets(self):
+        return {name: [value.decode() for value in secret["values"].values()] for name, secret in self.cluster.secrets.items()}
+
+
+class Reading(ImportTest):
+    def test_the_guide_shows_what_is_written(self):
+        blocks = dict(re.findall(r"(?s)```text\n# (\S+)\n(.*?)```", GUIDE.read_text()))
+        self.file("compose.yaml", blocks["compose.yaml"])
+        self.file(".env", "DB_PASSWORD=one\nADMIN_PASSWORD=two\n")
+        self.assertIn("stays on one machine", self.say("import compose.yaml news --domain web=news.example.com"))
+        self.assertEqual(self.written("news")["news-web.container"].partition("\n")[2], blocks["news/news-web.container"])
+        self.assertEqual(self.cluster.requests, [])
+
+    def test_compose_files_as_people_save_them(self):
+        self.translate("environment: {A: b}")
+        for name in "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml":
+            self.file(f"in/{name}/{name}", f"\ufeffversion: '3'\n{WEB}".replace("\n", "\r\n"))
+            self.file(f"in/{name}/{name.replace('.', '.override.')}", "---\r\nservices: {web: {environment: [A=$A]}}")
+            self.file(f"in/{name}/.env", "\ufeffA=b\r\n")
+            self.say(f"import in/{name} out-{name}/ --set=app")
+            self.assertEqual(self.written("out-" + name), self.written())
+
+    def test_a_tag_becomes_a_variable_of_the_set(self):
+        self.file("compose.yaml", "services:\n  web: {image: '${HOST:-a.org:5000}/web:${TAG:-1}-slim'}\n  db: {image: 'a/db:${TAG:-2}'}\n")
+        self.say("import compose.yaml app")
+        self.assertEqual(self.values("Image") + self.values("Image", "app-db.container"), ["a.org:5000/web:{{TAG}}-slim", "docker.io/a/db:2"])
+        self.file(".env", "TAG=3\n")
+        for flags, environment, tag in ("", {}, "3"), ("", {"TAG": "4"}, "4"), ("--var TAG=5", {"TAG": "4"}, "5"):
+            self.say("import --force compose.yaml app " + flags, **environment)
+            self.assertEqual(self.values("TAG", "fleet.set"), [tag])
+
+    def test_all_obstacles_are_listed_with_their_lines(self):
+        rest = "  bad:\n    build: .\n    volumes: [/var/run/docker.sock:/s]\n    healthcheck: {intervall: 1s}\n    user: ${WHO:?}\n    command: a && b\n"
+        output = self.translate("depends_on: [bad]", rest=rest, code=1)
+        self.assertEqual(re.findall(r"compose.yaml:(\d+): services.bad", output), ["6", "7", "8", "9", "10"])
+        self.assertFalse(Path(self.directory, "app").exists())
+        self.assertIn("bad is not imported", self.translate("depends_on: [bad]", rest=rest, flags="--without=bad"))
+
+    def test_what_cannot_be_imported(self):
+        for line, message in (("depends_on: [web]", "circle"), ("depends_on: [db]", "needs db"), ("volumes: ['v:/v']", "not declared"),
+                              ("ports: ['99999:1']", "65535"), ('user: "a\\nExec=b"', "control characters"), ("scale: 2", "Instances="),
+                              ("extends: a", "compose config"), ("env_file: absent", "does not exist"), ("image: b", "twice"),
+                              ("profiles: [a]", "no service"), ("user: ${A", r"\$\$"), ("user: [", "not valid YAML"), ("env_file: /dev/null", "regular")):
+            self.assertRegex(self.translate(line, code=1), r"compose.yaml:\d+: .*" + message)
+        for flag in "--without=x", "--profile=x", "--data=x", "--attach=x", "--domain=x=a.org", "--domain=web=a.org", "--domain=web:80=a..org", "--set=A_b":
+            self.translate(flags=flag, code=1)
+        self.assertFalse(Path(self.directory, "app").exists())
+
+    def test_endless_input_is_refused(self):
+        doubling = "a0: &a0 x\n" + "".join(f"a{i + 1}: &a{i + 1} [*a{i}, *a{i}, *a{i}]\n" for i in range(30))
+        for text, message in (("[" * 500000, "levels"), ("#" * 2 ** 21, "1 MiB"), (doubling, "16 MiB"), ("a: &a [*a]", "anchor"),
+                              (WEB + "    user: " + "${A:-" * 50000 + "}" * 50000, "levels")):
+            self.file("compose.yaml", text)
+            self.assertIn(message, self.say("import compose.yaml app", 1))
+        self.file(".env", "A=x\n" + "A=$A$A\n" * 99)
+        self.assertIn("16 MiB", self.translate(code=1))
+
+
+class Translating(ImportTest):
+    def test_a_domain_takes_the_place_of_ports_80_and_443(self):
+        self.translate("ports: ['80:8080', '443:8443', '2222:22']", flags="--domain=web=a.org --domain=web=b.org")
+        self.assertEqual([self.values(option) for option in ("PublishPort", "Port", "Domain")], [["2222:22"], ["http:8080"], ["a.org", "b.org"]])
+
+    def test_the_order_reaches_past_a_job(self):
+        self.translate("depends_on: {job: {condition: service_completed_successfully}}", flags="--profile=db",
+                       rest="  job: {image: a, restart: always, depends_on: [db]}\n  db: {image: b, profiles: [db]}\n")
+        self.assertEqual(self.values("After") + self.values("MachineOf"), ["app-db.service", "app-job.service", "app-db.container"])
+        self.assertEqual(self.values("(?:Type|Restart)", "app-job.container"), ["oneshot", "on-failure"])
+
+    def test_a_new_service_goes_to_the_data(self):
+        lines, rest = ("volumes: [/data]", "depends_on: [cache]"), "  cache: {image: a}\n"
+        self.translate(lines[0])
+        self.translate(*lines, rest=rest)
+        self.assertEqual(self.values("MachineOf", "app-cache.container"), ["app-web.container"])
+        self.say("import compose.yaml new")
+        self.assertIn("Data=local", self.written("new")["new-cache.container"])
+
+    def test_limits_and_restart_policy_of_deploy(self):
+        self.translate("deploy: {resources: {limits: {cpus: '0.5', memory: 1G, pids: 9}}, restart_policy: {condition: on-failure, delay: 1m}}")
+        self.assertEqual(self.values("(?:PodmanArgs|PidsLimit|Restart|RestartSec)"), ["--cpus=0.5", "--memory=1G", "9", "on-failure", "60"])
+
+    def test_existing_data_is_neither_attached_nor_started_empty(self):
+        self.file("db/rows", "1\n")
+        self.assertIn("--data=db", self.translate("volumes: ['./db:/a', './db:/b:ro']", code=1))
+        self.translate("volumes: ['./db:/a', './db:/b:ro', '../new:/c']", flags="--data=./db/")
+        self.assertEqual(self.values("Volume"), ["/srv/app/db:/a", "/srv/app/db:/b:ro", "/srv/app/__/new:/c"])
+        self.assertEqual(self.values("ExecStartPre"), ["-mkdir -p /srv/app/__/new"])
+        self.translate("volumes: ['./db:/a']", flags="--attach=db")
+        self.assertEqual((self.values("Volume"), self.written()["attached/db/rows"]), (["./attached/db:/a:ro"], "1\n"))
+
+    def test_no_password_reaches_the_folder_or_the_terminal(self):
+        self.file(".env", "DB_PASS=hunter2a\n")
+        self.file("app.conf", "login hunter2a\n")
+        output = self.translate(
+            "environment: [A=$DB_PASS, B=x $DB_PASS, C=amqp://u:hunter2b@mq, a.b.password=hunter2c, D=Pwd=hunter2d;x, E=hunter2e, PASS_FILE=/f, SORT_KEY=a]",
+            "command: sh -c 'redis --requirepass hunter2f'", "healthcheck: {test: mysql -phunter2a}", "labels: {api.token: hunter2g}",
+            "volumes: [./app.conf:/app.conf]", flags="--secret=E --plain=SORT_KEY --store-secrets")
+        self.assertNotIn("hunter2", output + str(self.written()))
+        self.assertEqual(self.values("Environment"), ["PASS_FILE=/f", "SORT_KEY=a"])
+        self.assertEqual([self.secrets()["app." + name] for name in ("db-pass", "web.c", "web.command")],
+                         [["hunter2a"], ["amqp://u:hunter2b@mq"], ["hunter2f"]])
+
+    def test_an_import_never_replaces_a_secret(self):
+        self.assertIn("--store-secrets", self.translate("environment: [TOKEN=zero]"))
+        self.translate("environment: [TOKEN=one]", flags="--store-secrets")
+        self.assertIn("keeps its value", self.translate("environment: [TOKEN=two, SALT=new]", flags="--store-secrets"))
+        self.assertEqual(self.secrets(), {"app.web.token": ["one"], "app.web.salt": ["new"]})
+
+    def test_a_second_import_overwrites_nothing_unasked(self):
+        self.file("a.conf", "a\n")
+        self.translate("volumes: [./a.conf:/a]", rest="  old: {image: a}\n")
+        own = {"app-web.container.d/own.conf": "[Service]\nNice=1\n", "own.volume": "[Volume]\n"}
+        for name, text in own.items():
+            self.file("app/" + name, text)
+        before = self.written()
+        self.say("import compose.yaml app")
+        self.file("compose.yaml", WEB)
+        self.assertRegex(self.say("import compose.yaml app", 1), "old.container: it would be removed.*\n.*web.container: it would be replaced")
+        self.assertEqual(self.written(), before)
+        Path(self.directory, "app").rename(Path(self.directory, "renamed"))
+        self.say("import --force compose.yaml renamed")
+        self.assertEqual(set(self.written("renamed")), {*own, "fleet.set", "app-web.container", "app-default.network"})
+
+
+class WrittenByHand(ImportTest):
+    def test_verify_warns_of_what_podman_treats_differently(self):
+        self.file("app/a.container", '[Container]\nImage=redis:7\nExec=--save "" x\nHealthCmd=["CMD", "true"]\n')
+        self.file("app/b.container", '[Container]\nImage=localhost/b\nExec=sh -c \'a "" b\' c=""\nHealthCmd=["true"]\n')
+        self.file("app/c.container", "[Container]\nImage=a.org:5000/c\n")
+        self.assertEqual(re.findall(r"warning: app/(.)\.container: .*?(\w+=)", self.say("verify app")),
+                         [("a", "Exec="), ("a", "HealthCmd="), ("a", "Image="), ("c", "Image=")])
+
+    def test_apply_uses_the_lock_except_for_deployable_tags(self):
+        self.file("app/fleet.set", "app\nA=latest\nB=latest\nDeploy=B\n")
+        for name in "AB":
+            self.file(f"app/{name}.container", "[Container]\nImage=a.org/web:{{%s}}\n" % name)
+        self.file("app/fleet.lock", f"\ufeff# comment\r\na.org/web:latest {DIGEST}\r\n")
+        self.assertNotIn("warning", self.say("verify app"))
+        self.say("apply app")
+        self.assertEqual([self.cluster.option(self.cluster.units[name + ".container"], "Container", "Image") for name in "AB"],
+                         ["a.org/web:latest@" + DIGEST, "a.org/web:latest"])
+        self.assertIn("fleet.lock lacks", self.say("plan --var A=2 app"))
+        self.assertRegex(self.say("lock app", 1, PATH=self.directory), "B.container: left out.*\n.*skopeo is missing")
+        self.file("app/fleet.lock", "<<<<<<< HEAD\n")
+        self.assertIn("fleet.lock:1", self.say("apply app", 1))
+
+    def test_a_file_in_an_attached_folder_is_no_unit(self):
+        unit = "[Service]\nExecStart=/bin/true\n"
+        self.file("app/web.service", unit + "[X-Fleet]\nFile=conf\n")
+        for name, text in {"ssh.service": "<xml/>\n", "inner/valid.service": unit, "x.service.d/a.conf": unit, "fleet.set": "other\n"}.items():
+            self.file("app/conf/" + name, text)
+        self.file("app/all/all.service", unit + "[X-Fleet]\nFile=.\n")
+        self.file("app/all/more/kept.service", unit)
+        self.assertEqual(re.findall(r"(?m)^\+ (\S+)", self.say("plan app")), ["all.service", "kept.service", "web.service"])
+
+    def test_a_unit_that_takes_a_port_of_the_entry(self):
+        warning = "app-web.container takes port 443/tcp"
+        self.translate("ports: ['443:8443']")
+        self.assertNotIn(warning, self.say("apply app"))
+        self.file("entry/entry.service", "[Service]\nExecStart=/bin/true\n")
+        self.assertIn(warning, self.say("apply entry"))
+        self.assertIn(warning, self.say("plan app"))
+
+
+if __name__ == "__main__":
+    test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
