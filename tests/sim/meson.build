@@ -86,7 +86,9 @@ test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
-after_failure = executable('test-after-failure', 'test-after-failure.c', dependencies: [unit_test, sim_ctl], include_directories: root)
+test('sim after-failure',
+  executable('test-after-failure', 'test-after-failure.c', dependencies: [unit_test, sim_ctl], include_directories: root),
+  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
 test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),

@@ -5,8 +5,7 @@
  * of the product.
  *
  * A run is named STYLE/END/STEP/STEP. An argument is a pattern for the runs to play, and a plain name
- * also prints what happens. Without one, a sample is played that has every pair, and every step after
- * each end. */
+ * also prints what happens. Without one, a sample is played that has every end and every pair. */
 
 #include <check.h>
 #include <fnmatch.h>
