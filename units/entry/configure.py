@@ -14,7 +14,7 @@ from proxy import TEST_SOURCE
 FILES = Path(__file__).parent
 SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
 # By the name of the port. As with plain HTTP, a service is known by its address, so its certificate is not verified.
-PROTOCOLS = {"_https": " ssl verify none no-check-ssl sni var(txn.entry_host)", "_grpc": " proto h2"}
+PROTOCOLS = {"_https": " ssl verify none no-check-ssl sni req.fhdr(host),field(1,:),lower,rtrim(.)", "_grpc": " proto h2"}
 
 
 def find_thumbprint(state: State, faults: list[str]) -> str:
