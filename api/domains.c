@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "api/list.h"
-#include "lib/base/collections/foreach.h"
+#include "lib/model/routes.h"
 #include "lib/registry/follow.h"
 
 enum {
@@ -19,6 +19,7 @@ typedef struct DomainsCall {
         ApiCall call;
         RegistryFollow follow;
         LoopTimer deadline;
+        Routes routes;
         DomainsRecord list;
         char *after; /* owned, or NULL */
         int error;   /* the first error while building `list`, or 0 */
@@ -30,37 +31,46 @@ static void domains_done(ApiCall *call) {
         registry_follow_stop(&domains->follow);
         timer_clear(&domains->deadline);
         domains_record_done(&domains->list);
+        routes_done(&domains->routes);
         free(domains->after);
         call->api->n_domain_waits--;
 }
 
 static void on_reset(RegistryFollow *follow) {
-        domains_record_done(&container_of(follow, DomainsCall, follow)->list);
+        DomainsCall *domains = container_of(follow, DomainsCall, follow);
+
+        domains_record_done(&domains->list);
+        routes_done(&domains->routes);
+}
+
+static int take_record(DomainsCall *domains, const Record *record) {
+        if (record->is_bad)
+                return 0;
+        if (record->key.kind == RECORD_DOMAINS)
+                return routes_add(&domains->routes, &record->domains.claims, ROUTE_STORED);
+        if (record->key.kind == RECORD_ENDPOINT)
+                return routes_add(&domains->routes, &record->endpoint.routes, ROUTE_SERVED);
+        return strlist_addf(&domains->list.secrets, "%s %" PRIu64, record->key.unit,
+                            record->current.version);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         DomainsCall *domains = container_of(follow, DomainsCall, follow);
-        const DomainClaims *claims = &record->domains.claims;
-        const bool is_secret = record->key.kind == RECORD_CURRENT;
 
-        if (is_secret && !begins_with(record->key.unit, DOMAINS_SECRET_PREFIX))
+        if (record->key.kind == RECORD_CURRENT &&
+            !begins_with(record->key.unit, DOMAINS_SECRET_PREFIX))
                 return;
-        if (registry_follow_is_synced(follow))
+        if (!registry_follow_is_synced(follow))
+                domains->error = domains->error ?: take_record(domains, record);
+        else if (record->key.kind != RECORD_ENDPOINT ||
+                 routes_may_change(&domains->routes, record->key.unit, &record->endpoint.routes))
                 registry_follow_restart(follow);
-        else if (is_secret && !record->is_bad)
-                domains->error = domains->error
-                                         ?: strlist_addf(&domains->list.secrets, "%s %" PRIu64,
-                                                         record->key.unit, record->current.version);
-        else
-                FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
-                        domains->error = domains->error
-                                                 ?: domain_claims_add(&domains->list.claims, claim);
 }
 
 static void on_synced(RegistryFollow *follow) {
         DomainsCall *domains = container_of(follow, DomainsCall, follow);
         _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
-        int r = domains->error ?: schema_append(&domains_record_schema, &domains->list, &json);
+        int r = domains->error ?: routes_list(&domains->routes, &domains->list.claims) ?: schema_append(&domains_record_schema, &domains->list, &json);
 
         if (r == 0)
                 unit_text_hash(json.data, json.n_bytes, domains->list.digest);
@@ -88,12 +98,14 @@ static int domains_start(ApiCall *call) {
                                                .on_synced = on_synced };
         DomainsCall *domains = container_of(call, DomainsCall, call);
         RegistryFollowKey keys[] = { { .key.kind = RECORD_DOMAINS },
-                                     { .key.kind = RECORD_CURRENT } };
+                                     { .key.kind = RECORD_CURRENT },
+                                     { .key.kind = RECORD_ENDPOINT } };
 
         if (call->api->n_domain_waits++ >= api_share(call->exchange, API_WAITS_MAX))
                 return api_call_error(call, 503, "too many clients wait here: ask another machine");
         domains->after = list_parameter(call->exchange, "after");
-        keys[0].is_list_only = keys[1].is_list_only = !domains->after;
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                keys[i].is_list_only = !domains->after;
         domains->deadline.fn = on_deadline;
         timer_set_in(api_call_loop(call), &domains->deadline,
                      domains->after ? HOLD_US : LIST_TIMEOUT_US);

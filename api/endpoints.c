@@ -47,6 +47,10 @@ static bool has_port(const EndpointRecord *record, const char *name) {
 static int take_endpoint(ApiCall *call, const Record *record) {
         EndpointsCall *endpoints = endpoints_of(call);
 
+        if (endpoints->is_for_prometheus && !record->is_bad &&
+            endpoint_record_is_local(&record->endpoint) &&
+            !streq_optional(record->key.machine, call->api->options.machine))
+                return 0;
         return !record->is_bad && has_port(&record->endpoint, endpoints->port)
                        ? endpoint_list_add(&endpoints->list, record)
                        : 0;

@@ -53,6 +53,7 @@ api = static_library('api', [
     'units/access.c',
     'units/circles.c',
     'units/delete.c',
+    'units/domain-check.c',
     'units/domains.c',
     'units/files.c',
     'units/read.c',

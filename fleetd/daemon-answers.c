@@ -65,6 +65,7 @@ void daemon_update_answers(Daemon *daemon) {
 void daemon_on_resolver(void *userdata) {
         Daemon *daemon = userdata;
         const AnswersOptions options = { .registry = daemon->registry,
+                                         .machine = daemon->identity->machine,
                                          .asked_directory = "/run/fleet-dns",
                                          .answers_directory = daemon->runtime->names_directory,
                                          .on_unneeded = on_unneeded,

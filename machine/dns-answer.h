@@ -20,6 +20,9 @@
 #define ANSWER_READY_FILE  ".ready"
 #define ANSWER_HOST_SUFFIX "." ENDPOINT_MACHINES
 
+/* The key of a host name that every machine has. fleet-forward admits these addresses. */
+#define ANSWER_ALL_MACHINES "all-machines" ANSWER_HOST_SUFFIX
+
 /* Limits that both sides keep. */
 enum {
         ANSWER_KEY_BYTES = ENDPOINT_LABEL_BYTES + sizeof(ANSWER_HOST_SUFFIX) - 1,

@@ -15,7 +15,7 @@ lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-clie
 quick_packages=(python3 check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
 smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble)
 test_packages=("${smoke_packages[@]}" redis-server clang clang-tidy libclang-rt-14-dev chromium musl-tools prometheus keepalived tmux
-        postgresql python3-psycopg2 openapi-specification python3-jsonschema)
+        postgresql python3-psycopg2 openapi-specification python3-jsonschema python3-django gunicorn nginx-light)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }
@@ -92,6 +92,7 @@ install_packages() { # PACKAGE..: installs the missing ones, without starting or
         case " ${missing[*]} " in *" prometheus "*) systemctl disable prometheus.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" haproxy "*) systemctl disable haproxy.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" keepalived "*) systemctl disable keepalived.service >>"$logs/packages.log" 2>&1 || true ;; esac
+        case " ${missing[*]} " in *" nginx-light "*) systemctl disable nginx.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" postgresql "*) systemctl disable postgresql.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" openssh-server "*) systemctl disable ssh.service >>"$logs/packages.log" 2>&1 || true ;; esac
 }

@@ -424,6 +424,12 @@ static size_t states_count_room(const Agent *agent) {
                               STATE_OPS_MAX);
 }
 
+/* An endpoint with all its routes takes up to 100 kB. */
+static bool report_is_full(const Agent *agent, size_t n_ops_max) {
+        return registry_write_size(&agent->write) >= n_ops_max ||
+               registry_write_bytes(&agent->write) >= STORE_REQUEST_MAX_BYTES / 2;
+}
+
 /* Adds the marked units that are due to the transaction. Returns the earliest time at which one of the
  * remaining units is due. */
 static uint64_t states_fill(Agent *agent) {
@@ -432,8 +438,7 @@ static uint64_t states_fill(Agent *agent) {
         List later = { 0 };
         ListNode *node;
 
-        while (registry_write_size(&agent->write) < n_ops_max &&
-               (node = list_pop(&agent->states_due))) {
+        while (!report_is_full(agent, n_ops_max) && (node = list_pop(&agent->states_due))) {
                 AgentUnit *unit = container_of(node, AgentUnit, state_node);
                 uint64_t due_us = unit_due_us(unit);
 
@@ -453,7 +458,7 @@ static uint64_t states_fill(Agent *agent) {
                         unit_collect(unit);
         }
 
-        agent->is_report_full = registry_write_size(&agent->write) >= n_ops_max;
+        agent->is_report_full = report_is_full(agent, n_ops_max);
         list_splice(&agent->states_due, &later);
         return next_us;
 }

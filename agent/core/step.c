@@ -335,6 +335,9 @@ static void op_load(AgentOp *op) {
                 return;
         }
         if (r == 0)
+                r = host_set_domain_check(agent->host, op->unit->name,
+                                          op->unit->assignment.checks_domain);
+        if (r == 0)
                 r = (op->reloads ? host_unit_reload : host_load)(agent->host, &op->request,
                                                                  op->unit->name, op->text,
                                                                  op->n_bytes, agent_op_on_host);

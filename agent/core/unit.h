@@ -142,8 +142,9 @@ struct AgentUnit {
         bool may_run_old : 1;   /* a socket may have started it just before its file changed */
 
         /* About its endpoint */
-        bool is_announced : 1;   /* the store may have the endpoint */
-        bool sent_announced : 1; /* the report in flight writes the endpoint */
+        bool is_announced : 1;    /* the store may have the endpoint */
+        bool sent_announced : 1;  /* the report in flight writes the endpoint */
+        uint32_t successor_group; /* ScheduleRecord.trial_group of the copy that replaces it */
 };
 
 /* Whether this machine stays in the cluster, or how far it has got with leaving. */

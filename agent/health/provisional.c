@@ -6,6 +6,8 @@
  *
  *   up --healthy_ms--> ping systemd, and probe --it has answered, and a probe has passed--> report
  *
+ * Units with one ScheduleRecord.trial_group, a service and its sidecars, are confirmed together.
+ *
  * A systemd that hangs does not report units that end, so without its answer nothing is reported. The
  * assignment is read when the period begins: one that is rewritten meanwhile changes nothing.
  */
@@ -22,6 +24,7 @@ typedef struct AgentPeriod {
         AgentUnit *unit; /* back pointer */
         LoopTimer timer;
         uint64_t wait_us; /* delay between polls for the ping's answer; 0 = no ping sent yet */
+        bool has_passed;  /* only the other units of its trial group are still awaited */
 } AgentPeriod;
 
 typedef struct UnitPeriod {
@@ -62,6 +65,46 @@ static bool awaits_check(const AgentUnit *unit) {
                host_unit->check != HOST_CHECK_PASSING;
 }
 
+static bool are_tried_together(const AgentUnit *unit, const AgentUnit *other) {
+        return other != unit && agent_assignment(other) &&
+               other->assignment.trial_group == unit->assignment.trial_group;
+}
+
+static bool has_passed(const AgentUnit *unit) {
+        const UnitPeriod *state = state_of(unit);
+
+        return unit->done_generation >= unit->assignment.generation && is_up(unit) &&
+               !awaits_check(unit) &&
+               (!state->owes_period || (state->period && state->period->has_passed));
+}
+
+static bool has_failed(const AgentUnit *unit) {
+        return unit->done_generation >= unit->assignment.generation &&
+               (!is_up(unit) || agent_host_unit(unit)->check == HOST_CHECK_FAILING);
+}
+
+/* Another unit of the trial group that has not passed, by preference one that has failed; or NULL. */
+static const AgentUnit *find_awaited(const AgentUnit *unit) {
+        const AgentUnit *awaited = NULL;
+
+        if (unit->assignment.trial_group == 0)
+                return NULL;
+        FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node)
+                if (are_tried_together(unit, other) && !has_passed(other) &&
+                    (!awaited || has_failed(other)))
+                        awaited = other;
+        return awaited;
+}
+
+static void group_confirm(AgentUnit *unit) {
+        unit_confirm(unit);
+        if (unit->assignment.trial_group == 0)
+                return;
+        FOREACH_IN_MAP (AgentUnit, other, &unit->agent->units, node)
+                if (are_tried_together(unit, other))
+                        unit_confirm(other);
+}
+
 /* The period is over: ping systemd, then poll. (After a reconnect the host has reread all states.) */
 static void on_timer(LoopTimer *timer) {
         AgentPeriod *period = container_of(timer, AgentPeriod, timer);
@@ -73,8 +116,13 @@ static void on_timer(LoopTimer *timer) {
                 period->wait_us = PING_WAIT_MIN_US;
         } else if (host_is_ready(agent->host) && host_silence_us(agent->host) == 0 &&
                    !awaits_check(period->unit)) {
-                unit_confirm(period->unit);
-                return;
+                if (!find_awaited(period->unit)) {
+                        group_confirm(period->unit);
+                        return;
+                }
+                period->has_passed = true;
+                period->wait_us = PING_WAIT_MAX_US;
+                agent_mark_state(period->unit);
         } else if (period->wait_us * 2 <= PING_WAIT_MAX_US)
                 period->wait_us *= 2;
         timer_set_in(agent->loop, timer, period->wait_us);
@@ -139,7 +187,16 @@ static bool provisional_ended(AgentUnit *unit, AgentStep step, AgentOutcome outc
 }
 
 static void provisional_report(const AgentUnit *unit, StateRecord *state) {
+        const AgentPeriod *period = state_of(unit)->period;
+        const AgentUnit *awaited = period && period->has_passed ? find_awaited(unit) : NULL;
+
         state->is_provisional = is_provisional(unit);
+        if (awaited && has_failed(awaited))
+                state->why =
+                        state->why
+                                ?: "a unit that moves with it has failed on this machine; see fleetctl events";
+        else if (awaited)
+                state->waits = state->waits ?: "waits for the units that move with it";
 }
 
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state) {

@@ -308,6 +308,7 @@ static void on_assignment(Handover *handover, const Record *record) {
                                             strlist_has(&assignment->after,
                                                         handover->base.unit->agent->machine));
 
+        handover->base.unit->successor_group = is_there ? assignment->trial_group : 0;
         handover->is_watched = is_there && assignment->healthy_ms > 0;
         handover->must_end = handover->is_awaited ||
                              (is_there && assignment->desired != JOB_STATE_LAUNCHED);

@@ -6,8 +6,8 @@
  * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
  * it, and gives their clients time to notice:
  *
- *     +----- it has Domain= -----+
- *     |            others exist  v         written             WITHDRAW_NOTICE_US
+ *                  others exist,
+ *                  or Domain=            written                StopDelay=
  *   NONE --> COUNTING ------> WRITING ---------> NOTICE -------------------------------> OVER
  *               |                |                  |  the others were withdrawn, too      ^
  *               |                +------------------+--------------------------------------+
@@ -28,11 +28,10 @@
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
 #include "lib/unit/options/domain.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/sandbox.h"
 
 enum {
-        /* Time for clients to notice: other machines' watches, the DNS TTL, a balancer's query. */
-        WITHDRAW_NOTICE_US = 3 * US_PER_S,
         WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before the notice */
         WITHDRAW_POLL_US = 100 * US_PER_MS,
         ANNOUNCE_REREAD_US = US_PER_S, /* delay after the unit file could not be read */
@@ -70,7 +69,13 @@ typedef struct Announcement {
         char hash[UNIT_HASH_BYTES]; /* of the file that `ports` are from */
         EndpointPorts ports;        /* for a container, `ports.address` is its own address */
         const char *own_network;    /* static; see sandbox_own_network() */
-        bool has_domain;
+        DomainClaims routes;
+        StopDelay delay;
+        bool has_own_domain; /* see domain_is_of_instance() */
+        bool was_on_trial;   /* and has lost its assignment */
+        bool is_on_fleet_network;
+        bool is_on_bridge; /* `ports.address` is valid only on this machine */
+        Forwards forwards;
         Reach reach;
         unsigned n_polls; /* polls since the unit last changed */
         char *reason;     /* owned: why some port is unreachable, or NULL */
@@ -131,6 +136,24 @@ static bool can_announce(const Announcement *announcement) {
                announcement->reach != REACH_NONE && is_serving(agent_host_unit(announcement->unit));
 }
 
+/* Other machines find a container on a bridge at the ports that fleet-forward has for it, if any. */
+static void describe_bridge(const Announcement *announcement, EndpointRecord *record) {
+        const char *machine = announcer_of(announcement->unit->agent)->address;
+
+        record->local_address = record->address;
+        FOREACH_IN_ARRAY (PortRecord, port, record->ports, record->n_ports) {
+                const uint16_t outer = forwards_find(&announcement->forwards,
+                                                     (uint16_t)port->number);
+
+                if (port->is_udp || outer == 0 || !*machine)
+                        continue;
+                port->local_number = port->number;
+                port->number = outer;
+                record->address = machine;
+                record->is_container = false;
+        }
+}
+
 static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
         const Announcement *announcement = announcement_of(unit);
         const Announcer *announcer = announcer_of(unit->agent);
@@ -144,17 +167,19 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
                 .ports = ret_endpoint->ports,
                 .n_ports = announcement->ports.n_items,
                 .is_container = !streq(address_of(announcement), announcer->address),
+                .routes = announcement->routes,
         };
         for (size_t i = 0; i < announcement->ports.n_items; i++) {
                 const EndpointPort *port = &announcement->ports.items[i];
 
                 ret_endpoint->ports[i] = (PortRecord){ port->name, port->number, port->is_udp };
         }
+        if (announcement->is_on_bridge)
+                describe_bridge(announcement, &ret_endpoint->record);
         return true;
 }
 
-static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports, const char **ret_own_network,
-                      bool *ret_has_domain) {
+static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports, UnitFile **ret_file) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Diag diag;
         int r = agent_unit_read(unit, &file);
@@ -162,11 +187,10 @@ static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports, const cha
         *ret_ports = (EndpointPorts){ 0 };
         if (r < 0 || !endpoint_has_ports(file))
                 return r == -ENOMEM || r == -EMFILE || r == -ENFILE ? r : 0;
-        *ret_own_network = sandbox_own_network(file);
-        *ret_has_domain = domain_is_used(file);
-        r = endpoint_check(file, unit->name, &diag);
+        *ret_file = TAKE(file);
+        r = endpoint_check(*ret_file, unit->name, &diag);
         if (r != -EINVAL)
-                return r < 0 ? r : endpoint_ports_read(file, unit->name, ret_ports, NULL);
+                return r < 0 ? r : endpoint_ports_read(*ret_file, unit->name, ret_ports, NULL);
         log_unit(LOG_WARNING, unit->name, "%s is not announced: %s", unit->name, diag.message);
         return 0;
 }
@@ -180,8 +204,14 @@ static void read_address(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         EndpointPorts *ports = &announcement->ports;
 
-        if (ports->place == ENDPOINT_IN_CONTAINER)
+        if (ports->place == ENDPOINT_IN_CONTAINER) {
                 (void)host_unit_address(unit->agent->host, unit->name, ports->address);
+                /* Of a container that was started before 2.4.0, only the address is known. */
+                announcement->is_on_bridge = host_unit_bridge(unit->agent->host, unit->name,
+                                                              &announcement->forwards) ||
+                                             (forward_is_default_address(ports->address) &&
+                                              !announcement->is_on_fleet_network);
+        }
         /* The machine's address is known once it has joined. */
         if (ports->n_items > 0 && !*address_of(announcement) && unit->agent->was_member &&
             announcement->n_polls == (awaits_address(announcement) ? ADDRESS_POLLS : 0))
@@ -289,11 +319,28 @@ static Announcement *announcement_new(AgentUnit *unit) {
         return *announcement_slot(unit) = announcement;
 }
 
+/* `file` is NULL if the unit has no ports. */
+static int take_options(Announcement *announcement, const UnitFile *file) {
+        _cleanup_(domain_claims_done) DomainClaims routes = { 0 };
+
+        if (!file)
+                return 0;
+        if (domain_claims_read(file, announcement->unit->name, &routes, NULL) == -ENOMEM)
+                return -ENOMEM;
+        domain_claims_done(&announcement->routes);
+        announcement->routes = routes;
+        routes = (DomainClaims){ 0 };
+        announcement->own_network = sandbox_own_network(file);
+        announcement->has_own_domain = domain_is_of_instance(file);
+        announcement->delay = stop_delay_read(file);
+        announcement->is_on_fleet_network = forward_is_on_fleet_network(file);
+        return 0;
+}
+
 /* A unit whose file was removed by hand keeps its ports. */
 static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         Announcement *announcement = announcement_of(unit);
-        const char *own_network = NULL;
-        bool has_domain = false;
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
         EndpointPorts ports;
         int r;
 
@@ -306,20 +353,19 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
                 return;
         }
 
-        r = read_ports(unit, &ports, &own_network, &has_domain);
+        r = read_ports(unit, &ports, &file);
         if (!announcement && r == 0 && ports.n_items == 0)
                 return;
         announcement = announcement ?: announcement_new(unit);
         if (!announcement)
                 log_unit(LOG_ERR, unit->name, "Cannot announce %s: %s", unit->name,
                          strerror(ENOMEM));
-        else if (r < 0)
+        else if (r < 0 || take_options(announcement, file) < 0)
                 timer_set_in(unit->agent->loop, &announcement->reread, ANNOUNCE_REREAD_US);
         else {
                 announcement->ports = ports;
                 memcpy(announcement->hash, host_unit->hash, sizeof(announcement->hash));
-                announcement->own_network = own_network;
-                announcement->has_domain = has_domain;
+                announcement->is_on_bridge = false;
                 read_address(announcement);
                 poll_ports(announcement);
         }
@@ -372,6 +418,23 @@ static bool has_others(const AgentUnit *unit, const RegistryPage *page) {
         return false;
 }
 
+/* Is it withdrawn even if it is the last endpoint of its name? With Domain=, the entry then holds back
+ * requests that the stopping process would drop. */
+static bool is_always_withdrawn(const Announcement *announcement) {
+        return announcement->routes.n_items > 0 || announcement->delay.is_set;
+}
+
+/* No other copy serves, so new requests wait for as long as this one takes to be replaced. */
+static void shorten_notice(Announcement *announcement) {
+        const ScheduleRecord *assignment = agent_assignment(announcement->stopper);
+
+        if (!is_always_withdrawn(announcement))
+                withdrawal_set(announcement, WITHDRAWAL_OVER);
+        else if (!assignment || assignment->desired == JOB_STATE_LAUNCHED)
+                timer_set_in(announcement->unit->agent->loop, &announcement->timer,
+                             (uint64_t)announcement->delay.last_ms * US_PER_MS);
+}
+
 static void on_counted(RegistryRead *read, int status, const RegistryPage *page) {
         Announcement *announcement = container_of(read, Announcement, read);
         const bool is_last = status == 0 && !has_others(announcement->unit, page);
@@ -381,20 +444,17 @@ static void on_counted(RegistryRead *read, int status, const RegistryPage *page)
         if (announcement->withdrawal == WITHDRAWAL_COUNTING)
                 withdrawal_set(announcement, is_last ? WITHDRAWAL_LAST : WITHDRAWAL_WRITING);
         else if (announcement->withdrawal == WITHDRAWAL_NOTICE && is_last)
-                withdrawal_set(announcement, WITHDRAWAL_OVER);
+                shorten_notice(announcement);
         agent_mark_state(announcement->unit);
 }
 
-/* Starts counting the endpoints; returns whether on_counted() will run. A unit with Domain= is always
- * withdrawn: the entry proxy then holds back requests that the stopping process would drop. */
+/* Starts counting the endpoints; returns whether on_counted() will run. */
 static bool count_endpoints(Announcement *announcement) {
         EndpointLabels labels;
         const RegistryRange range = { .key = { RECORD_ENDPOINT, .dns_name = labels.name },
                                       .limit = 2,
                                       .keys_only = true };
 
-        if (announcement->has_domain)
-                return false;
         (void)endpoint_labels(announcement->unit->name, &labels);
         return registry_read_is_pending(&announcement->read) ||
                registry_read(announcement->unit->agent->registry, &announcement->read, &range,
@@ -409,8 +469,13 @@ static void announce_turn(Agent *agent) {
                     agent_may_be_announced(announcement->unit))
                         continue;
                 announcement->withdrawal = WITHDRAWAL_NOTICE;
-                timer_set_in(agent->loop, &announcement->timer, WITHDRAW_NOTICE_US);
-                (void)count_endpoints(announcement);
+                timer_set_in(agent->loop, &announcement->timer,
+                             (uint64_t)announcement->delay.ms * US_PER_MS);
+                /* Other instances do not stand in for one that is restarted with its own domain. */
+                if (announcement->has_own_domain && agent_assignment(announcement->unit))
+                        shorten_notice(announcement);
+                else if (announcement->unit->successor_group == 0)
+                        (void)count_endpoints(announcement);
         }
 }
 
@@ -422,12 +487,17 @@ static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
         if (!can_announce(announcement))
                 return false;
         if (announcement->withdrawal == WITHDRAWAL_NONE) {
+                /* A copy that has not passed its trial has no clients. */
+                if (announcement->was_on_trial && !agent_may_be_announced(unit))
+                        return false;
                 announcement->stopper = stopper;
                 list_append(&announcer_of(agent)->withdrawing, &announcement->node);
                 announcement->timer.fn = on_timer;
                 timer_set_in(agent->loop, &announcement->timer, WITHDRAW_STORE_US);
-                withdrawal_set(announcement, count_endpoints(announcement) ? WITHDRAWAL_COUNTING
-                                                                           : WITHDRAWAL_WRITING);
+                withdrawal_set(announcement,
+                               !is_always_withdrawn(announcement) && count_endpoints(announcement)
+                                       ? WITHDRAWAL_COUNTING
+                                       : WITHDRAWAL_WRITING);
         }
         if (!is_waiting(announcement->withdrawal))
                 return false;
@@ -437,11 +507,38 @@ static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
         return true;
 }
 
+/* Units that an update replaces together serve their requests together. So none of them stops before
+ * all are withdrawn. Returns whether `stopper` must wait. */
+static bool withdraw_group(AgentUnit *stopper) {
+        bool waits = false;
+
+        if (stopper->successor_group == 0)
+                return false;
+        FOREACH_IN_MAP (AgentUnit, unit, &stopper->agent->units, node)
+                if (unit->successor_group == stopper->successor_group)
+                        waits |= withdraw(unit, stopper);
+        return waits;
+}
+
+/* A unit that withdraw_group() has withdrawn stays so, unless it gets its assignment back. */
 static void take_back(const AgentUnit *stopper) {
         FOREACH_IN_LIST_SAFE (Announcement, announcement,
-                              &announcer_of(stopper->agent)->withdrawing, node)
-                if (announcement->stopper == stopper)
+                              &announcer_of(stopper->agent)->withdrawing, node) {
+                if (announcement->stopper != stopper)
+                        continue;
+                if (announcement->unit->successor_group != 0)
+                        announcement->stopper = announcement->unit;
+                else
                         withdrawal_set(announcement, WITHDRAWAL_NONE);
+        }
+}
+
+static void announce_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        Announcement *announcement = announcement_of(unit);
+
+        unit->successor_group = 0;
+        if (announcement)
+                announcement->was_on_trial = former->is_on_trial && !agent_assignment(unit);
 }
 
 static bool step_stops(AgentStep step) {
@@ -474,6 +571,7 @@ static AgentStep announce_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         waits = withdraw(stopped, unit);
         waits |= agent_needs_visit(stopped, withdraw, unit);
+        waits |= withdraw_group(unit);
         return waits ? AGENT_STEP_DEFER : step;
 }
 
@@ -517,12 +615,14 @@ static void announce_free(AgentUnit *unit) {
         announce_close(unit);
         announcer_of(unit->agent)->n_units--;
         free(announcement_of(unit)->reason);
+        domain_claims_done(&announcement_of(unit)->routes);
         free(TAKE(*announcement_slot(unit)));
 }
 
 const AgentFeature announce_feature = {
         .unit_bytes = sizeof(Announcement *),
         .agent_bytes = sizeof(Announcer),
+        .on_assignment = announce_on_assignment,
         .on_host_unit = announce_on_host_unit,
         .turn = announce_turn,
         .planned = announce_planned,

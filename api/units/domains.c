@@ -119,12 +119,16 @@ static int read_all_claims(WriteCall *write) {
         return check_claims(write);
 }
 
+static int on_checks_decided(ApiCall *call) {
+        return read_all_claims(write_of(call));
+}
+
 int write_check_domains(WriteCall *write) {
         domain_claims_done(&write->contested);
         write->taken = NULL;
         write->has_claims = false;
         write->n_claims_read = 0;
-        return read_all_claims(write);
+        return write_decide_domain_checks(write, on_checks_decided);
 }
 
 void write_put_domains(WriteCall *write, RegistryWrite *txn) {

@@ -27,6 +27,7 @@ static void unit_write_done(UnitWrite *change) {
         versions_record_done(&change->versions);
         domain_claims_done(&change->domains);
         strlist_done(&change->data_names);
+        free(change->origin);
         buf_done(&change->text);
         free_text(change->fault);
         free(change->template);

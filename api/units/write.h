@@ -41,6 +41,7 @@ typedef struct UnitWrite {
         const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
         bool was_launched;         /* the stored desired state was launched */
         char *template;            /* owned: see unit_write_find_template() */
+        char *origin;              /* owned: a new instance's template, for domain-check.c */
         UnitRecord sent;           /* owned: the record that the last transaction sent */
         int64_t sent_mod_revision; /* mod_revision that this record was to replace */
         const char *sent_action;   /* unit_write_action() of the last transaction */
@@ -250,6 +251,11 @@ int write_find_renames(WriteCall *write, int (*then)(WriteCall *write));
 
 /* Free everything; it is empty afterwards. */
 void renames_done(Renames *renames);
+
+/* domain-check.c */
+
+/* A step: decide Version.checks_domain of the new contents, then continue with `then`. */
+int write_decide_domain_checks(WriteCall *write, ApiStep then);
 
 /* domains.c */
 

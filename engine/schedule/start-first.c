@@ -5,15 +5,35 @@
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
 #include "engine/view/cluster-wanted.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 
-static const char *why_immovable(const Group *group) {
+static const char *why_cannot_follow(const ClusterUnit *unit) {
+        if (!unit->file->starts_first)
+                return "other units must be on the same machine, and lack that option";
+        if (unit->record.desired != JOB_STATE_LAUNCHED || unit->file->runs_once)
+                return "other units must be on the same machine, and are not launched services";
+        if (group_why_pinned(unit) || unit->requirements->exclusive ||
+            (unit->wanted->from && !unit->wanted->is_return))
+                return "other units must be on the same machine, and cannot move";
+        return NULL;
+}
+
+static const char *why_immovable(const Group *group, const ClusterUnit *unit) {
         if (group->why_broken)
                 return group->why_broken;
-        if (group->n_units > 1)
-                return "other units must be on the same machine";
-        if (group_is_exclusive(group))
+        for (size_t i = 0; i < group->n_units; i++)
+                if (group->units[i] != unit && why_cannot_follow(group->units[i]))
+                        return why_cannot_follow(group->units[i]);
+        if (unit->requirements->exclusive)
                 return "it is Exclusive, so it must not run twice";
-        return group_why_pinned(group->units[0]);
+        return group_why_pinned(unit);
+}
+
+/* An older agent ignores ScheduleRecord.trial_group. */
+static bool can_try_together(const Group *group, const ClusterMachine *to) {
+        return group->n_units == 1 ||
+               (group->machine->level >= LEVEL_2_4 && to->level >= LEVEL_2_4);
 }
 
 /* Lists the machines of other updates' old copies. They look free, but each copy still uses its ports
@@ -35,7 +55,7 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         int r;
 
         group_gather(&group, candidates->cluster, current);
-        *ret_target = (StartFirstTarget){ .why = why_immovable(&group) };
+        *ret_target = (StartFirstTarget){ .why = why_immovable(&group, current->unit) };
         if (ret_target->why)
                 return 0;
 
@@ -43,40 +63,218 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         if (r == 0)
                 r = target_find_away(candidates, &group, &avoided, &ret_target->machine);
         /* target_find_away() assumes that a pool of one machine holds only the current one. */
-        if (r == 0 && !ret_target->machine && !fit_allows(current->unit, current->machine))
+        if (r == 0 && !ret_target->machine && group.n_units == 1 &&
+            !fit_allows(current->unit, current->machine))
                 r = candidates_choose(candidates, current->unit, &ret_target->machine);
         if (!ret_target->machine)
                 ret_target->why = "no other machine fits it";
+        else if (!can_try_together(&group, ret_target->machine))
+                *ret_target = (StartFirstTarget){
+                        .why = "other units must be on the same machine, and moving them needs fleet 2.4.0"
+                };
         return r;
 }
 
-/* The machine of the old copy, if the request is for the content that runs there; or NULL. */
-static ClusterMachine *find_return(Cluster *cluster, const ClusterUnit *unit) {
-        const ClusterPlacement *known = cluster_placement(unit);
-        ClusterMachine *old = cluster_find_machine(cluster, known->from);
+/* An even spread. Each instance leaves its machine. If all machines have one, and each took the
+ * emptiest, then the last instance would find only its own machine empty. So instances that the update
+ * has yet to move do not count, and their machines come first: the instances then move in a circle. */
 
-        if (!streq(known->former, unit->record.file) || !old || !fit_holds(cluster, unit, old))
+/* The machine of each instance that the update has yet to move. */
+typedef struct Pending {
+        ClusterMachine **machines; /* owned array */
+        size_t n_machines;
+} Pending;
+
+static void pending_done(Pending *pending) {
+        free(pending->machines);
+}
+
+static bool goes_with_content(Cluster *cluster, const ClusterAssignment *assignment,
+                              const char *file) {
+        Group group;
+
+        group_gather(&group, cluster, assignment);
+        for (size_t i = 0; i < group.n_units; i++)
+                if (streq(cluster_find_assignment(group.units[i], group.machine)->wanted.file,
+                          file))
+                        return true;
+        return false;
+}
+
+/* A restart leaves the list empty: nothing says which other instances will follow. */
+static int pending_list(Cluster *cluster, const Group *group, const ClusterAssignment *current,
+                        Pending *pending) {
+        if (streq(current->stored->file, current->unit->record.file))
+                return 0;
+        FOREACH_IN_LIST (const ClusterAssignment, other, &group->units[0]->family->assignments,
+                         family_node) {
+                if (other->unit == group->units[0] || !other->machine->is_present ||
+                    !group_can_contain(other) ||
+                    !goes_with_content(cluster, other, current->stored->file))
+                        continue;
+                if (ARRAY_RESERVE(pending->machines, pending->n_machines + 1) < 0)
+                        return -ENOMEM;
+                pending->machines[pending->n_machines++] = other->machine;
+        }
+        return 0;
+}
+
+static bool is_emptier(const Ranking *ranking, const ClusterMachine *a, const ClusterMachine *b) {
+        return uint128_is_less(ranking_density(ranking, a), ranking_density(ranking, b));
+}
+
+/* Is the group alone on its machine, and `to` just as empty? Then it needs no circle. */
+static bool is_spare(const Ranking *ranking, const Group *group, const ClusterMachine *to) {
+        FOREACH_IN_LIST (const ClusterAssignment, other, &group->units[0]->family->assignments,
+                         family_node)
+                if (other->machine == group->machine && other->unit != group->units[0])
+                        return false;
+        return uint128_equals(ranking_density(ranking, group->machine),
+                              ranking_density(ranking, to));
+}
+
+/* Returns `best`, or a machine of `pending` that is as good. Returns NULL if the group's own machine is
+ * better, and no later instance can take its place there. */
+static ClusterMachine *choose_in_circle(Cluster *cluster, Ranking *ranking, const Group *group,
+                                        const Pending *pending, const StrList *avoided,
+                                        ClusterMachine *best) {
+        bool can_be_refilled = false;
+
+        for (size_t i = 0; i < pending->n_machines; i++)
+                ranking_adjust(ranking, pending->machines[i], -1);
+        for (size_t i = 0; i < pending->n_machines; i++) {
+                ClusterMachine *machine = pending->machines[i];
+
+                can_be_refilled |= machine != group->machine;
+                if (machine != group->machine && !machine->is_drained && !machine->is_overdue &&
+                    !is_emptier(ranking, best, machine) && !strlist_has(avoided, machine->id) &&
+                    can_try_together(group, machine) && group_fits(group, cluster, machine))
+                        best = machine;
+        }
+        if (!can_be_refilled && is_emptier(ranking, group->machine, best))
+                best = NULL;
+        for (size_t i = 0; i < pending->n_machines; i++)
+                ranking_adjust(ranking, pending->machines[i], 1);
+        return best;
+}
+
+/* May the group be replaced where it is, while the other instances serve its clients? */
+static bool may_stay(Cluster *cluster, const Group *group) {
+        for (size_t i = 0; i < group->n_units; i++)
+                if (group->units[i]->file->has_own_domain ||
+                    !fit_holds(cluster, group->units[i], group->machine))
+                        return false;
+        return true;
+}
+
+/* Corrects `*target`, the best other machine as things are now. NULL means to replace it in place. */
+static int keep_spread(Candidates *candidates, const Group *group, const ClusterAssignment *current,
+                       ClusterMachine **target) {
+        _cleanup_(strlist_done) StrList avoided = { 0 };
+        _cleanup_(pending_done) Pending pending = { 0 };
+        Cluster *cluster = candidates->cluster;
+        ClusterMachine *chosen = *target;
+        Ranking *ranking = NULL;
+        int r;
+
+        if (!group->units[0]->family)
+                return 0;
+        r = pending_list(cluster, group, current, &pending) ?: list_old_machines(cluster, &avoided) ?: candidates_ranking(candidates, group->units[0], &ranking);
+        if (r < 0 || !ranking)
+                return r;
+
+        ranking_adjust(ranking, group->machine, -1);
+        if (!is_spare(ranking, group, chosen))
+                chosen = choose_in_circle(cluster, ranking, group, &pending, &avoided, chosen);
+        ranking_adjust(ranking, group->machine, 1);
+        if (chosen || may_stay(cluster, group))
+                *target = chosen;
+        return 0;
+}
+
+/* Moving */
+
+/* The machine of the old copies, if each unit is to have the content that runs there; or NULL. */
+static ClusterMachine *find_return(Cluster *cluster, const Group *group) {
+        ClusterMachine *old = NULL;
+
+        for (size_t i = 0; i < group->n_units; i++) {
+                const ClusterPlacement *known = cluster_placement(group->units[i]);
+
+                if (!cluster_placement_former(known))
+                        continue;
+                if (!streq(known->former, group->units[i]->record.file))
+                        return NULL;
+                old = cluster_find_machine(cluster, known->from);
+        }
+        if (!old || group->why_broken)
                 return NULL;
-        return old;
+        if (group->n_units > 1)
+                return group_fits(group, cluster, old) ? old : NULL;
+        return fit_holds(cluster, group->units[0], old) ? old : NULL;
+}
+
+/* The number follows from the group, so a new leader finds the same one. */
+static int number_trial(const Group *group, ClusterUnit *unit) {
+        const char *first = group->units[0]->name;
+
+        if (cluster_extend_unit(unit) < 0)
+                return -ENOMEM;
+        unit->extra->trial_group = (uint32_t)text_digest(1, first, strlen(first)) ?: 1;
+        return 0;
+}
+
+static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to) {
+        for (size_t i = 0; i < group->n_units; i++) {
+                ClusterAssignment *old = cluster_find_assignment(group->units[i], group->machine);
+                ClusterSchedule *wanted;
+
+                if (cluster_begin_move(cluster, old, to,
+                                       old->is_stored ? old->stored->file : NULL) < 0)
+                        return -ENOMEM;
+                if (group->n_units == 1)
+                        break;
+                if (number_trial(group, group->units[i]) < 0)
+                        return -ENOMEM;
+                wanted = &cluster_find_assignment(group->units[i], to)->wanted;
+                wanted->has_trial_group = true;
+                wanted->healthy_ms = wanted->healthy_ms
+                                             ?: 1; /* it waits for the others at its end */
+        }
+        return 0;
 }
 
 int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
+        Cluster *cluster = candidates->cluster;
         const ClusterUnit *unit = current->unit;
         StartFirstTarget target = { 0 };
-        const char *former = NULL;
+        Group group;
+        int r;
 
+        if (current->wanted.has_trial_group) {
+                group_gather(&group, cluster, current);
+                if (number_trial(&group, current->unit) < 0)
+                        return -ENOMEM;
+        }
         if (current->wanted.generation >= unit->record.generation ||
             unit->record.desired != JOB_STATE_LAUNCHED)
                 return 0;
 
-        if (cluster_placement_former(cluster_placement(unit)))
-                target.machine = find_return(candidates->cluster, unit);
-        else if (unit->record.starts_first && current->is_stored && current->machine->is_present) {
-                former = current->stored->file;
-                if (start_first_find(candidates, current, &target) < 0)
-                        return -ENOMEM;
+        if (cluster_placement_former(cluster_placement(unit))) {
+                group_gather(&group, cluster, current);
+                target.machine = find_return(cluster, &group);
+                if (!target.machine)
+                        return 0;
+                return group_move(&group, cluster, target.machine) ?: 1;
         }
-        if (!target.machine)
+        if (!unit->record.starts_first || !current->is_stored || !current->machine->is_present)
                 return 0;
-        return cluster_begin_move(candidates->cluster, current, target.machine, former) ?: 1;
+
+        group_gather(&group, cluster, current);
+        r = start_first_find(candidates, current, &target);
+        if (r == 0 && target.machine)
+                r = keep_spread(candidates, &group, current, &target.machine);
+        if (r < 0 || !target.machine)
+                return r;
+        return begin_trial(cluster, &group, target.machine) ?: 1;
 }

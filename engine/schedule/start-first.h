@@ -3,6 +3,7 @@
 
 /* A request with UnitRecord.starts_first replaces a copy by moving the unit, as a drain does. The old
  * copy loses its assignment, but runs until the new copy has been healthy for the required time.
+ * Units that must be on its machine move with it, if they all have UpdateOrder=start-first.
  *
  * The leader never undoes such a move by itself, since the old machine would get the content that has
  * failed. The next request decides: a request for the old content (PlacementRecord.former) returns the

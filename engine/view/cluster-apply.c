@@ -197,6 +197,8 @@ static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         if (parsed)
                 (void)update_options_read(parsed, &update, NULL);
         file->healthy_ms = update.healthy_ms;
+        file->starts_first = update.starts_first;
+        file->has_own_domain = parsed && domain_is_of_instance(parsed);
         file->has_local_data = parsed && unit_data_is_local(parsed);
         file->podman = parsed ? podman_need(parsed) : (PodmanNeed){ 0 };
         file->feature = parsed ? feature_of_content(parsed) : FEATURE_NONE;
@@ -272,6 +274,7 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .starts_once = record->starts_once,
                                          .starts_first = record->starts_first,
                                          .is_taken_back = record->is_taken_back,
+                                         .checks_domain = record->checks_domain,
                                          .follows_job = record->follows_job,
                                          .update = record->update,
                                          .has_run = record->has_run };

@@ -291,9 +291,15 @@ static void assignment_set_wanted(ClusterAssignment *assignment, AssignmentRole 
         wanted->desired = role == ASSIGNMENT_INCOMING ? JOB_STATE_LOADED : record->desired;
         wanted->is_outgoing = role == ASSIGNMENT_OUTGOING;
         wanted->is_leaving = assignment->machine->is_leaving;
+        wanted->checks_domain &= streq(wanted->file, file);
         shared_text_ref(file);
         shared_text_unref(wanted->file);
         wanted->file = file;
+        /* In a global unit's rollout, a machine with the former content keeps its check. */
+        if (streq(file, record->file))
+                wanted->checks_domain = assignment->unit->record.checks_domain;
+        if (!cluster_placement_former(cluster_placement(assignment->unit)))
+                wanted->has_trial_group = false;
         assignment_set_options(assignment, generation_before);
         wanted->is_unconfirmed = assignment->stored->is_unconfirmed &&
                                  assignment->stored->generation == wanted->generation &&
@@ -725,6 +731,8 @@ void cluster_end_move(Cluster *cluster, ClusterUnit *unit) {
         if (!own->from)
                 return;
 
+        if (own->former)
+                cluster_mark_dirty(cluster, unit); /* its assignment leaves its trial group */
         shared_text_unref(TAKE(own->from));
         shared_text_unref(TAKE(own->former));
         own->is_return = false;

@@ -41,6 +41,8 @@ struct ClusterFile {
         bool declares_data;  /* the result of unit_data_is_declared() */
         bool waives_data;    /* the result of unit_data_is_waived() */
         bool runs_once;      /* the result of unit_runs_once() */
+        bool starts_first;   /* UpdateOrder=start-first */
+        bool has_own_domain; /* the result of domain_is_of_instance() */
         bool has_wait_for;   /* see lib/unit/options/wait-for.h */
         bool has_secrets;    /* see lib/unit/options/secret.h */
         Feature feature;     /* the feature that a fleetd needs to run this content */
@@ -140,6 +142,7 @@ typedef struct ClusterUnitExtra {
         /* For stopped-copies.c: the pending read is for this object, not for an earlier unit of the
          * same name. */
         bool is_being_polled;
+        uint32_t trial_group; /* for its assignment, while that has `has_trial_group` */
 } ClusterUnitExtra;
 
 /* A unit that exists, or that assignments, placements or peers name. */

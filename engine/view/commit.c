@@ -118,6 +118,8 @@ static int put_assignment(const Cluster *cluster, const ClusterAssignment *assig
                 if (strlist_add(&record.after_names, cluster_machine_name(former).text) < 0)
                         return -ENOMEM;
         }
+        if (assignment->wanted.has_trial_group)
+                record.trial_group = assignment->unit->extra->trial_group;
         record.shares_hostname = cluster_shares_hostname(assignment->machine);
         registry_write_put(write, &(Record){ { RECORD_SCHEDULE, assignment->machine->id,
                                                assignment->unit->name },

@@ -89,6 +89,8 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .has_wait_for = record->has_wait_for,
                 .is_leaving = record->is_leaving,
                 .is_on_trial = record->is_on_trial,
+                .has_trial_group = record->trial_group != 0,
+                .checks_domain = record->checks_domain,
                 .is_outgoing = record->is_outgoing,
                 .is_short = record->is_short,
                 .is_unconfirmed = record->is_unconfirmed,
@@ -116,6 +118,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .has_wait_for = schedule->has_wait_for,
                 .is_leaving = schedule->is_leaving,
                 .is_on_trial = schedule->is_on_trial,
+                .checks_domain = schedule->checks_domain,
                 .is_outgoing = schedule->is_outgoing,
                 .is_short = schedule->is_short,
                 .is_unconfirmed = schedule->is_unconfirmed,
@@ -144,7 +147,8 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_outgoing == b->is_outgoing && a->is_short == b->is_short &&
                a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
                a->follows_job == b->follows_job && a->has_run == b->has_run &&
-               a->update == b->update && a->is_on_trial == b->is_on_trial;
+               a->update == b->update && a->is_on_trial == b->is_on_trial &&
+               a->has_trial_group == b->has_trial_group && a->checks_domain == b->checks_domain;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

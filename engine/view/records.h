@@ -43,6 +43,7 @@ typedef struct ClusterRequest {
         bool starts_once : 1;
         bool starts_first : 1;
         bool is_taken_back : 1;
+        bool checks_domain : 1;
         bool follows_job : 1;
         bool has_run : 1;
 } ClusterRequest;
@@ -60,10 +61,12 @@ typedef struct ClusterSchedule {
         uint64_t exclusive_s : 17;
         JobState desired : 6;
         DataUse data_use : 2;
+        bool checks_domain : 1;
         bool has_secrets : 1;
         bool has_wait_for : 1;
         bool is_leaving : 1;
         bool is_on_trial : 1;
+        bool has_trial_group : 1; /* its number is in ClusterUnitExtra */
         bool is_outgoing : 1;
         bool is_short : 1;
         bool is_unconfirmed : 1;

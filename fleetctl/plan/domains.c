@@ -10,7 +10,7 @@ void domains_find_rivals(const Folder *folder, const DomainClaims *cluster, cons
         _cleanup_(domain_claims_done) DomainClaims all = { 0 };
 
         FOREACH_IN_ARRAY (const DomainClaim, claim, cluster->items, cluster->n_items)
-                if (!changes_get(changes, claim->unit))
+                if (!claim->is_outgoing && !changes_get(changes, claim->unit))
                         must(domain_claims_add(&all, claim));
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 size_t i = all.n_items;

@@ -111,6 +111,22 @@ static Prune prune_of(const char *value) {
         return *value ? PRUNE_ALL : PRUNE_SET;
 }
 
+static void warn_without_entry(Client *client, const Changes *changes) {
+        static const char name[] = "entry.service";
+        _cleanup_(unit_done) Unit entry = { 0 };
+
+        if (changes_search(changes, name) ||
+            client_get_unit(client, name, &entry, &(Diag){ 0 }) < 0)
+                return;
+        if (!entry.name)
+                cli_warn(
+                        "nothing serves Domain=, since the cluster has no entry; run: fleetctl apply --var EMAIL=ADDRESS /usr/share/fleet/entry");
+        else if (unit_desired(&entry) != JOB_STATE_LAUNCHED)
+                cli_warn(
+                        "nothing serves Domain=, since the entry is stopped; run: fleetctl start %s",
+                        name);
+}
+
 /* A failure to read the cluster's domains is ignored: the API refuses a duplicate domain anyway. */
 static void check_domains(Client *client, const Intent *intent, StrList *ret_faults) {
         _cleanup_(domains_record_done) DomainsRecord cluster = { 0 };
@@ -122,6 +138,8 @@ static void check_domains(Client *client, const Intent *intent, StrList *ret_fau
                 return;
         (void)client_domains(client, &cluster, &(Diag){ 0 });
         domains_find_rivals(&intent->folder, &cluster.claims, &intent->changes, ret_faults);
+        if (ret_faults->n_items == 0)
+                warn_without_entry(client, &intent->changes);
 }
 
 static int compare(const Cli *cli, Intent *intent) {

@@ -8,8 +8,10 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
@@ -210,15 +212,33 @@ static void examine_content(Change *change) {
                                 change->desired == unit_desired(change->current);
 }
 
+static bool follows(const UnitFile *file, const char *name, const char *other) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        must(requirements_new(&requirements, file, name));
+        return unit_is_among(&requirements->machine_of, other);
+}
+
+/* Does MachineOf= or a pod tie the two? Then the leader moves both, or neither. */
+static bool moves_with(const Change *change, const Unit *other) {
+        const UnitFile *file = change->file ?: change->current->options;
+
+        return file && other && other->options &&
+               (follows(other->options, other->name, change->name) ||
+                follows(file, change->name, other->name));
+}
+
 /* Does a unit on the same machine need this one? systemd would stop it together with the old copy. */
-static bool has_local_user(const Change *change, const Page *states) {
+static bool has_local_user(const Change *change, const Snapshot *snapshot) {
+        const Page *states = &snapshot->states;
         _cleanup_(graph_done) Graph graph = { 0 };
         _cleanup_(strlist_done) StrList needed = { 0 };
 
         graph_make(states, &graph);
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
                 if (state->relations.needs &&
-                    streq_optional(state->machine_id, change->current->machine_id))
+                    streq_optional(state->machine_id, change->current->machine_id) &&
+                    !moves_with(change, snapshot_unit(snapshot, state->name)))
                         graph_list_earlier(&graph, state->machine_id, state->name, GRAPH_NEEDS,
                                            &needed);
         return strlist_has(&needed, change->name);
@@ -237,7 +257,7 @@ static bool has_replica(const Change *change, const Page *states) {
         return false;
 }
 
-static void examine_order(Change *change, const Page *states) {
+static void examine_order(Change *change, const Snapshot *snapshot) {
         const bool is_replaced = change->kind == CHANGE_RESTART ||
                                  (change->kind == CHANGE_CONTENT &&
                                   change->difference == UNIT_CHANGE_RESTART);
@@ -246,14 +266,15 @@ static void examine_order(Change *change, const Page *states) {
                 return;
         if (!change->options.starts_first) {
                 change->interrupts_domain = domain_is_used(change->current->options) &&
-                                            !change->is_global && !has_replica(change, states);
+                                            !change->is_global &&
+                                            !has_replica(change, &snapshot->states);
                 return;
         }
         if (change->is_global || found_is_global(change->current))
                 change->why_in_place = "it is global";
         else if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED)
                 change->why_in_place = "it is not a launched service";
-        else if (has_local_user(change, states))
+        else if (has_local_user(change, snapshot))
                 change->why_in_place = "another unit on its machine depends on it";
         change->starts_first = !change->why_in_place;
 }
@@ -308,7 +329,7 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
                 examine_health(change, snapshot);
                 if (change->current) {
                         examine_content(change);
-                        examine_order(change, &snapshot->states);
+                        examine_order(change, snapshot);
                 }
                 has_pods |= change->current && quadlet_kind(change->name) == QUADLET_POD;
         }

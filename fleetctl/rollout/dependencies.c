@@ -9,6 +9,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/wait-for.h"
@@ -111,6 +112,58 @@ static void find_dependencies(const Rollout *rollout, Step *step) {
         for (size_t i = 0; i < before.n_items; i++)
                 add(rollout_find_step(rollout, before.items[i]),
                     (Dependency){ step, step_is_gate(step, rollout->policy) });
+}
+
+/* --- domains that change hands --- */
+
+/* If the step waits for `other`, it now waits only for what that one waits for, such as a migration. */
+static void bypass(Step *step, const Step *other) {
+        size_t n_kept = 0;
+
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (dependency->step != other)
+                        step->dependencies[n_kept++] = *dependency;
+        if (n_kept == step->n_dependencies)
+                return;
+        step->n_dependencies = n_kept;
+        FOREACH_IN_ARRAY (const Dependency, dependency, other->dependencies, other->n_dependencies)
+                if (dependency->step->service != step->service)
+                        add(step, *dependency);
+}
+
+/* The old service keeps its domain until the new one is healthy. If the new one depends on the old one,
+ * as a front end on its back end, it starts with the version that runs. */
+static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
+        FOREACH_STEP (other, rollout)
+                if (other->service == step->service && health_is_up(other->change->health))
+                        bypass(heir, other);
+        if (!leads_to(rollout, heir, step))
+                add_awaited(step, heir);
+}
+
+static void find_heirs(const Rollout *rollout, Step *step, const DomainClaims *wanted) {
+        _cleanup_(domain_claims_done) DomainClaims held = { 0 };
+        const Change *change = step->change;
+
+        if (change->kind != CHANGE_CONTENT || !health_is_up(change->health))
+                return;
+        check_oom(domain_claims_read(change->current->options, change->name, &held, NULL));
+        for (size_t i = 0; held.n_items > 0 && i < wanted->n_items; i++) {
+                Step *heir = rollout_find_step(rollout, wanted->items[i].unit);
+
+                if (heir && domain_find_rival(&held, &wanted->items[i]))
+                        await_heir(rollout, step, heir);
+        }
+}
+
+static void find_domain_moves(const Rollout *rollout) {
+        _cleanup_(domain_claims_done) DomainClaims wanted = { 0 };
+
+        FOREACH_STEP (step, rollout)
+                check_oom(
+                        domain_claims_read(step->change->file, step->change->name, &wanted, NULL));
+        FOREACH_STEP (step, rollout)
+                find_heirs(rollout, step, &wanted);
 }
 
 /* --- units that start together --- */
@@ -271,6 +324,7 @@ void rollout_find_dependencies(Rollout *rollout) {
                         find_dependencies(rollout, step);
         if (rollout->changes->states)
                 find_reported(rollout);
+        find_domain_moves(rollout);
         FOREACH_STEP (step, rollout)
                 find_ties(rollout, step);
         find_staged(rollout);

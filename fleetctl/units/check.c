@@ -402,6 +402,8 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
                 add(ret_warnings, "%s", warning.message);
         if (kind == QUADLET_NONE)
                 check_file_access(file, ret_warnings);
+        if (health_check_misses_domain(file, name, &warning))
+                add(ret_warnings, "%s", warning.message);
         if (names_hide_credentials(file, &warning))
                 add(ret_warnings, "%s", warning.message);
         if (names_are_missed(file, &warning))

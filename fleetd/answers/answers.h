@@ -17,6 +17,7 @@ typedef struct Answers Answers;
 /* Options of answers_new(). All pointers are borrowed until answers_free(). */
 typedef struct AnswersOptions {
         Registry *registry;
+        const char *machine; /* the ID of this machine */
         const char *asked_directory;
         const char *answers_directory;
         void (*on_unneeded)(void *userdata); /* the resolver has ended for good: free the answers */

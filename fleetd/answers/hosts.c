@@ -34,7 +34,7 @@ static bool needs_search(const Name *name) {
         for (size_t i = 0; i < name->n_entries; i++)
                 if (name->entries[i].state != ENTRY_MISSING)
                         return false;
-        return answer_key_is_host(name->key);
+        return answer_key_is_host(name->key) && !name_is_of_all_machines(name);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {

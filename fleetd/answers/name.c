@@ -10,12 +10,14 @@
 
 #include "fleetd/answers/private.h"
 #include "fleetd/answers/saved.h"
+#include "lib/base/address.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/system/file.h"
 
 enum {
         DATA_MAX_BYTES = 2048,
         HOST_MACHINES_MAX = 4, /* most machines per host name; each takes a watch */
+        ALL_MACHINES_MAX = 10000,
 };
 
 static void make_path(const Name *name, char ret_path[static PATH_MAX]) {
@@ -25,7 +27,13 @@ static void make_path(const Name *name, char ret_path[static PATH_MAX]) {
 
 /* --- entries */
 
+bool name_is_of_all_machines(const Name *name) {
+        return streq(name->key, ANSWER_ALL_MACHINES);
+}
+
 static size_t entries_max(const Name *name) {
+        if (name_is_of_all_machines(name))
+                return ALL_MACHINES_MAX;
         return answer_key_is_host(name->key) ? HOST_MACHINES_MAX : ANSWER_ENDPOINTS_MAX;
 }
 
@@ -76,13 +84,25 @@ static void lose_entry(Name *name, Entry *entry) {
 
 /* --- records */
 
-static int format_endpoint(const Record *record, Buf *data) {
+/* The number under which this machine reaches the port; 0 if it does not. */
+static uint32_t reachable_number(const EndpointRecord *endpoint, const PortRecord *port,
+                                 bool is_here) {
+        if (!endpoint->local_address)
+                return port->number;
+        if (is_here)
+                return port->local_number ?: port->number;
+        return port->local_number > 0 ? port->number : 0;
+}
+
+static int format_endpoint(const Record *record, bool is_here, Buf *data) {
         const EndpointRecord *endpoint = &record->endpoint;
         EndpointLabels labels;
         int r;
 
         (void)endpoint_labels(record->key.unit, &labels);
-        r = buf_printf(data, "%s %s %s", endpoint->address,
+        r = buf_printf(data, "%s %s %s",
+                       is_here && endpoint->local_address ? endpoint->local_address
+                                                          : endpoint->address,
                        *labels.instance ? labels.instance : "-", endpoint->n_ports > 0 ? "" : "-");
         for (size_t i = 0; r == 0 && i < endpoint->n_ports; i++) {
                 const PortRecord *port = &endpoint->ports[i];
@@ -91,17 +111,26 @@ static int format_endpoint(const Record *record, Buf *data) {
                 if (port->name)
                         (void)endpoint_label(port->name, strlen(port->name), label);
                 r = buf_printf(data, "%s%.*s:%" PRIu32 "/%s", i > 0 ? "," : "",
-                               ENDPOINT_PORT_NAME_BYTES, label, port->number,
+                               ENDPOINT_PORT_NAME_BYTES, label,
+                               reachable_number(endpoint, port, is_here),
                                port->is_udp ? "udp" : "tcp");
         }
         return r;
+}
+
+static bool has_name(const MachineRecord *machine, const Name *name) {
+        char key[ANSWER_KEY_BYTES];
+
+        if (name_is_of_all_machines(name))
+                return machine->address && address_is_numeric(machine->address);
+        return hosts_key(machine, key) && streq(key, name->key);
 }
 
 void name_on_record(Name *name, const Record *record) {
         _cleanup_(buf_done) Buf data = buf_make(DATA_MAX_BYTES);
         const char *machine = record->key.machine, *unit = record->key.unit ?: "-";
         Entry *entry = find_entry(name, machine, unit);
-        char key[ANSWER_KEY_BYTES];
+        const bool is_here = streq_optional(machine, name->answers->options.machine);
         int r;
 
         answers_work_at(name->answers, 0);
@@ -113,9 +142,10 @@ void name_on_record(Name *name, const Record *record) {
                 return;
         }
 
-        if (record->key.kind == RECORD_ENDPOINT)
-                r = format_endpoint(record, &data);
-        else if (hosts_key(&record->machine, key) && streq(key, name->key))
+        if (record->key.kind == RECORD_ENDPOINT &&
+            (is_here || !endpoint_record_is_local(&record->endpoint)))
+                r = format_endpoint(record, is_here, &data);
+        else if (record->key.kind == RECORD_MACHINE && has_name(&record->machine, name))
                 r = buf_printf(&data, "%s - -", record->machine.address);
         else {
                 if (entry)
@@ -156,7 +186,7 @@ int name_follow(Name *name) {
                                                .on_synced = on_synced };
         RegistryFollowKey keys[HOST_MACHINES_MAX] = { { { RECORD_ENDPOINT,
                                                           .dns_name = name->key } } };
-        const bool is_host = answer_key_is_host(name->key);
+        const bool is_host = answer_key_is_host(name->key) && !name_is_of_all_machines(name);
         const size_t n_keys = is_host ? name->n_entries : 1;
 
         /* After an overflow, list again once a tenth of the room is free, not after every removal. */
@@ -167,6 +197,8 @@ int name_follow(Name *name) {
         if (n_keys == 0 || name->follow.registry)
                 return 0;
 
+        if (name_is_of_all_machines(name))
+                keys[0].key = (RecordKey){ RECORD_MACHINE };
         for (size_t i = 0; is_host && i < n_keys; i++)
                 keys[i].key = (RecordKey){ RECORD_MACHINE, name->entries[i].machine };
         return registry_follow_start(name->answers->options.registry, &name->follow, keys, n_keys,

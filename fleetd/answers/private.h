@@ -126,6 +126,9 @@ void answers_retry(Answers *answers);
 /* Add a name, with the entries of its file if it has one. Returns 0 or -ENOMEM. */
 int name_add(Answers *answers, const char *key);
 
+/* Is it ANSWER_ALL_MACHINES? That follows the records of all machines, and needs no search. */
+bool name_is_of_all_machines(const Name *name);
+
 /* Remove and free a name, and its file if `with_file`. */
 void name_free(Name *name, bool with_file);
 

@@ -165,6 +165,14 @@ static const char *entry_faults(void) {
         return end > text ? text : NULL;
 }
 
+unsigned daemon_count_entry_faults(void) {
+        unsigned n = 0;
+
+        for (const char *c = entry_faults(); c && *c; c++)
+                n += *c != '\n' && (c[1] == '\n' || !c[1]);
+        return n;
+}
+
 void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const StateDisk disk = daemon_store_disk(daemon);

@@ -62,6 +62,9 @@ int daemon_measure(Usages *ret_usages, void *userdata);
 /* Report the state of this daemon (ApiReportFn). */
 void daemon_report(ReportRecord *ret_report, void *userdata);
 
+/* How many faults the units of the entry report on this machine. */
+unsigned daemon_count_entry_faults(void);
+
 /* Serve metrics_listen, if it is set and not served yet; logs a failure. */
 void daemon_start_monitor(Daemon *daemon);
 

@@ -643,6 +643,16 @@ int host_unit_address(const Host *host, const char *name, char ret_address[INET6
         return host->vtable->address(host, name, ret_address);
 }
 
+bool host_unit_bridge(const Host *host, const char *name, Forwards *ret_forwards) {
+        *ret_forwards = (Forwards){ 0 };
+        return host->vtable->bridge && host->vtable->bridge(host, name, ret_forwards) == 0;
+}
+
+int host_set_domain_check(Host *host, const char *name, bool is_on) {
+        return host->vtable->set_domain_check ? host->vtable->set_domain_check(host, name, is_on)
+                                              : 0;
+}
+
 char *host_resolve_alias(const Host *host, const char *name) {
         return host->vtable->resolve_alias ? host->vtable->resolve_alias(host, name) : NULL;
 }

@@ -19,6 +19,7 @@
 #include "lib/base/collections/list.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
+#include "lib/unit/options/forward.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-file.h"
 
@@ -183,6 +184,14 @@ HostListening host_find_listener(const Host *host, int family, uint16_t port, bo
 /* Get the own IP address of a running container or pod that has Port= or HealthCheck=. Returns 0, or a
  * negative errno (-ENOENT if it has none) with `ret_address` empty. */
 int host_unit_address(const Host *host, const char *name, char ret_address[INET6_ADDRSTRLEN]);
+
+/* Has the start of this container or pod found it on a bridge that only this machine reaches? Then
+ * `ret_forwards` has the ports that are published for it, if any. */
+bool host_unit_bridge(const Host *host, const char *name, Forwards *ret_forwards);
+
+/* Say whether the unit's health check asks for its domain, from now on. Call it before a load. Returns
+ * 0 or a negative errno. */
+int host_set_domain_check(Host *host, const char *name, bool is_on);
 
 /* Read the unit's file on this machine. The caller frees it. Returns 0, -ENOENT if there is none,
  * or another negative errno. */

@@ -36,6 +36,7 @@ static const struct {
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
         [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },
         [FEATURE_DOTTED_SECRETS] = { LEVEL_2_4, "dots or hyphens in the variable of a Secret=" },
+        [FEATURE_ROUTES] = { LEVEL_2_4, "StopDelay=, or a wildcard or port in Domain=" },
         [FEATURE_DATA] = { LEVEL_2_4, "DataPath= or the records of data" },
 };
 
@@ -72,6 +73,8 @@ Feature feature_of_content(const UnitFile *file) {
                 return FEATURE_DOTTED_SECRETS;
         if (unit_file_get_last(file, "X-Fleet", "DataPath"))
                 return FEATURE_DATA;
+        if (domain_has_wildcard_or_port(file) || unit_file_get_last(file, "X-Fleet", "StopDelay"))
+                return FEATURE_ROUTES;
         if (domain_is_used(file) || unit_file_get_last(file, "X-Fleet", "UpdateOrder"))
                 return FEATURE_DOMAINS;
         if (secret_is_used(file))

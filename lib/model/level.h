@@ -75,6 +75,7 @@ typedef enum Feature {
         FEATURE_UPDATES,
         FEATURE_DOMAINS,
         FEATURE_DOTTED_SECRETS,
+        FEATURE_ROUTES,
         FEATURE_DATA,
         FEATURE_DEPLOY_ROLLBACK,
 } Feature;

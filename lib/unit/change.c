@@ -6,6 +6,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/unit/options/attached.h"
+#include "lib/unit/options/forward.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/requirements.h"
@@ -158,9 +159,10 @@ UnitChange unit_file_change(const UnitFile *old_file, const UnitFile *new_file) 
 
         if (leaves_limit(old_file, new_file) || health_check_differs(old_file, new_file))
                 return UNIT_CHANGE_RESTART;
-        /* A unit gets its resolver, and records its address, when it starts. */
+        /* A unit gets its resolver and forwarded ports, and records its address, when it starts. */
         if (names_are_given(old_file) != names_are_given(new_file) ||
-            names_need_address(old_file) != names_need_address(new_file))
+            names_need_address(old_file) != names_need_address(new_file) ||
+            forwards_need_restart(old_file, new_file))
                 return UNIT_CHANGE_RESTART;
         /* If ReloadOn= cannot be read, ignore it: a restart applies any changed file. */
         if (reload_on_read(new_file, &filter.reload_on, NULL) < 0)

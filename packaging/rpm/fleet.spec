@@ -137,6 +137,7 @@ fi
 %endif
 %{_datadir}/fleet/
 %{_prefix}/lib/firewalld/services/fleet.xml
+%{_prefix}/lib/firewalld/services/fleet-containers.xml
 %{_prefix}/lib/firewalld/services/fleet-entry.xml
 %{_prefix}/lib/firewalld/services/fleet-store.xml
 %{_unitdir}/fleet*.service

@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "lib/base/system/file.h"
 #include "programs/health/private.h"
@@ -24,12 +25,23 @@ static HostAndPort target_of(const Checked *unit) {
         return address_join_port(text, unit->spec.check.port);
 }
 
+static bool asks_for_domain(const Checked *unit) {
+        char path[PATH_MAX];
+
+        return unit->spec.check.kind == HEALTH_CHECK_HTTP && *unit->spec.check.host &&
+               access(check_path(unit->checker->directory, check_domain_folder, unit->name, path),
+                      F_OK) == 0;
+}
+
 static void report(Checked *unit, ProbeOutcome outcome, const char *what) {
         const HealthCheck *check = &unit->spec.check;
+        char host[128] = "";
 
-        probe_report(unit, outcome, "%s%s%.100s: %s",
+        if (asks_for_domain(unit))
+                (void)snprintf(host, sizeof(host), " (Host: %.100s)", check->host);
+        probe_report(unit, outcome, "%s%s%.100s%s: %s",
                      check->kind == HEALTH_CHECK_HTTP ? "GET http://" : "connect to ",
-                     target_of(unit).text, check->argument, what);
+                     target_of(unit).text, check->argument, host, what);
 }
 
 static void end(Checked *unit, ProbeOutcome outcome, const char *what) {
@@ -83,10 +95,14 @@ static void read_reply(Checked *unit) {
 static void send_request(Checked *unit) {
         _cleanup_(buf_done) Buf request = buf_make((size_t)64 * HEALTH_CHECK_MAX_BYTES);
         Probe *probe = &unit->probe;
+        const bool is_for_domain = asks_for_domain(unit);
+        const HostAndPort target = target_of(unit);
         int r = buf_printf(&request,
-                           "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: fleet-health\r\n"
+                           "GET %s HTTP/1.1\r\nHost: %s\r\n%sUser-Agent: fleet-health\r\n"
                            "Accept: */*\r\nConnection: close\r\n\r\n",
-                           unit->spec.check.argument, target_of(unit).text);
+                           unit->spec.check.argument,
+                           is_for_domain ? unit->spec.check.host : target.text,
+                           is_for_domain ? "X-Forwarded-Proto: https\r\n" : "");
 
         if (r == 0 && send(probe->fd, request.data, request.n_bytes, MSG_NOSIGNAL) < 0)
                 r = -errno;

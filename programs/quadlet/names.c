@@ -1,19 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Points a container or pod at fleet's resolver, and records the address that podman gave it.
+/* Points a container or pod at fleet's resolver, and has it record the address that podman gave it.
  *
  * On a network with aardvark-dns, podman keeps that as the container's name server, and has it
  * forward to the address of --dns. So the names of the network keep working. */
 
-#include <fcntl.h>
-#include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include "lib/base/system/file.h"
 #include "lib/unit/options/names.h"
+#include "lib/unit/options/forward.h"
 #include "lib/unit/sandbox.h"
-#include "machine/podman.h"
 #include "programs/quadlet/task.h"
 
 #define ADDRESS_PATH "%t/fleet/addresses/%n"
@@ -93,7 +87,9 @@ static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
         if (r == 0)
                 r = unit_file_add(file, "Service", is_apart ? "ExecStartPre" : "ExecStartPost",
                                   command.data);
-        return r < 0 ? r : unit_file_add(file, "Service", "ExecStopPost", "-rm -f " ADDRESS_PATH);
+        return r < 0 ? r
+                     : unit_file_add(file, "Service", "ExecStopPost",
+                                     "-rm -f " ADDRESS_PATH " " ADDRESS_PATH FORWARDS_SUFFIX);
 }
 
 int adapt_service_names(const Task *task, const Source *source, UnitFile *file) {
@@ -107,63 +103,4 @@ int adapt_service_names(const Task *task, const Source *source, UnitFile *file) 
         if (r == 0 && source == task->sources && names_need_address(source->file))
                 r = add_address_commands(task, file, source->kind == QUADLET_POD);
         return r;
-}
-
-const char *container_address_choose(char *lines, const char *network) {
-        const char *chosen = NULL;
-        char *line;
-
-        while ((line = strsep(&lines, "\n"))) {
-                const char *name = strsep(&line, " "), *address;
-
-                if (!line)
-                        continue;
-                line += strspn(line, " ");
-                address = strsep(&line, " ");
-                if (*address && (!chosen || streq(name, network)))
-                        chosen = address;
-        }
-        return chosen;
-}
-
-static int inspect(const char *kind, const char *name, const char *format, Buf *out) {
-        const char *const argv[] = { "podman", kind, "inspect", "--format", format, name, NULL };
-        _cleanup_(fd_closep) const int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC),
-                                       error_fd = dup(STDERR_FILENO);
-        int r;
-
-        /* Hide podman's "no such container", which explain.c would take for the cause of a crash. */
-        (void)dup2(null_fd, STDERR_FILENO);
-        r = podman_run(argv, STDOUT_FILENO, out);
-        (void)dup2(error_fd, STDERR_FILENO);
-        return r > 0 ? -ESRCH : r;
-}
-
-int address_record(const char *path, const char *kind, const char *name, const char *network) {
-        static const char format[] =
-                "{{range $name, $n := .NetworkSettings.Networks}}{{$name}} {{$n.IPAddress}} {{$n.GlobalIPv6Address}}{{println}}{{end}}";
-        _cleanup_(buf_done) Buf infra = buf_make(PODMAN_OUTPUT_MAX_BYTES),
-                                lines = buf_make(PODMAN_OUTPUT_MAX_BYTES);
-        char text[PATH_MAX];
-        const char *address;
-        int r = 0;
-
-        (void)unlink(path);
-        if (streq(kind, "pod"))
-                r = inspect(kind, name, "{{.InfraContainerID}}", &infra);
-        if (r == 0)
-                r = inspect("container", infra.data ? text_trim(infra.data) : name, format, &lines);
-        if (r < 0)
-                return r;
-        address = container_address_choose(lines.data, network);
-        if (!address)
-                return 0;
-
-        (void)snprintf(text, sizeof(text), "%s", path);
-        *(strrchr(text, '/') ?: text) = '\0';
-        (void)mkdir(text, 0755);
-        (void)chmod(text, 0755); /* whatever the unit's UMask= */
-        (void)umask(022);
-        (void)snprintf(text, sizeof(text), "%s\n", address);
-        return file_write(path, text, strlen(text), 0644);
 }

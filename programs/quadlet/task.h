@@ -85,11 +85,14 @@ int task_check_names(const Task *task, Diag *diag);
 int adapt_source_names(const Task *task, const Source *source, UnitFile *file);
 int adapt_service_names(const Task *task, const Source *source, UnitFile *file);
 
+/* address.c */
+
 /* Choose from lines "NETWORK IPV4 IPV6" the address in `network`, or else the first address. Returns
  * NULL if there is none. Modifies `lines`. Pure. */
 const char *container_address_choose(char *lines, const char *network);
 
-/* Write the address of a running "container" or "pod" to `path`; without one, remove the file. */
+/* Write the address of a running "container" or "pod" to `path`; without one, remove the file. If it
+ * is on a bridge, note that too, and have its ports forwarded (lib/unit/options/forward.h). */
 int address_record(const char *path, const char *kind, const char *name, const char *network);
 
 /* pull.c */

@@ -55,6 +55,8 @@ class Handler(BaseHTTPRequestHandler):
         else:
             if self.path == "/release":
                 released.set()
+            if self.path.startswith("/slow/"):
+                threading.Event().wait(float(self.path[6:]))
             self.answer(f"{NAME} {VERSION}", 500 if VERSION == "sick" else 200)
 
     def do_POST(self):

@@ -418,7 +418,7 @@ MUTATIONS = [
      "record->is_bad || state->endpoint != 0", "record->is_bad",
      "tests/sim/simulate", "a copy that ended while no daemon ran is not announced"),
     ("announce-stays-withdrawn", "agent/units/announce.c",
-     "if (announcement->stopper == stopper) withdrawal_set", "if (announcement->stopper == stopper && is_waiting(announcement->withdrawal)) withdrawal_set",
+     "if (announcement->stopper != stopper) continue", "if (announcement->stopper != stopper || !is_waiting(announcement->withdrawal)) continue",
      "tests/sim/simulate", "every healthy copy is announced"),
     ("announce-gives-no-notice", "agent/units/announce.c",
      "step == AGENT_STEP_STOP || step == AGENT_STEP_RESTART ||", "step == AGENT_STEP_RESTART ||",

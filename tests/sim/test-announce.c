@@ -364,8 +364,34 @@ START_TEST(test_a_port_keeps_units_apart_but_not_a_socket_from_its_service) {
 }
 END_TEST
 
+START_TEST(test_the_stop_delay_and_its_defaults) {
+        static const struct {
+                const char *text;
+                unsigned alone_s, with_other_s;
+        } rows[] = {
+                { WEB "Domain=web.test\nUpdateOrder=start-first\n", 3, 25 },
+                { WEB "Domain=%i.test\nUpdateOrder=start-first\n", 3, 3 },
+                { WEB "StopDelay=7s\n", 7, 7 },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Sim sim;
+
+                set_up(&sim, 1);
+                launch(&sim, one, rows[i].text);
+                sim_restart(&sim, one, NULL);
+                ck_assert_uint_eq((notice_ms(&sim, 0, one) + 10) / 1000, rows[i].alone_s);
+                launch(&sim, two, rows[i].text);
+                sim_restart(&sim, one, NULL);
+                ck_assert_uint_eq((notice_ms(&sim, 0, one) + 10) / 1000, rows[i].with_other_s);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_the_stop_delay_and_its_defaults,
                 test_the_endpoint_follows_its_unit,
                 test_only_a_failing_check_withdraws_it,
                 test_a_restart_of_the_daemon_writes_no_endpoint,

@@ -126,6 +126,8 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                                spec_section, check->kind, check->place, check->port, check->address,
                                check->argument ?: "", check->interval_ms, check->timeout_ms,
                                check->n_failures, check->restarts);
+        if (r == 0 && *check->host)
+                r = buf_printf(out, "Host=%s\n", check->host);
         if (r == 0 && is_active_early)
                 r = buf_append_string(out, "ActiveEarly=1\n");
         if (r == 0 && health_check_find_obstacle(source, check, &obstacle))
@@ -190,6 +192,8 @@ static int spec_take(const UnitFile *file, CheckSpec *spec) {
                                 .restarts = spec_number(file, "Restarts") > 0 };
         (void)snprintf(check->address, sizeof(check->address), "%s",
                        unit_file_get_last(file, spec_section, "Address") ?: "");
+        (void)snprintf(check->host, sizeof(check->host), "%s",
+                       unit_file_get_last(file, spec_section, "Host") ?: "");
         spec->is_active_early = spec_number(file, "ActiveEarly") > 0;
         spec->container = container ? strdup(container) : NULL;
         spec->obstacle = obstacle ? strdup(obstacle) : NULL;

@@ -11,6 +11,7 @@
  *   <runtime>/checks/running            fleet-health: exists while it runs; results count only then
  *   <runtime>/checks/NAME               fleet-health: the result; fleetd removes it before a start,
  *                                       and resets it to CHECK_STARTING to ask for a new probe
+ *   <runtime>/checks/domain/NAME        fleetd: exists if the check asks for the unit's domain
  *   <runtime>/checks/passed/NAME        fleet-health: the invocation that has passed; with
  *                                       fleet-await, only until the unit is active. Followed by
  *                                       check_ended_suffix if the main process has ended instead
@@ -29,6 +30,7 @@ static const char check_drop_in_name[] = "90-fleet-health.conf";
 static const char check_companion_prefix[] = "fleet-check-";
 static const char check_address_name[] = "address";
 static const char check_running_name[] = "running";
+static const char check_domain_folder[] = "domain/";
 static const char check_passed_folder[] = "passed/";
 static const char check_ended_suffix[] = " ended";
 static const char check_pause_folder[] = "pause/";

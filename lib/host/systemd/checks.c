@@ -14,6 +14,7 @@
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/active-state.h"
+#include "lib/unit/quadlet.h"
 
 /* A unit that has a check. */
 typedef struct CheckedUnit {
@@ -241,6 +242,23 @@ void systemd_checks_renew(Host *base, const char *name) {
         (void)renew_result(systemd_of(base), name, false);
 }
 
+int systemd_checks_set_domain(Host *base, const char *name, bool is_on) {
+        const char *directory = systemd_of(base)->checks_directory;
+        char path[PATH_MAX], folder[PATH_MAX];
+        QuadletName room;
+
+        if (!directory)
+                return 0;
+        (void)check_path(directory, check_domain_folder, quadlet_service(name, &room), path);
+        if (!is_on) {
+                (void)unlink(path);
+                return 0;
+        }
+        (void)mkdir(directory, 0755);
+        (void)mkdir(check_path(directory, check_domain_folder, "", folder), 0755);
+        return file_write(path, "", 0, 0644);
+}
+
 bool systemd_checks_forget(HostSystemd *host, const char *name) {
         return renew_result(host, name, true);
 }
@@ -338,6 +356,7 @@ static int checks_unbind(HostSystemd *host, const char *name) {
 
         systemd_checks_reset(host, name, false);
         (void)unlink(check_path(host->checks_directory, check_passed_folder, name, path));
+        (void)unlink(check_path(host->checks_directory, check_domain_folder, name, path));
         (void)unlink(check_path(host->checks_directory, check_output_folder, name, path));
         (void)unlink(check_path(host->link_directory, check_companion_prefix, name, path));
         if (entry) {

@@ -86,18 +86,30 @@ int systemd_names_bind(const HostSystemd *host, const char *name, const char *te
 
 /* The service of a container or pod writes its address into the folder "addresses", which is next
  * to the folder of attached files. */
-int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]) {
-        const char *files = systemd_of(base)->files_directory, *address;
+static int read_recorded(const Host *base, const char *name, const char *suffix, char **ret_text) {
+        const char *files = systemd_of(base)->files_directory;
         const char *last = files ? strrchr(files, '/') : NULL;
-        _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];
         QuadletName room;
-        int r;
 
-        if (!last || path_format(path, "%.*s/addresses/%s", (int)(last - files), files,
-                                 quadlet_service(name, &room)) < 0)
+        if (!last || path_format(path, "%.*s/addresses/%s%s", (int)(last - files), files,
+                                 quadlet_service(name, &room), suffix) < 0)
                 return -ENOENT;
-        r = file_read(path, INET6_ADDRSTRLEN, &text, NULL);
+        return file_read(path, FORWARDS_TEXT_BYTES, ret_text, NULL);
+}
+
+int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards) {
+        _cleanup_(freep) char *text = NULL;
+        const int r = read_recorded(base, name, FORWARDS_SUFFIX, &text);
+
+        return r < 0 ? r : forwards_parse(text, ret_forwards);
+}
+
+int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]) {
+        _cleanup_(freep) char *text = NULL;
+        const int r = read_recorded(base, name, "", &text);
+        const char *address;
+
         if (r < 0)
                 return r;
         address = text_trim(text);

@@ -222,6 +222,12 @@ void systemd_names_on_job(HostSystemd *host, const char *name, const char *resul
 /* See HostVtable. */
 int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]);
 
+/* See host_unit_bridge(). Returns 0, or -ENOENT if it is on no such bridge. */
+int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards);
+
+/* See host_set_domain_check(). */
+int systemd_checks_set_domain(Host *base, const char *name, bool is_on);
+
 /* Stop keeping the resolver running. */
 void systemd_names_clear(HostSystemd *host);
 

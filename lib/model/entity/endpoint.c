@@ -10,6 +10,7 @@ static const Field entry_fields[] = {
         { "container", MEMBER(EndpointEntry, record.is_container) },
         { "domains", MEMBER(EndpointEntry, domains) },
         { "hostname", MEMBER(EndpointEntry, record.hostname) },
+        { "localAddress", MEMBER(EndpointEntry, record.local_address) },
         { "machineID", MEMBER(EndpointEntry, machine_id), FIELD_REQUIRED },
         { "name", MEMBER(EndpointEntry, name), FIELD_REQUIRED },
         { "ports", MEMBER_ARRAY(EndpointEntry, record.ports, record.n_ports) },

@@ -165,7 +165,7 @@ static inline bool field_has_ops(const Field *field) {
 unsigned field_word_find(const FieldWord *words, unsigned n_words, const char *word);
 
 /* Schemas and fields that several files use. */
-extern const Schema usage_schema, port_record_schema;
+extern const Schema usage_schema, port_record_schema, domain_claim_schema;
 extern const FieldOps unit_options_ops; /* a UnitFile *, NULL if there are no options */
 extern const FieldOps unit_facts_ops;   /* a UnitFacts, as several members; its key is "since" */
 extern const FieldWords role_words, holder_kind_words, data_use_words;

@@ -6,10 +6,11 @@
 
 static const Field claim_fields[] = {
         { "domain", MEMBER(DomainClaim, domain), FIELD_REQUIRED },
+        { "outgoing", MEMBER(DomainClaim, is_outgoing) },
         { "target", MEMBER(DomainClaim, target), FIELD_REQUIRED },
         { "unit", MEMBER(DomainClaim, unit), FIELD_REQUIRED },
 };
-static const Schema claim_schema = { SCHEMA(DomainClaim, claim_fields), "a domain" };
+const Schema domain_claim_schema = { SCHEMA(DomainClaim, claim_fields), "a domain" };
 
 static const Field domains_fields[] = {
         { "digest", MEMBER(DomainsRecord, digest) },
@@ -17,8 +18,8 @@ static const Field domains_fields[] = {
         { "secrets", MEMBER(DomainsRecord, secrets) },
 };
 const Schema domains_record_schema = { SCHEMA(DomainsRecord, domains_fields),
-                                       LINKS({ "domains", .element = &claim_schema }) };
+                                       LINKS({ "domains", .element = &domain_claim_schema }) };
 
 int domain_claims_add(DomainClaims *claims, const DomainClaim *claim) {
-        return schema_add_copy(&claim_schema, claim, &claims->items, &claims->n_items);
+        return schema_add_copy(&domain_claim_schema, claim, &claims->items, &claims->n_items);
 }

@@ -65,6 +65,7 @@ static int schedule_finish(void *value, Diag *diag) {
 static const Field schedule_fields[] = {
         { "after", MEMBER(ScheduleRecord, after) },
         { "afterNames", MEMBER(ScheduleRecord, after_names) },
+        { "checksDomain", MEMBER(ScheduleRecord, checks_domain) },
         { "data", MEMBER(ScheduleRecord, data_id) },
         { "dataUse", MEMBER_WORD(ScheduleRecord, data_use) },
         { "desired", MEMBER(ScheduleRecord, desired) },
@@ -84,6 +85,7 @@ static const Field schedule_fields[] = {
         { "short", MEMBER(ScheduleRecord, is_short) },
         { "startOnce", MEMBER(ScheduleRecord, starts_once) },
         { "trial", MEMBER(ScheduleRecord, is_on_trial) },
+        { "trialGroup", MEMBER(ScheduleRecord, trial_group) },
         { "unconfirmed", MEMBER(ScheduleRecord, is_unconfirmed) },
         { "update", MEMBER(ScheduleRecord, update) },
         { "waitFor", MEMBER(ScheduleRecord, has_wait_for) },
@@ -183,6 +185,8 @@ static int endpoint_finish(void *value, Diag *diag) {
 
         if (!address_is_numeric(record->address))
                 return diag_set(diag, -EBADMSG, "\"address\" must be an IP address");
+        if (record->local_address && !address_is_numeric(record->local_address))
+                return diag_set(diag, -EBADMSG, "\"localAddress\" must be an IP address");
         for (size_t i = 0; i < record->n_ports; i++)
                 if (record->ports[i].number == 0 || record->ports[i].number > UINT16_MAX)
                         return diag_set(diag, -EBADMSG, "\"port\" must be from 1 to 65535");
@@ -190,6 +194,7 @@ static int endpoint_finish(void *value, Diag *diag) {
 }
 
 static const Field port_fields[] = {
+        { "localPort", MEMBER(PortRecord, local_number), .max = UINT16_MAX },
         { "name", MEMBER(PortRecord, name) },
         { "port", MEMBER(PortRecord, number), FIELD_ALWAYS, .max = UINT16_MAX + 1 },
         { "udp", MEMBER(PortRecord, is_udp) },
@@ -200,11 +205,14 @@ static const Field endpoint_fields[] = {
         { "address", MEMBER(EndpointRecord, address), FIELD_REQUIRED },
         { "container", MEMBER(EndpointRecord, is_container) },
         { "hostname", MEMBER(EndpointRecord, hostname) },
+        { "localAddress", MEMBER(EndpointRecord, local_address) },
         { "ports", MEMBER_ARRAY(EndpointRecord, ports, n_ports), .max = ENDPOINT_PORTS_MAX },
+        { "routes", MEMBER_ARRAY(EndpointRecord, routes.items, routes.n_items) },
 };
 const Schema endpoint_record_schema = { SCHEMA(EndpointRecord, endpoint_fields),
                                         .finish = endpoint_finish,
-                                        LINKS({ "ports", .element = &port_record_schema }) };
+                                        LINKS({ "ports", .element = &port_record_schema },
+                                              { "routes", .element = &domain_claim_schema }) };
 
 static uint64_t digest_text(uint64_t digest, const char *text) {
         return text_digest(digest, text ?: "", strlen(text ?: "") + 1);
@@ -220,7 +228,15 @@ uint64_t endpoint_record_digest(const EndpointRecord *record) {
 
                 digest = digest_text(text_digest(digest, bytes, sizeof(bytes)), port->name);
         }
+        if (record->local_address)
+                digest = digest_text(digest, record->local_address);
+        FOREACH_IN_ARRAY (const DomainClaim, route, record->routes.items, record->routes.n_items)
+                digest = digest_text(digest_text(digest, route->domain), route->target);
         return digest >> 12 ?: 1;
+}
+
+bool endpoint_record_is_local(const EndpointRecord *record) {
+        return streq_optional(record->local_address, record->address);
 }
 
 /* hold/ and held/ */

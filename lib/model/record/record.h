@@ -16,6 +16,7 @@
 #include "lib/model/record/cluster.h"
 #include "lib/model/record/data.h"
 #include "lib/model/record/domains.h"
+#include "lib/model/record/endpoint.h"
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "lib/model/record/operation.h"
@@ -63,11 +64,13 @@ typedef struct ScheduleRecord {
         /* The assignment is from a backup, and the unit has local data. The machine has yet to
          * confirm that it had the unit at the restore (agent/restore/local-data.c). */
         bool is_unconfirmed;
-        bool is_on_trial; /* the old copy still serves: list this one in DNS after `healthy_ms` */
-        uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
-        uint32_t update;     /* as in UnitRecord */
-        uint64_t keeps;      /* as in UnitRecord */
-        uint64_t memory_mib; /* memory reserved for the unit on this machine */
+        bool is_on_trial;   /* the old copy still serves: list this one in DNS after `healthy_ms` */
+        bool checks_domain; /* see Version.checks_domain */
+        uint32_t trial_group; /* copies on trial with one number pass together; 0 = alone */
+        uint32_t healthy_ms;  /* the state is provisional until the unit has been up this long */
+        uint32_t update;      /* as in UnitRecord */
+        uint64_t keeps;       /* as in UnitRecord */
+        uint64_t memory_mib;  /* memory reserved for the unit on this machine */
         /* From the unit's DataRecord; 0 without local data. They change without a new generation. */
         uint32_t data_id;
         DataUse data_use;
@@ -132,27 +135,6 @@ DECLARE_RECORD(StateRecord, state_record)
 
 /* Returns why the unit is not in its desired state: `why`, else `waits`, else NULL. Borrowed. */
 const char *state_record_reason(const StateRecord *record);
-
-/* One port of an endpoint. */
-typedef struct PortRecord {
-        const char *name; /* in lower case, or NULL */
-        uint32_t number;  /* from 1 to 65535 */
-        bool is_udp;
-} PortRecord;
-
-/* endpoint/<name>/<machine>/<unit>: a healthy copy of a unit with Port=. The name is that of
- * endpoint_labels(). On the machine's lease; written by that machine's agent. */
-typedef struct EndpointRecord {
-        const char *address;  /* IPv4 or IPv6, as text; never NULL */
-        const char *hostname; /* of the machine, or NULL */
-        PortRecord *ports;    /* owned array; at most ENDPOINT_PORTS_MAX */
-        size_t n_ports;
-        bool is_container; /* the address is not the machine's own: a container's, as a rule */
-} EndpointRecord;
-DECLARE_RECORD(EndpointRecord, endpoint_record)
-
-/* A hash of the record. It is never 0, and has 52 bits, so that any JSON reader keeps it exact. */
-uint64_t endpoint_record_digest(const EndpointRecord *record);
 
 /* hold/<unit>: the lock that names the only machine that may have an Exclusive unit, running or not.
  * Not on a lease. The machine's agent creates it before the unit is loaded there and deletes it after

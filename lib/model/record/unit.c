@@ -320,6 +320,7 @@ static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
         { "by", MEMBER(UnitRecord, by), FIELD_OWN_JSON },
         { "change" },
+        { "checksDomain", MEMBER(UnitRecord, checks_domain) },
         { "dataOf", MEMBER(UnitRecord, data_of) },
         { "desired", MEMBER(UnitRecord, desired) },
         { "domains", MEMBER(UnitRecord, has_domains) },

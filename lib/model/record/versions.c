@@ -9,6 +9,7 @@
 static const Field version_fields[] = {
         { "at", MEMBER(Version, at_s), FIELD_ALWAYS },
         { "by", MEMBER(Version, by) },
+        { "checksDomain", MEMBER(Version, checks_domain) },
         { "failed", MEMBER(Version, has_failed) },
         { "file", MEMBER(Version, file), FIELD_REQUIRED },
         { "files", MEMBER(Version, files) },
@@ -61,8 +62,10 @@ int versions_record_correct(VersionsRecord *record, const char *file) {
                 return 0;
         /* Keep the list of attached files: the leader removes any file that no version names. */
         for (size_t i = 0; i < record->n_versions; i++)
-                if (streq(record->versions[i].file, file))
+                if (streq(record->versions[i].file, file)) {
                         version.files = record->versions[i].files;
+                        version.checks_domain = record->versions[i].checks_domain;
+                }
         memcpy(version.file, file, sizeof(version.file));
         return versions_record_add(record, &version);
 }

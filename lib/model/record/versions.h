@@ -26,6 +26,9 @@ typedef struct Version {
         uint64_t at_s;              /* when, in seconds since the epoch; 0 = not known */
         bool has_failed;            /* an update to this content has failed */
         bool is_untried; /* a stored update has brought it, and has not seen it pass or fail */
+        /* Its health check asks for its domain. Not so if it was first stored before 2.4.0: it may
+         * never pass that check, and must still start after a reboot or a rollback. */
+        bool checks_domain;
 } Version;
 
 /* versions/<unit>: the set that a unit belongs to, and its latest contents. Written by the API, in

@@ -5,6 +5,8 @@
 
 #include "lib/unit/options/domain.h"
 
+#include <stdio.h>
+
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
@@ -28,11 +30,29 @@ bool domain_is_used(const UnitFile *file) {
         return file && unit_file_get_last(file, "X-Fleet", "Domain");
 }
 
+bool domain_has_wildcard_or_port(const UnitFile *file) {
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "Domain")
+                if (strpbrk(option->value, "*:"))
+                        return true;
+        return false;
+}
+
+static bool names_instance(const char *text) {
+        return strstr(text, "%i") || strstr(text, "%n") || strstr(text, "%N");
+}
+
+bool domain_is_of_instance(const UnitFile *file) {
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "Domain")
+                if (names_instance(option->value))
+                        return true;
+        return false;
+}
+
 /* Checks the labels, and puts them into lower case. Refuses a numeric last label: an IP address. */
 static bool normalize_host(char *host, size_t n_bytes) {
         char label[ENDPOINT_LABEL_BYTES] = "";
 
-        for (size_t at = 0, n; at <= n_bytes; at += n + 1) {
+        for (size_t at = begins_with(host, "*.") ? 2 : 0, n; at <= n_bytes; at += n + 1) {
                 n = strcspn(host + at, "./");
                 if (!endpoint_label(host + at, n, label) || strncasecmp(label, host + at, n) != 0)
                         return false;
@@ -64,6 +84,13 @@ static const EndpointPort *choose_port(const EndpointPorts *ports) {
         return chosen;
 }
 
+static const EndpointPort *find_named_port(const EndpointPorts *ports, const char *name) {
+        FOREACH_IN_ARRAY (const EndpointPort, port, ports->items, ports->n_items)
+                if (!port->is_udp && *name && strcasecmp(port->name, name) == 0)
+                        return port;
+        return NULL;
+}
+
 /* With `is_of_instance` (the domain was written with %i, %n or %N), the target is that instance alone.
  * In DNS, "_http" also stands for a port without a name. */
 static int add_claim(DomainClaims *claims, const char *domain, bool is_of_instance,
@@ -90,22 +117,27 @@ static int add_claim(DomainClaims *claims, const char *domain, bool is_of_instan
         return claim->domain && claim->target && claim->unit ? 0 : -ENOMEM;
 }
 
+/* "[*.]HOST[/PATH][:PORTNAME]" */
 static int add_word(DomainClaims *claims, const char *word, const char *name,
-                    const EndpointPort *port, Diag *diag) {
-        const bool has_instance = strstr(word, "%i") || strstr(word, "%n") || strstr(word, "%N");
+                    const EndpointPorts *ports, Diag *diag) {
+        const bool has_instance = names_instance(word);
         _cleanup_(freep) char *domain = NULL;
+        const EndpointPort *port;
         size_t n_host_bytes;
+        char *port_name;
 
         if (name ? has_instance && unit_name_is_template(name) : strchr(word, '%') != NULL)
                 return 0;
         if (specifier_expand(word, name, &domain) < 0)
                 return -ENOMEM;
 
+        port_name = domain;
+        (void)strsep(&port_name, ":");
         n_host_bytes = strcspn(domain, "/");
-        if (!normalize_host(domain, n_host_bytes))
+        if (strstr(word, "://") || !normalize_host(domain, n_host_bytes))
                 return diag_set(
                         diag, -EINVAL,
-                        "Domain=%.80s: expected a host name such as shop.example.com, without https://, a port or a wildcard; write other alphabets in Punycode (xn--)",
+                        "Domain=%.80s: expected a host name such as shop.example.com or *.example.com, without https://; write other alphabets in Punycode (xn--)",
                         word);
         if (!normalize_path(domain + n_host_bytes))
                 return diag_set(
@@ -114,13 +146,34 @@ static int add_word(DomainClaims *claims, const char *word, const char *name,
                         word, PATH_MAX_BYTES);
         if (!name || unit_name_is_template(name))
                 return 0;
+
+        port = port_name ? find_named_port(ports, port_name) : choose_port(ports);
+        if (!port)
+                return diag_set(
+                        diag, -EINVAL,
+                        "Domain=%.80s: only the name of a TCP port can follow the colon, as in Port=admin:9000 and Domain=example.com/path:admin",
+                        word);
         return add_claim(claims, domain, has_instance && unit_name_is_instance(name), name, port,
                          diag);
+}
+
+/* The entry would spread the requests over both ports. Looks at the claims from `first` on. */
+static int check_unique(const DomainClaims *claims, size_t first, Diag *diag) {
+        for (size_t i = first; i < claims->n_items; i++)
+                for (size_t k = first; k < i; k++)
+                        if (streq(claims->items[i].domain, claims->items[k].domain) &&
+                            !streq(claims->items[i].target, claims->items[k].target))
+                                return diag_set(
+                                        diag, -EINVAL,
+                                        "Domain=%.80s leads to two ports: give each its own name or path",
+                                        claims->items[i].domain);
+        return 0;
 }
 
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag) {
         _cleanup_(strlist_done) StrList words = { 0 };
         const EndpointPort *port;
+        const size_t first = claims->n_items;
         EndpointPorts ports;
         int r;
 
@@ -141,7 +194,9 @@ int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *cla
                 return diag_set(diag, -EINVAL, "Domain= has more than the maximum of %d names",
                                 DOMAINS_MAX);
         for (size_t i = 0; r == 0 && i < words.n_items; i++)
-                r = add_word(claims, words.items[i], name, port, diag);
+                r = add_word(claims, words.items[i], name, &ports, diag);
+        if (r == 0 && domain_has_wildcard_or_port(file))
+                r = check_unique(claims, first, diag);
         return r;
 }
 
@@ -161,4 +216,35 @@ const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainCla
                     !(endpoint_labels(rival->unit, &other) && streq(other.name, own.name)))
                         return rival;
         return NULL;
+}
+
+static const EndpointPort *port_of_claim(const DomainClaim *claim, const EndpointPorts *ports) {
+        char name[ENDPOINT_PORT_NAME_BYTES];
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(claim->target + 1, "."),
+                       claim->target + 1);
+        return find_named_port(ports, name) ?: choose_port(ports);
+}
+
+int domain_find_host(const UnitFile *file, const char *name, const EndpointPorts *ports,
+                     const EndpointPort *port, char ret_host[DOMAIN_HOST_BYTES]) {
+        _cleanup_(domain_claims_done) DomainClaims claims = { 0 };
+        const int r = domain_claims_read(file, name, &claims, NULL);
+
+        *ret_host = '\0';
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (const DomainClaim, claim, claims.items, claims.n_items) {
+                const bool is_wildcard = *claim->domain == '*';
+                const char *host = claim->domain + is_wildcard;
+
+                if (port_of_claim(claim, ports)->number != port->number ||
+                    (is_wildcard && *ret_host))
+                        continue;
+                (void)snprintf(ret_host, DOMAIN_HOST_BYTES, "%s%.*s", is_wildcard ? "www" : "",
+                               (int)strcspn(host, "/"), host);
+                if (!is_wildcard)
+                        break;
+        }
+        return 0;
 }

@@ -11,7 +11,9 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/ports.h"
@@ -193,7 +195,8 @@ static int read_port(const UnitFile *file, const char *name, const char *word, H
                 check->place = ports.place == ENDPOINT_IN_CONTAINER ? HEALTH_CHECK_CONTAINER
                                                                     : HEALTH_CHECK_ANNOUNCED;
                 memcpy(check->address, ports.address, sizeof(check->address));
-                return 0;
+                return domain_find_host(file, name, &ports, port, check->host) == -ENOMEM ? -ENOMEM
+                                                                                          : 0;
         }
         check->port = word ? (uint16_t)parse_count(word, UINT16_MAX) : 0;
         if (check->port > 0)
@@ -323,6 +326,33 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
                         ret_hint, 0,
                         "IPAddressDeny= keeps HealthCheck= from connecting at the machine's address: add that to IPAddressAllow=, or use HealthCheck=exec");
         return own_network || sandbox_denies_network(file);
+}
+
+bool health_check_misses_domain(const UnitFile *file, const char *name, Diag *ret_hint) {
+        _cleanup_(health_check_done) HealthCheck check = { 0 };
+        _cleanup_(freep) char *instance = NULL;
+        EndpointPorts ports;
+
+        if (unit_name_is_template(name))
+                name = instance = text_format("%.*s@1%s", (int)strcspn(name, "@"), name,
+                                              strrchr(name, '.'));
+        if (!name || !domain_is_used(file) || domain_check(file, name, NULL) < 0 ||
+            health_check_read(file, name, &check, NULL) < 0 || check.port == 0 ||
+            endpoint_ports_read(file, name, &ports, NULL) < 0)
+                return false;
+        if (!*check.host)
+                return diag_set(
+                               ret_hint, -EINVAL,
+                               "HealthCheck= tests port %u, to which no Domain= leads, so a version that fails its clients can pass: name the domain's port, as in \"HealthCheck=http PORT /path\"",
+                               check.port) < 0;
+        FOREACH_IN_ARRAY (const EndpointPort, port, ports.items, ports.n_items)
+                if (check.kind == HEALTH_CHECK_HTTP && port->number == check.port &&
+                    STREQ_ANY(port->name, "https", "grpc"))
+                        return diag_set(
+                                       ret_hint, -EINVAL,
+                                       "HealthCheck=http speaks plain HTTP/1.1, but the entry speaks %s to port %u: use HealthCheck=tcp or exec",
+                                       port->name, check.port) < 0;
+        return false;
 }
 
 void health_check_done(HealthCheck *check) {

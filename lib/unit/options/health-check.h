@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <stdint.h>
 
+#include "lib/unit/options/domain.h"
 #include "lib/unit/unit-file.h"
 
 /* Prefix of the reason that is reported for a unit while its check fails. After a restart, the daemon
@@ -39,6 +40,7 @@ typedef struct HealthCheck {
         uint16_t port;
         char address[INET6_ADDRSTRLEN]; /* from PublishPort=, replaces the machine's; or empty */
         const char *argument; /* owned; the path, or the command with specifiers; NULL for tcp */
+        char host[DOMAIN_HOST_BYTES]; /* the domain that leads to `port`, or empty */
         uint32_t interval_ms;
         uint32_t timeout_ms;
         uint32_t n_failures; /* failures in a row after which the check counts as failing */
@@ -62,6 +64,9 @@ int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
 /* Does the unit's sandbox seem to keep the check from working? If so, `ret_hint` names the setting, and
  * what to do. */
 bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint);
+
+/* Does the check test something else than what the entry sends requests to? Then `ret_hint` says so. */
+bool health_check_misses_domain(const UnitFile *file, const char *name, Diag *ret_hint);
 
 /* Free and zero. */
 void health_check_done(HealthCheck *check);

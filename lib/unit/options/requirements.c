@@ -33,6 +33,7 @@
 #include "lib/unit/options/memory.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -205,6 +206,7 @@ static const Key keys[] = {
         { "HealthCheckAction", .flags = KEY_SINGLE | KEY_STAYS },
         /* Read by lib/unit/options/update.c. */
         { "HealthyFor", .flags = KEY_SINGLE | KEY_STAYS },
+        { "StopDelay", KEY_SINGLE | KEY_STAYS, .check = stop_delay_check },
         { "UpdateOrder", .flags = KEY_SINGLE | KEY_STAYS },
         { "UpdateTimeout", .flags = KEY_SINGLE | KEY_STAYS },
         { "UpdateParallel", .flags = KEY_SINGLE | KEY_STAYS },

@@ -6,6 +6,7 @@
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
 
 enum {
@@ -13,6 +14,10 @@ enum {
         SYSTEMD_TIMEOUT_MS = 90 * 1000, /* DefaultTimeoutStartSec= and DefaultTimeoutStopSec= */
         PULL_MS = 30 * 60 * 1000,
         MARGIN_MS = 60 * 1000, /* so that systemd times out first, and reports the reason */
+        /* Time for clients to notice: other machines' watches, the DNS TTL, a balancer's query. */
+        STOP_DELAY_MS = 3000,
+        STOP_DELAY_START_FIRST_MS = 25 * 1000, /* that time, and a request of 20 s */
+        STOP_DELAY_MAX_MS = 60 * 60 * 1000,
 };
 
 /* The unit's timeout `name`, or systemd's default if it is unset, invalid or unlimited. */
@@ -43,7 +48,10 @@ uint64_t unit_start_timeout_ms(const UnitFile *file) {
 static uint64_t default_timeout_ms(const UnitFile *file) {
         uint64_t ms = own_timeout_ms(file, "TimeoutStopSec") +
                       own_timeout_ms(file, "TimeoutStartSec") + MARGIN_MS;
+        const StopDelay delay = stop_delay_read(file);
 
+        if (delay.is_set)
+                ms += delay.ms;
         if (unit_file_has_section(file, "Container") || unit_file_has_section(file, "Image"))
                 ms += PULL_MS;
         return ms > UPDATE_TIMEOUT_DEFAULT_MS ? ms : UPDATE_TIMEOUT_DEFAULT_MS;
@@ -111,4 +119,29 @@ int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *
                 if (readers[i](file, ret_options, r < 0 ? NULL : diag) < 0)
                         r = -EINVAL;
         return r;
+}
+
+StopDelay stop_delay_read(const UnitFile *file) {
+        const char *value = unit_file_get_last(file, "X-Fleet", "StopDelay");
+        UpdateOptions options;
+        uint64_t us;
+
+        if (value && timespan_parse(value, &us) >= 0 && us / US_PER_MS <= STOP_DELAY_MAX_MS)
+                return (StopDelay){ (uint32_t)(us / US_PER_MS), (uint32_t)(us / US_PER_MS), true };
+        (void)read_order(file, &options, NULL);
+        if (options.starts_first && domain_is_used(file))
+                return (StopDelay){ STOP_DELAY_START_FIRST_MS, STOP_DELAY_MS };
+        return (StopDelay){ STOP_DELAY_MS, STOP_DELAY_MS };
+}
+
+int stop_delay_check(const UnitFile *file, Diag *diag) {
+        if (!unit_file_get_last(file, "X-Fleet", "StopDelay"))
+                return 0;
+        if (!stop_delay_read(file).is_set)
+                return diag_set(diag, -EINVAL,
+                                "StopDelay= must be a time span of at most an hour, such as 30s");
+        if (!endpoint_has_ports(file))
+                return diag_set(diag, -EINVAL,
+                                "StopDelay= is only for units that are announced: add Port=");
+        return 0;
 }

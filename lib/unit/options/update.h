@@ -31,3 +31,16 @@ int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *
 
 /* How long systemd lets a service start, if the machine has systemd's default; 0 = no limit. */
 uint64_t unit_start_timeout_ms(const UnitFile *file);
+
+/* How long a unit keeps running after it was withdrawn, before fleet stops it. */
+typedef struct StopDelay {
+        uint32_t ms;
+        uint32_t last_ms; /* instead, if no other copy can take the new requests meanwhile */
+        bool is_set;      /* the file has a valid StopDelay= */
+} StopDelay;
+
+/* Read StopDelay=. An invalid value gives the default. */
+StopDelay stop_delay_read(const UnitFile *file);
+
+/* Check StopDelay=. Returns 0, or -EINVAL with the reason. */
+int stop_delay_check(const UnitFile *file, Diag *diag);

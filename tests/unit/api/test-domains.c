@@ -164,8 +164,73 @@ START_TEST(test_a_domain_needs_new_daemons) {
 }
 END_TEST
 
+static void serve(Fixture *f, const char *name, const char *domain) {
+        char key[64], value[256];
+
+        (void)snprintf(key, sizeof(key), "/fleet/endpoint/%s/m1/%s.service", name, name);
+        (void)snprintf(
+                value, sizeof(value),
+                "{\"address\":\"10.0.0.1\",\"routes\":[{\"domain\":\"%s\",\"target\":\"_http._tcp.%s\",\"unit\":\"%s.service\"}]}",
+                domain, name, name);
+        put(f, key, value);
+}
+
+START_TEST(test_a_domain_stays_with_the_copy_that_serves_it) {
+        Fixture *f = set_up();
+        Client client;
+
+        expect(f, "PUT", UNITS "a.service", "{" WITH("new.test") "}", 201, NULL);
+        serve(f, "a", "old.test");
+        expect(f, "PUT", UNITS "b.service", "{" WITH("old.test") "}", 201, NULL);
+        ck_assert(lists(f, "new.test") && lists(f, "\"old.test\",\"outgoing\":true") &&
+                  !lists(f, "b.service"));
+
+        client = wait_for_change(f);
+        serve(f, "b", "old.test");
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert(strstr(client.text, "b.service") && !strstr(client.text, "outgoing"));
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
+/* Stores a content with this check, and returns whether the check will ask for the domain. */
+static bool store_check(Fixture *f, const char *unit, const char *check) {
+        _cleanup_(freep) char *record = NULL;
+        char path[64], body[512];
+
+        (void)snprintf(path, sizeof(path), UNITS "%s", unit);
+        (void)snprintf(body, sizeof(body),
+                       "{\"replace\":true,\"options\":[%s,%s," OPTION("HealthCheck", "%s") "]}",
+                       OPTION("Port", "80"), OPTION("Domain", "a.test"), check);
+        expect(f, "PUT", path, body, 201, NULL);
+        (void)snprintf(path, sizeof(path), "/fleet/unit/%s", unit);
+        record = get(f, path);
+        return strstr(record, "\"checksDomain\":true");
+}
+
+START_TEST(test_a_content_from_before_2_4_keeps_its_check) {
+        Fixture *f = set_up();
+        char old[128];
+
+        ck_assert(store_check(f, "a@.service", "http /old"));
+        (void)snprintf(old, sizeof(old), "{\"versions\":[{\"at\":1,\"file\":\"%s\"}]}",
+                       hash_in(get(f, "/fleet/unit/a@.service"), "\"file"));
+        put(f, "/fleet/versions/a@.service", old);
+
+        /* It is scaled, updated, rolled back, and updated again. */
+        for (int i = 0; i < 2; i++) {
+                ck_assert(!store_check(f, "a@1.service", "http /old"));
+                ck_assert(store_check(f, "a@1.service", "http /new"));
+        }
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_a_domain_lasts_as_long_as_its_content,
+        const TTest *const tests[] = { test_a_domain_stays_with_the_copy_that_serves_it,
+                                       test_a_content_from_before_2_4_keeps_its_check,
+                                       test_a_domain_lasts_as_long_as_its_content,
                                        test_two_services_share_a_domain_only_in_one_set,
                                        test_a_rollout_that_is_taken_back_has_its_domain_again,
                                        test_a_wait_ends_with_a_change_that_concerns_the_entry,

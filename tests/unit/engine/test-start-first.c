@@ -2,6 +2,8 @@
 
 /* UpdateOrder=start-first: where the new copy goes, and what becomes of the old one. */
 
+#include <stdio.h>
+
 #include "engine/view/cluster-wanted.h"
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"
@@ -74,8 +76,104 @@ START_TEST(test_a_unit_that_cannot_move_is_replaced_in_place) {
 }
 END_TEST
 
+START_TEST(test_an_earlier_request_begins_no_move) {
+        Cluster cluster;
+
+        set_up(&cluster, "Conflicts=x.service");
+        view_unit(&cluster, "a", "Conflicts=x.service", L, 3);
+        EXPECT(&cluster, "a=m1");
+        update(&cluster, "Conflicts=y.service", 2);
+        EXPECT(&cluster, "a=m1");
+        cluster_done(&cluster);
+}
+END_TEST
+
+static uint32_t trial_group(const Cluster *cluster, const char *name) {
+        const ClusterUnit *unit = cluster_find_unit(cluster, name);
+
+        return cluster_present_assignment(unit)->wanted.has_trial_group ? unit->extra->trial_group
+                                                                        : 0;
+}
+
+START_TEST(test_sidecars_that_ask_for_it_move_along_and_back) {
+        Cluster cluster;
+
+        set_up(&cluster, "Conflicts=x.service");
+        cluster_find_machine(&cluster, "m1")->level = LEVEL_2_4;
+        cluster_find_machine(&cluster, "m2")->level = LEVEL_2_4;
+        view_unit(&cluster, "b", "MachineOf=a.service", L, 1);
+        EXPECT(&cluster, "a=m1 b=m1");
+        update(&cluster, "Conflicts=y.service", 2);
+        EXPECT(&cluster, "a=m1 b=m1");
+
+        view_unit(&cluster, "b", "MachineOf=a.service\nUpdateOrder=start-first", L, 2);
+        EXPECT(&cluster, "a=m1 b=m1");
+        update(&cluster, "Conflicts=z.service", 3);
+        EXPECT(&cluster, "a=m2 b=m2");
+        ck_assert_uint_ne(trial_group(&cluster, "a.service"), 0);
+        ck_assert_uint_eq(trial_group(&cluster, "a.service"), trial_group(&cluster, "b.service"));
+        update(&cluster, "Conflicts=y.service", 4);
+        EXPECT(&cluster, "a=m1 b=m1");
+
+        update(&cluster, "Conflicts=z.service", 5);
+        EXPECT(&cluster, "a=m2 b=m2");
+        cluster_end_move(&cluster, cluster_find_unit(&cluster, "a.service"));
+        EXPECT(&cluster, "a=m2 b=m2");
+        ck_assert_uint_eq(trial_group(&cluster, "a.service"), 0);
+        cluster_done(&cluster);
+}
+END_TEST
+
+/* Requests the instances one by one. Returns how many have started first. */
+static size_t update_instances(Cluster *cluster, size_t n, const char *options,
+                               uint64_t generation) {
+        size_t n_moved = 0;
+        char name[48];
+
+        for (size_t i = 0; i < n; i++) {
+                (void)snprintf(name, sizeof(name), "a@%zu.service", i);
+                view_unit_says(cluster, name, options,
+                               &(UnitRecord){ .desired = L,
+                                              .generation = generation,
+                                              .starts_first = true });
+                view_plan_all(cluster);
+                view_commit(cluster);
+                n_moved += cluster_placement(cluster_find_unit(cluster, name))->from != NULL;
+                cluster_end_move(cluster, cluster_find_unit(cluster, name));
+        }
+        for (size_t i = 0; i < cluster->n_present; i++)
+                for (size_t k = 0; k < cluster->n_present; k++)
+                        ck_assert_msg(cluster->by_id[i]->n_wanted <=
+                                              cluster->by_id[k]->n_wanted + 1,
+                                      "%s", view_plan_text(cluster));
+        return n_moved;
+}
+
+START_TEST(test_instances_stay_evenly_spread) {
+        static const char *const machines[] = { "m1", "m2", "m3", "m4", "m5" };
+
+        for (size_t n_machines = 2; n_machines <= ELEMENTSOF(machines); n_machines++)
+                for (size_t n = 1; n <= 10; n++) {
+                        Cluster cluster;
+
+                        cluster_init(&cluster, 1);
+                        for (size_t i = 0; i < n_machines; i++)
+                                view_machine(&cluster, machines[i], "");
+                        update_instances(&cluster, n, "Conflicts=x.service", 1);
+                        ck_assert_msg(update_instances(&cluster, n, "Conflicts=y.service", 2) == n,
+                                      "%zu on %zu", n, n_machines);
+                        update_instances(&cluster, n, "Conflicts=z.service", 3);
+                        update_instances(&cluster, n, "Conflicts=z.service", 4);
+                        cluster_done(&cluster);
+                }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_the_new_copy_starts_beside_the_old_one,
+        const TTest *const tests[] = { test_an_earlier_request_begins_no_move,
+                                       test_sidecars_that_ask_for_it_move_along_and_back,
+                                       test_instances_stay_evenly_spread,
+                                       test_the_new_copy_starts_beside_the_old_one,
                                        test_a_revert_returns_to_the_old_copy,
                                        test_a_unit_that_cannot_move_is_replaced_in_place };
 

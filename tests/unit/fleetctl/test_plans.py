@@ -13,6 +13,7 @@ from request_test import IDS, UNITS, WAIT, RequestTest, hash_of
 from test_commands import GLOBAL, PLAIN, outcome
 
 NEW = "[Service]\nExecStart=/bin/new\n"
+FIRST = "[X-Fleet]\nUpdateOrder=start-first\n"
 
 
 class PlanTest(RequestTest):
@@ -54,6 +55,19 @@ class Plan(PlanTest):
         self.unit("w@5", PLAIN, NEW)
         self.assertEqual(self.headlines(), ["w@1.service, w@5.service changed, restarted one after the other", "w@2.service changed, restarted",
                                             "w@3.service changed, restarted", "w@4.service changed, started"])
+
+    def test_instances_that_start_first_have_their_own_line(self):
+        self.unit("w@1", PLAIN + FIRST, NEW + FIRST)
+        self.unit("w@2", PLAIN, NEW)
+        self.assertEqual(self.headlines(), ["w@1.service changed, started on another machine before the old copy stops", "w@2.service changed, restarted"])
+
+    def test_a_unit_that_starts_first_takes_the_place_of_no_pruned_one(self):
+        """An interrupted update has unloaded that one."""
+        self.unit("a", PLAIN + FIRST, NEW + FIRST, set="s")
+        self.unit("old", PLAIN, None, "inactive", set="s", healthyMs=2000)
+        self.assertEqual(self.do("plan --set=s --prune=all f").stdout.count("old.service"), 1)
+        self.unit("a", None, NEW + FIRST + "Conflicts=x.service\n")
+        self.assertEqual(self.do("plan --set=s --prune=all f").stdout.count("old.service"), 2, "one that may move does")
 
     def test_what_stops_and_what_runs_on(self):
         self.unit("a", PLAIN, PLAIN)

@@ -91,9 +91,13 @@ static void set_store(bool is_available) {
 }
 
 static void start_daemon(bool has_store) {
-        const AnswersOptions options = {
-                f.rig.registries[f.daemon], f.asked, f.answered, on_unneeded, is_down, on_saved
-        };
+        const AnswersOptions options = { f.rig.registries[f.daemon],
+                                         "here",
+                                         f.asked,
+                                         f.answered,
+                                         on_unneeded,
+                                         is_down,
+                                         on_saved };
 
         f.answers = answers_free(f.answers);
         ck_assert(answers_are_needed(&options));

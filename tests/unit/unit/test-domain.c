@@ -4,6 +4,7 @@
 
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/domain.h"
+#include "lib/unit/options/health-check.h"
 #include "tests/unit/fault.h"
 
 #define DOMAIN          "[X-Fleet]\nPort=80\nDomain="
@@ -28,6 +29,8 @@ START_TEST(test_claims_and_their_targets) {
                   " a.test>_web._tcp.a" },
                 { "a.service", "[X-Fleet]\nPort=admin:81 http:80\nDomain=a.test\n",
                   " a.test>_http._tcp.a" },
+                { "a.service", DOMAIN "*.A.test/x b.test/y:Admin\nPort=admin:81\n",
+                  " *.a.test/x>_http._tcp.a b.test/y>_admin._tcp.a" },
                 { "a@blue.service", DOMAIN "%i.test %p.test\n",
                   " blue.test>_http._tcp.blue.a a.test>_http._tcp.a" },
                 { "a@.service", "[X-Fleet]\nPort=http:808%i admin:9000\nDomain=%i.test a.test\n",
@@ -49,8 +52,12 @@ END_TEST
 START_TEST(test_invalid_domains_are_explained) {
         static const char *const rows[][2] = {
                 { DOMAIN "https://a.test\n", "expected a host name" },
-                { DOMAIN "a.test:8443\n", "expected a host name" },
-                { DOMAIN "*.a.test\n", "expected a host name" },
+                { DOMAIN "a.test:8443\n", "only the name of a TCP port" },
+                { DOMAIN "a.test:\n", "only the name of a TCP port" },
+                { DOMAIN "a.test a.test:b\nPort=b:81\n", "leads to two ports" },
+                { DOMAIN "a.*.test\n", "expected a host name" },
+                { DOMAIN "*a.test\n", "expected a host name" },
+                { DOMAIN "*.\n", "expected a host name" },
                 { DOMAIN "a..test\n", "expected a host name" },
                 { DOMAIN "-a.test\n", "expected a host name" },
                 { DOMAIN "a_b.test\n", "expected a host name" },
@@ -98,8 +105,35 @@ START_TEST(test_only_another_service_is_a_rival) {
 }
 END_TEST
 
+START_TEST(test_a_check_asks_for_a_domain_of_its_port) {
+        /* The file, the Host of its check, and a part of the warning. */
+        static const char *const rows[][3] = {
+                { DOMAIN "*.a.test b.test/x\nHealthCheck=http /\n", "b.test" },
+                { DOMAIN "*.a.test\nHealthCheck=http /\n", "www.a.test" },
+                { DOMAIN "a.test b.test:b\nPort=b:81\nHealthCheck=http b /\n", "b.test" },
+                { DOMAIN "a.test\nPort=http:81\nHealthCheck=http /\n", "", "tests port 80," },
+                { DOMAIN "a.test:https\nPort=https:81\nHealthCheck=http 81 /\n", "a.test",
+                  "speaks plain HTTP" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(health_check_done) HealthCheck check = { 0 };
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+                Diag hint = { 0 };
+
+                ck_assert_int_eq(unit_file_parse(rows[i][0], strlen(rows[i][0]), &file, NULL), 0);
+                ck_assert_int_eq(health_check_read(file, "a.service", &check, NULL), 0);
+                ck_assert_str_eq(check.host, rows[i][1]);
+                ck_assert(health_check_misses_domain(file, "a@.service", &hint) ==
+                          (rows[i][2] != NULL));
+                ck_assert(strstr(hint.message, rows[i][2] ?: ""));
+        }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_claims_and_their_targets,
+        const TTest *const tests[] = { test_a_check_asks_for_a_domain_of_its_port,
+                                       test_claims_and_their_targets,
                                        test_a_domain_of_one_instance_needs_its_name_in_dns,
                                        test_invalid_domains_are_explained,
                                        test_only_another_service_is_a_rival };
