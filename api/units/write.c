@@ -132,6 +132,10 @@ static LevelNeed write_level_need(const WriteCall *write) {
                                            change->mod_revision == 0 ? LEVEL_OF_ALL
                                                                      : LEVEL_OF_LEADER,
                                            subject };
+                /* An older leader would find the data of a renamed unit only by `home`. */
+                if (change->asked.data_of.n_items > 0 && !change->asked.home &&
+                    feature_level(own.feature) < feature_level(FEATURE_DATA))
+                        own = (LevelNeed){ FEATURE_DATA, LEVEL_OF_LEADER, subject };
                 if (feature_level(own.feature) > feature_level(need.feature) ||
                     (own.feature == need.feature && need.scope != LEVEL_OF_ALL))
                         need = own;

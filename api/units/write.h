@@ -133,8 +133,8 @@ typedef struct WriteCall WriteCall;
 /* One request's search for the units that its new ones replace. A zeroed one is empty. */
 typedef struct Renames {
         const char *set; /* borrowed from a change; NULL if there is nothing to search for */
-        char number[SECRET_VERSION_BYTES]; /* of the release that is being rolled out */
-        StrList released;                  /* the units of that release, sorted */
+        char number[SECRET_VERSION_BYTES]; /* of the update or release in progress */
+        StrList wanted;                    /* the units that it keeps, sorted */
         DataList candidates;               /* the data of other units that a new one has, too */
         int (*then)(WriteCall *write);
 } Renames;

@@ -424,7 +424,7 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
         return stay;
 }
 
-/* The machine on which a destroyed unit has left this one's data, if it fits there; or NULL. */
+/* The machine that the unit prefers because of local data, if it fits there; or NULL. */
 static ClusterMachine *place_of_data(Cluster *cluster, const ClusterUnit *unit) {
         const char *id = affinity_preferred(unit);
         ClusterMachine *machine = id ? cluster_find_machine(cluster, id) : NULL;

@@ -99,7 +99,7 @@ const char *affinity_preferred(const ClusterUnit *unit) {
 
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
                 machine = machine ?: own_preference(link->companion);
-        return machine;
+        return machine ?: unit->extra->home;
 }
 
 bool affinity_overrules_machine_id(const ClusterUnit *unit) {

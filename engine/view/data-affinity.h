@@ -31,7 +31,8 @@ const DataRecord *affinity_record(const ClusterUnit *unit);
 /* Is that record only a preference, because its unit was destroyed? */
 bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record);
 
-/* The machine to try first, since the unit or a companion has such a preference for it; or NULL. */
+/* The machine to try first, since the unit or a companion has such a preference for it, or its request
+ * names it as the home of a companion to come; or NULL. */
 const char *affinity_preferred(const ClusterUnit *unit);
 
 /* Does the unit stay with its data against its MachineID=? It does if that is from the revert of an

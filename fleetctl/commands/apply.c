@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/plan/changes.h"
+#include "fleetctl/plan/data.h"
 #include "fleetctl/update/update.h"
 
 /* --- plan --- */
@@ -120,7 +121,8 @@ static int apply_once(Update *update) {
 
         if (cli->options.canary.is_given)
                 canaries_choose(&intent.changes, cli->options.canary.value);
-        if (forecast_check_stops(&intent.changes, &diag) < 0) {
+        if (forecast_check_stops(&intent.changes, &diag) < 0 ||
+            data_check_renames(&intent, &diag) < 0) {
                 intent_print(cli, &intent);
                 return cli_fail_because("Nothing was changed", -EBUSY, &diag);
         }

@@ -83,6 +83,21 @@ static bool may_take_data(const Change *change) {
                !unit_data_is_waived(change->file);
 }
 
+/* A new pod, or another unit in MachineOf=, may be placed before the renamed unit exists. */
+static void guide_peers(const Intent *intent, const Change *change, const char *machine) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        must(requirements_new(&requirements, change->file, change->name));
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++) {
+                Change *peer = changes_get(&intent->changes, requirements->machine_of.items[i]);
+
+                if (!peer || peer->kind != CHANGE_CREATE || peer->home)
+                        continue;
+                peer->home = machine;
+                guide_peers(intent, peer, machine);
+        }
+}
+
 static void consider_rename(const Intent *intent, const Unit *old, const StrList *old_names,
                             Change *change) {
         const DataRecord *record = data_list_find(&intent->data, old->name);
@@ -102,10 +117,14 @@ static void consider_rename(const Intent *intent, const Unit *old, const StrList
                 return;
 
         xstrlist_add(&change->data_of, old->name);
+        /* If a unit becomes several instances, the leader chooses the one that gets the data. */
+        if (intent->is_cluster_old ||
+            (unit_name_is_instance(change->name) && !unit_name_is_instance(old->name)))
+                return;
         /* There is no record under an older leader, or if only the new content makes the data local. */
-        if (!record && !intent->is_cluster_old && change->kind == CHANGE_CREATE &&
-            (unit_name_is_instance(old->name) || !unit_name_is_instance(change->name)))
+        if (!record && change->kind == CHANGE_CREATE)
                 change->home = machine;
+        guide_peers(intent, change, machine);
 }
 
 static bool names_data(const UnitFile *file) {
@@ -167,4 +186,19 @@ void data_order_renames(Changes *changes) {
                         if (changes_get(changes, change->data_of.items[i]))
                                 xstrlist_add(&change->predecessors, change->data_of.items[i]);
         }
+}
+
+int data_check_renames(const Intent *intent, Diag *diag) {
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
+                for (size_t i = 0; i < change->data_of.n_items; i++) {
+                        const char *old = change->data_of.items[i];
+
+                        if (!changes_get(&intent->changes, old) &&
+                            !data_list_find(&intent->data, old))
+                                return diag_set(
+                                        diag, -EBUSY,
+                                        "%s has the data of %s, which would keep running: add --prune",
+                                        change->name, old);
+                }
+        return 0;
 }

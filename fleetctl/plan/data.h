@@ -21,5 +21,9 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag);
  * first. */
 void data_order_renames(Changes *changes);
 
+/* Returns -EBUSY with a message if a rename lacks --prune, and the leader has no record by which to
+ * make the new unit wait; else 0. */
+int data_check_renames(const Intent *intent, Diag *diag);
+
 /* data-notes.c: set the `data_notes` of the changes. Call it after data_find_renames(). */
 void data_add_notes(Intent *intent);

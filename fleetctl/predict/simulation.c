@@ -20,6 +20,7 @@ static void add_machine(Cluster *cluster, const Machine *machine) {
                 .key = { .kind = RECORD_MACHINE, .machine = machine->id },
                 .machine = { .metadata = machine->metadata,
                              .facts = machine->facts,
+                             .hostname = metadata_get(&machine->facts, "hostname"),
                              .level = machine->has_level ? machine->level : LEVEL_CURRENT,
                              .unhealthy = machine->unhealthy,
                              .is_leaving = machine->is_leaving },

@@ -8,6 +8,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
+#include "fleetctl/rollout/data.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
@@ -189,6 +190,7 @@ static int describe_units(Update *update, const Intent *intent, UpdateDescriptio
                         continue;
                 description->units[description->n_units++] = describe_unit(intent, change, before);
                 before = change;
+                description->has_renames |= change_has_local_data(change);
                 if (!change_brings_content(change))
                         continue;
                 changed[n_changed++].options = change->file;
@@ -291,7 +293,7 @@ static void restore_renames(const UpdateDescription *description, Changes *chang
         FOREACH_IN_ARRAY (const Unit, unit, description->units, description->n_units) {
                 Change *change = changes_get(changes, unit->name);
 
-                if (!change || unit->data_of.n_items == 0)
+                if (!change)
                         continue;
                 must(strlist_copy(&unit->data_of, &change->data_of));
                 change->home = unit->home;

@@ -193,6 +193,7 @@ START_TEST(test_a_rename_may_add_or_drop_the_word_local) {
         for (int adds = 0; adds < 2; adds++) {
                 begin_with(adds ? "" : LOCAL);
                 put("b.service", GOOD, adds ? LOCAL : "");
+                expect("apply", 1, "add --prune");
                 expect("apply --prune=all", 0, "takes over the data of a.service");
                 lose_home();
                 ck_assert_uint_eq(n_begun, 1);
@@ -222,6 +223,58 @@ START_TEST(test_a_rename_outlives_its_client_and_its_leader) {
 }
 END_TEST
 
+START_TEST(test_the_unit_that_a_database_follows_goes_to_its_data) {
+        for (size_t i = 0; i < 4; i++) {
+                begin_with(LOCAL);
+                if (i < 2)
+                        prune();
+                put("b.service", GOOD,
+                    i % 2 ? LOCAL "MachineOf=c.service\nWaitFor=c.service\n"
+                          : LOCAL "MachineOf=c.service\n");
+                add("c.service", GOOD, "other", "Data=disposable\n");
+                expect("apply --prune=all", 0, "");
+                ck_assert(machine_of('b', 0) == HOME && machine_of('c', 0) == HOME);
+                end();
+        }
+}
+END_TEST
+
+static void put_pod(const char *pod, const char *container) {
+        FILE *file;
+
+        site_write_folder(&site);
+        site_write_file(&site, pod, "[Pod]\nPodmanArgs=--label=a=b\n");
+        file = site_open_file(&site, container);
+        (void)fprintf(file,
+                      "[Container]\nImage=example.org/db:1\nVolume=/var/lib/db:/data\nPod=%s\n",
+                      pod);
+        ck_assert_int_eq(fclose(file), 0);
+}
+
+START_TEST(test_a_renamed_pod_goes_to_the_data_of_its_container) {
+        begin_with(LOCAL);
+        put_pod("c.pod", "c.container");
+        expect("apply --prune=all", 0, "c.container launched on 4444");
+        put_pod("d.pod", "d.container");
+        expect("apply --prune=all", 0, "d.container launched on 4444");
+        prune();
+        put_pod("c.pod", "c.container");
+        expect("apply", 0, "c.container launched on 4444");
+        end();
+}
+END_TEST
+
+START_TEST(test_many_replicas_get_their_records) {
+        begin_with(LOCAL);
+        site_write_file(&site, "many@.service",
+                        "[Service]\nExecStart=/bin/true\nStateDirectory=%i\n[X-Fleet]\n" LOCAL
+                        "Instances=300\n");
+        expect("apply", 0, "");
+        expect("data list", 0, "state:300");
+        end();
+}
+END_TEST
+
 START_TEST(test_units_share_data_on_purpose) {
         begin_with(LOCAL);
         add("c.service", GOOD, "db", LOCAL "MachineOf=a.service\n");
@@ -244,6 +297,30 @@ START_TEST(test_a_revert_returns_to_the_data_that_it_left) {
                 ck_assert_uint_eq(machine_of('a', 0), HOME);
                 expect("data list", 0, "current");
                 ck_assert_ptr_null(strstr(ctl.output.data, "stale"));
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_a_revert_stays_where_the_unit_has_been_active) {
+        for (int is_pinned = 0; is_pinned < 2; is_pinned++) {
+                const char *lines = is_pinned ? LOCAL ID_4 : LOCAL;
+
+                begin_with(lines);
+                allowed = 1;
+                put("a.service", CRASHES, LOCAL ID_1);
+                expect("apply", 1, "has data on two machines");
+                put("a.service", NEWER, lines);
+                expect("apply", 0, "");
+                ck_assert_uint_eq(machine_of('a', 0), 1);
+                expect("data list", 0, "stale");
+
+                put("a.service", NEWER, LOCAL);
+                expect("apply", 0, "");
+                allowed = HOME;
+                put("a.service", NEWER, LOCAL ID_4);
+                expect("apply", 0, "starts on older data");
+                ck_assert_uint_eq(machine_of('a', 0), HOME);
                 end();
         }
 }
@@ -344,8 +421,12 @@ int main(int argc, char **argv) {
                 test_a_rename_waits_for_prune_and_can_be_undone,
                 test_a_rename_may_add_or_drop_the_word_local,
                 test_a_rename_outlives_its_client_and_its_leader,
+                test_the_unit_that_a_database_follows_goes_to_its_data,
+                test_a_renamed_pod_goes_to_the_data_of_its_container,
+                test_many_replicas_get_their_records,
                 test_units_share_data_on_purpose,
                 test_a_revert_returns_to_the_data_that_it_left,
+                test_a_revert_stays_where_the_unit_has_been_active,
                 test_either_content_makes_data_local,
                 test_apply_stops_nothing_for_what_fits_nowhere,
                 test_plan_names_a_renamed_folder_or_volume,
