@@ -135,8 +135,17 @@ class OpenApi(JoinedTest):
             with self.subTest(reply=reply), self.assertRaises(jsonschema.ValidationError):
                 self.validate(content, reply)
 
+    def use_data(self):
+        options = [{"section": "Service", "name": "ExecStart", "value": "/bin/true"}, {"section": "X-Fleet", "name": "DataPath", "value": "/srv/db"}]
+        self.ask("PUT", "/units/db.service", {"desiredState": "loaded", "options": options})
+        wait_for(lambda: self.cluster.record("data/db.service"), what="the data is recorded")
+        self.ask("GET", "/data")
+        self.ask("DELETE", "/units/db.service")
+        self.ask("DELETE", "/data/db.service")
+
     def test_real_replies_match_it(self):
         self.use_units()
+        self.use_data()
         self.use_machines()
         self.use_secrets_and_keys()
         self.use_updates()

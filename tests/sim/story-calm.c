@@ -10,7 +10,7 @@
 enum {
         REST_WATCHES = 5, /* of a daemon: leader, schedule, states, its own record, closed */
         REST_WATCHES_LEADER =
-                15,       /* a leader watches everything that it plans by; see engine/follow.c */
+                16,       /* a leader watches everything that it plans by; see engine/follow.c */
         KEPT_WATCHES = 3, /* of each copy that waits for its successor: placement, row, state */
 };
 
