@@ -188,7 +188,7 @@ class Story:
         return self.note(arguments, self.first.fleetctl("--request-timeout=30", *arguments, timeout_s=300))
 
     def apply(self):
-        return self.fleetctl("apply", "--prune=all", "--healthy-for=0", "--block-attempts=60", self.set)
+        return self.fleetctl("apply", "--prune=all", "--healthy-for=0", "--block-attempts=30", self.set)
 
     # The oracle
 
@@ -271,6 +271,13 @@ class Story:
         self.fleetctl("scale", "--healthy-for=0", f"{self.unit('')}=1").ok()
         self.await_gone(self.unit("2").split(".")[0])
         self.fleetctl("scale", "--healthy-for=0", f"{self.unit('')}=2").ok()
+        self.await_rows()
+        # The second instance now belongs to no set, until the folder is applied.
+        self.n_renames += self.rng.randrange(2)
+        self.write()
+        for name in re.findall(r"has the data of (\S+), .*: destroy it", self.fleetctl("plan", "--prune=all", self.set).out):
+            self.fleetctl("destroy", name).ok()
+        self.apply().ok()
 
     def rollback_unit(self):
         self.update()
