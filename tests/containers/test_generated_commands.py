@@ -125,8 +125,11 @@ class GeneratedCommands(PodmanTest):
 
         files = {path.name: commands_of(path.read_text()) for path in machine.root.glob("run/systemd/system/fleet-*.service")
                  if not path.is_symlink() and not re.fullmatch(SERVICES[1], path.stem)}
+        data = '%i.service "/run/fleet/units/" "/run/fleet/quadlet" "/run/fleet/data" "/var/lib/fleet/data" %S'
         self.assertEqual(files, {
             "fleet-after@.service": [f"ExecStart={LIB}fleet-health %t %i.service"],
+            "fleet-data@.service": [f"ExecStart={LIB}fleet-data check {data}"],
+            "fleet-data-note@.service": [f"ExecStart=-{LIB}fleet-data started {data}", f"ExecStop=-{LIB}fleet-data stopped {data}"],
             **{f"fleet-check-{name}.service": ["ExecStart=/bin/true"] for name in ("all", "early", "lifted")},
             "fleet-check-web.service": ["ExecStart=/usr/bin/podman --events-backend=none exec systemd-web /run/podman-init -- /bin/true"],
         })

@@ -99,7 +99,7 @@ class QuadletLife(QuadletTest):
         self.assertEqual(containers(host), {})
         wait_for(lambda: names(host, "network") == {"podman", "own"}, 30)
         self.assertEqual(names(host, "volume"), {"systemd-data_1", "systemd-data_2"})
-        self.assertEqual([*host.root.glob("run/fleet/quadlet/*"), *host.root.glob("run/systemd/system/fleet-*")], [])
+        self.assertEqual([*host.root.glob("run/fleet/quadlet/*"), *host.root.glob("run/systemd/system/fleet-*[!@].*")], [])  # templates stay
 
     def test_instances_name_each_other_by_specifiers(self):
         host, two = self.machines[0], ["[X-Fleet]", "Instances=2"]

@@ -140,7 +140,8 @@ class Apart(HintTest):
         self.expect({"db.container": keys, "web.container": keys + fleet("MachineOf=db.container")})
         self.expect({"db.container": BOX + "Volume=v:/v\n", "web.container": VOLUME})
         for source in ("/keys:", "%N:", "${KEYS}:", ".:", ""):
-            self.expect({name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env") for name in ("db.container", "web.container")} | {"a.env": ""})
+            files = {name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env") for name in ("db.container", "web.container")}
+            self.expect(files | {"a.env": ""}, *["add Data=disposable"] * (2 if source in ("", ".:") else 0))
 
     def test_names_of_podman(self):
         for line, name, text, *parts in (
@@ -201,15 +202,15 @@ class Files(HintTest):
                 ("EnvironmentFile=.env", "", "add File=.env to"),
                 ("EnvironmentFile=a~", "", "rename"),
                 ("Volume=./a.env:/a:ro", "", "add File=a.env to [X-Fleet]; for data"),
-                ("Mount=type=bind,src=./a.env,dst=/a", "", "add File=a.env to"),
-                ("Volume=./conf/a.env:/a", "", "add File=conf/a.env to"),
-                ("Volume=./conf/a.env:/a", "File=a.env", "add File=conf/a.env to"),
-                ("Volume=./conf/a.env:/a", "File=conf/a.env"),
-                ("Volume=./conf/a.env:/a", "File=conf"),
-                ("Volume=./conf/:/a", "File=conf/a.env", "add File=conf/ to"),
-                ("Volume=../common/conf.d:/a", "", "add File=../common/conf.d to"),
-                ("Volume=./:/a", "", "add File=./ to"),
-                ("Volume=.:/a\nVolume=./a.env:/b\nVolume=data:/c\nVolume=/d:/d", "File=a.env")):
+                ("Mount=type=bind,src=./a.env,dst=/a,ro", "", "add File=a.env to"),
+                ("Volume=./conf/a.env:/a:ro", "", "add File=conf/a.env to"),
+                ("Volume=./conf/a.env:/a:ro", "File=a.env", "add File=conf/a.env to"),
+                ("Volume=./conf/a.env:/a:ro", "File=conf/a.env"),
+                ("Volume=./conf/a.env:/a:ro", "File=conf"),
+                ("Volume=./conf/:/a:ro", "File=conf/a.env", "add File=conf/ to"),
+                ("Volume=../common/conf.d:/a:ro", "", "add File=../common/conf.d to"),
+                ("Volume=./:/a:ro", "", "add File=./ to"),
+                ("Volume=.:/a:ro\nVolume=./a.env:/b:ro\nVolume=data:/c\nVolume=/d:/d", "File=a.env")):
             files = {"a.container": BOX + line + "\n" + fleet(brought), "a.env": "", "conf/a.env": "", ".env": "", "b.env": "",
                      "a.service/env": "", "conf/conf.d/x.conf": "x\n", "../common/conf.d/x": ""}
             for command in ("verify", "plan"):
