@@ -72,6 +72,6 @@ class Resumed(UpdateTest):
     def test_scale_starts_nothing_before_its_job_has_succeeded(self):
         after = {"unit": ["After=migrate.service"]}
         self.deploy({"migrate.service": job(1), **web(1, **after)})
-        self.apply({"migrate.service": job(2, EXITS_1), **web(2, n=3, **after)}, code=1)
+        self.apply({"migrate.service": job(2, EXITS_1), **web(2, n=3, **after)}, "--no-revert", code=1)
         self.assertIn("the job migrate.service has not succeeded", self.fleetctl("scale", "web@.service=3", code=1))
         self.assert_alive(replicas(1, 1))
