@@ -131,7 +131,7 @@ static int apply_once(Update *update) {
         if (code != EXIT_OK)
                 return code;
         intent_print(cli, &intent);
-        return carry_out_apply(update, &intent);
+        return update_adopt_description(update, &intent) ?: carry_out_apply(update, &intent);
 }
 
 static int run_apply(Cli *cli) {

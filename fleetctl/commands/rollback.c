@@ -271,9 +271,11 @@ static int roll_back_once(Update *update) {
         if (changes_are_none(&intent.changes))
                 (void)puts("The units are there already.");
         intent_print(cli, &intent);
-        if (cli->options.dry_run)
-                (void)puts("Nothing was changed, because of --dry-run.");
-        return cli->options.dry_run ? EXIT_OK : carry_out_rollback(update, &intent);
+        if (!cli->options.dry_run)
+                return update_adopt_description(update, &intent)
+                               ?: carry_out_rollback(update, &intent);
+        (void)puts("Nothing was changed, because of --dry-run.");
+        return EXIT_OK;
 }
 
 static int run(Cli *cli) {

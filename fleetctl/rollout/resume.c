@@ -11,9 +11,7 @@
 
 void resume_note_plan(const Changes *changes, UpdateProgress *progress) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (change->kind == CHANGE_LATER)
-                        continue;
-                if (change_places(change))
+                if (change->kind != CHANGE_LATER && change_places(change))
                         xstrlist_add(&progress->placed, change->name);
                 for (size_t i = 0; i < change->predecessors.n_items; i++)
                         xstrlist_addf(&progress->swaps, "%s %s", change->name,
@@ -40,6 +38,11 @@ static bool restore_swap(const UpdateProgress *progress, const Changes *changes,
                 is_out |= change_is_swapped_out(old);
         }
         return is_out;
+}
+
+void resume_restore_swaps(const UpdateProgress *progress, Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                (void)restore_swap(progress, changes, change);
 }
 
 /* The update made the unit's last request; was that the change itself or its revert? It may instead

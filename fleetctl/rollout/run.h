@@ -35,6 +35,9 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
 /* Record in a new update's progress which units get a machine, and which replace pruned units. */
 void resume_note_plan(const Changes *changes, UpdateProgress *progress);
 
+/* Give the changes the `predecessors` that resume_note_plan() has recorded. */
+void resume_restore_swaps(const UpdateProgress *progress, Changes *changes);
+
 /* Adapt changes that were found by comparing with the cluster as it is now, so that nothing is tried
  * twice. If the update is pausing, those that have not begun are left for later. */
 void resume_adapt_changes(const UpdateRecord *update, Changes *changes);

@@ -216,6 +216,8 @@ int update_describe(Update *update, const Intent *intent, const char *secret, Di
         if (r == -ENOBUFS)
                 return diag_set(diag, -E2BIG, "its unit files are larger than %d bytes in all",
                                 ATTACHED_MAX_BYTES);
+        update_description_done(&update->description);
+        r = r ?: update_description_decode(json.data, json.n_bytes, &update->description, diag);
         return r ?: client_put_file(update->cli->client, &json, update->record.description, diag);
 }
 
@@ -229,9 +231,8 @@ static int fetch(Client *client, const UpdateRecord *record, UpdateDescription *
                        ?: update_description_decode(json.data, json.n_bytes, ret_description, diag);
 }
 
-/* Fills in the folder, the units to destroy and the cluster. */
-static int read_intent(Client *client, const UpdateRecord *record,
-                       const UpdateDescription *description, Intent *intent, Diag *diag) {
+/* Fills in the folder and the units to destroy. */
+static int read_folder(const UpdateDescription *description, Intent *intent, Diag *diag) {
         const UnitFile *file = NULL;
 
         FOREACH_IN_ARRAY (const Unit, unit, description->units, description->n_units) {
@@ -248,6 +249,16 @@ static int read_intent(Client *client, const UpdateRecord *record,
                 intent->folder.units[intent->folder.n_units - 1].keeps_set = !unit->set;
         }
         folder_sort(&intent->folder);
+        return 0;
+}
+
+/* Also fills in the cluster. */
+static int read_intent(Client *client, const UpdateRecord *record,
+                       const UpdateDescription *description, Intent *intent, Diag *diag) {
+        const int r = read_folder(description, intent, diag);
+
+        if (r < 0)
+                return r;
         return scope_read(client, &intent->folder, &intent->gone, record->set, &intent->cluster,
                           diag);
 }
@@ -304,7 +315,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         const UpdateDescription *description = &update->description;
         const bool is_apply = update->record.kind == UPDATE_APPLY;
         const Options *options = &update->cli->options;
-        int r = read_intent(update->cli->client, &update->record, description, intent, diag);
+        int r;
 
         for (size_t i = 0; !intent->set && i < description->n_units; i++)
                 intent->set = description->units[i].set;
@@ -314,18 +325,18 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         intent->commit = xstrdup_optional(description->commit);
         must(variables_copy(&description->variables, &intent->folder.variables));
         intent->release = is_apply ? 0 : update->record.progress.release;
-        r = r
-                    ?: intent_find_changes(intent,
-                                           (ChangesOptions){ .set = intent->set,
-                                                             .takes_all = true,
-                                                             .gone = &intent->gone,
-                                                             .has_gates = is_apply,
-                                                             .leaves_jobs = !is_apply },
-                                           diag);
+        r = intent_find_changes(intent,
+                                (ChangesOptions){ .set = intent->set,
+                                                  .takes_all = true,
+                                                  .gone = &intent->gone,
+                                                  .has_gates = is_apply,
+                                                  .leaves_jobs = !is_apply },
+                                diag);
         if (r < 0)
                 return r;
 
         restore_renames(description, &intent->changes);
+        resume_restore_swaps(&update->record.progress, &intent->changes);
         if (options->canary.is_given)
                 canaries_choose(&intent->changes, options->canary.value);
         update_adapt_changes(update, &intent->changes);
@@ -333,6 +344,21 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         /* Adapt again: check_later_requests() may have made the update pause. */
         update_adapt_changes(update, &intent->changes);
         return 0;
+}
+
+int update_adopt_description(Update *update, Intent *intent) {
+        const Snapshot cluster = intent->cluster;
+        Diag diag = { 0 };
+        int r;
+
+        /* A command that joins an update has planned anew, and may bring back what was destroyed. */
+        if (update->record.number == 0 || update->was_joined)
+                return EXIT_OK;
+        intent->cluster = (Snapshot){ 0 };
+        intent_done(intent);
+        intent->cluster = cluster;
+        r = read_folder(&update->description, intent, &diag) ?: compare(update, intent, &diag);
+        return r < 0 ? update_fail(update, "Nothing was changed", r, &diag) : EXIT_OK;
 }
 
 int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag) {
@@ -360,7 +386,9 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
         cli->options.set = update->record.set;
         if (r == 0 &&
             (update->record.kind == UPDATE_APPLY || update->record.kind == UPDATE_ROLLBACK))
-                r = compare(update, ret_intent, diag);
+                r = read_intent(cli->client, &update->record, &update->description, ret_intent,
+                                diag)
+                            ?: compare(update, ret_intent, diag);
         update_beat_while_reading(update, false);
         return r;
 }

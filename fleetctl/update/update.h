@@ -25,7 +25,7 @@ typedef struct Update {
         RolloutResult result; /* the result of the latest rollout */
 
         /* Private to this folder. */
-        UpdateDescription description; /* filled in by update_load() */
+        UpdateDescription description; /* as it is stored */
         ReleaseLog *release;           /* borrowed while a release is being recorded, or NULL */
         uint64_t resumes;              /* as in ReleaseLog */
         uint64_t written_us;
@@ -121,6 +121,10 @@ void update_name_secret(Update *update, const char *secret);
 /* Upload the description of the intent or, if that is NULL, of the secret, and the attached files. Sets
  * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
 int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
+
+/* After update_begin(): replace the intent by the one that its stored description gives, so that the
+ * first owner does just what a later one would. Returns EXIT_OK, or EXIT_FAILED after printing why. */
+int update_adopt_description(Update *update, Intent *intent);
 
 /* Become the owner of an update that the leader has taken over in this term. Restores the command's
  * flags and, for an apply or a rollback, compares the stored description with the cluster. Also
