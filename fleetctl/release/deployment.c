@@ -88,6 +88,13 @@ static void note_formers(const Deployment *deployment) {
         }
 }
 
+/* Has the latest update left nothing behind? A failed deployment of 2.3.0 was not taken back. */
+static bool is_at_rest(const ReleasesRecord *releases) {
+        if (releases->outcome == RELEASE_FAILED && releases_is_deployed(releases))
+                return releases->update > 0;
+        return !release_is_unfinished(releases->outcome);
+}
+
 int deployment_read(Deployment *deployment, Diag *diag) {
         UpdateProgress *progress = &deployment->update->progress;
         const ReleasesRecord *releases = &deployment->releases;
@@ -111,7 +118,7 @@ int deployment_read(Deployment *deployment, Diag *diag) {
         if (r < 0)
                 return r;
 
-        if (progress->base == 0 && !release_is_unfinished(releases->outcome))
+        if (progress->base == 0 && is_at_rest(releases))
                 note_formers(deployment);
         progress->base = deployment->base->number;
         intent->set = set;
