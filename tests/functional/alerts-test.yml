@@ -16,6 +16,7 @@ tests:
       - {series: 'fleet_engine_leading{job="fleet-2"}', values: 1x10 0x10}
       - {series: fleet_engine_unplaced_units, values: 0x10 1x10}
       - {series: fleet_engine_evictions_held, values: 0x10 1x10}
+      - {series: fleet_entry_faults, values: 0x10 1x10}
       - {series: fleet_store_full, values: 0x10 1x10}
       - {series: fleet_store_size_bytes, values: 79x10 80x10}
       - {series: fleet_store_quota_bytes, values: 100x20}
@@ -25,4 +26,4 @@ tests:
       - {series: fleet_store_disk_size_bytes, values: 100x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 13}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 14}]}

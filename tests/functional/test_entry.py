@@ -13,7 +13,7 @@ from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wai
 from joined import JoinedTest
 
 RATE = 40
-START_FIRST = "UpdateOrder=start-first"
+START_FIRST = "UpdateOrder=start-first\nStopDelay=3s"
 
 
 class EntryTest(ClusterTest):
@@ -288,9 +288,10 @@ class OwnCertificateTest(JoinedTest, EntryTest):
 
 class Settings(OwnCertificateTest):
     def test_recipes_balancers_and_kinds_of_services(self):
-        self.entry.publish("shop", 1, 8080, "Domain=shop.example.com office.example.com admin.example.com", instances=2).ok()
+        self.entry.publish("shop", 1, 8080, "Domain=*.example.com", instances=2).ok()
         self.entry.publish("api", 1, 8081, "Domain=api.example.com shop.example.com/api").ok()
         self.entry.wait_for_page("https://api.example.com/", "api 1")
+        self.check_wildcard()
         self.check_log()
         self.check_recipes()
         self.check_balancer()

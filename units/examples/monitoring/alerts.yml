@@ -99,3 +99,12 @@ groups:
         annotations:
           summary: 'The {{ $labels.key }} of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
           description: 'Renew it: see fleet-certs --help.'
+
+      # Also a certificate that expires, or is not renewed. An order takes less than these five minutes.
+      - alert: FleetEntryFault
+        expr: fleet_entry_faults > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The entry on {{ $labels.instance }} has {{ $value }} faults'
+          description: 'fleetctl doctor names them.'
