@@ -38,7 +38,7 @@ services:
     labels: [dropped=yes]
     volumes:
       - ./conf:/etc/shop:ro
-      - ./uploads:/uploads
+      - ./my uploads:/uploads
       - ./former:/exports
       - { type: volume, source: rows, target: /rows, read_only: true }
     configs:
