@@ -122,7 +122,7 @@ def describe(machine, container):
     config, host = container["Config"], container["HostConfig"]
     process = machine.root / "proc" / str(container["State"]["Pid"])
     environment = dict(entry.split("=", 1) for entry in (process / "environ").read_text().split("\0") if entry)
-    generated = {container["Id"][:12], container["Name"], machine.name}
+    generated = {container["Id"][:12], machine.name}
     return {
         "image": container["ImageName"],
         "command": (process / "cmdline").read_text().split("\0"),
