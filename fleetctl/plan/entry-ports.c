@@ -21,7 +21,7 @@ static void check_unit(const char *name, const UnitFile *file, const Ports *of_e
         if (ports_clash(&ports, of_entry, port))
                 xstrlist_addf(
                         ret_warnings,
-                        "%s takes port %s, which the entry needs on its machines: use Domain= instead, or another port, or a machine with the metadata entry=false",
+                        "%s takes %s, which the entry needs on its machines: use Domain= instead, or another port, or a machine with the metadata entry=false",
                         name, port);
 }
 
