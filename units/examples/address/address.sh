@@ -1,6 +1,6 @@
 #!/bin/sh
-# address.sh [check|release]: runs keepalived for $ADDRESS, on the interface that leads there; or checks the variables; or removes the address from this
-# machine.
+# address.sh [check|reset|release]: runs keepalived for $ADDRESS, on the interface that leads there; or checks the variables; or resets the connections
+# to the address; or removes it from this machine.
 set -eu
 # A prefix length is left out: `ip address flush` would remove every address of that network.
 address=${ADDRESS%/*}
@@ -33,6 +33,10 @@ check() {
 case ${1:-} in
 check)
         check
+        exit
+        ;;
+reset)
+        [ ! -s "$checked" ] || ss --kill --tcp --numeric src "[$(cat "$checked")]" >/dev/null
         exit
         ;;
 release)
