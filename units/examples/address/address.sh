@@ -3,6 +3,7 @@
 # to the address; or removes it from this machine.
 set -eu
 # A prefix length is left out: `ip address flush` would remove every address of that network.
+# shellcheck disable=SC2153 # the unit sets it
 address=${ADDRESS%/*}
 # Exists once the address is known not to be the machine's own.
 checked=$RUNTIME_DIRECTORY/checked
