@@ -171,3 +171,5 @@ class RealPrograms(RoutesTest):
         self.assertIn("PUT\ncolour\ngreen", machine.exec(*etcdctl.split(), "watch", "--rev=1", "colour", "--", "false").out)
         for host in "etcd.test", "any.kv.test":
             self.assertEqual(json.loads(self.entry.curl(f"https://{host}/health", "--insecure").ok())["health"], "true")
+        wait_for(lambda: any(re.search(rb"\nfleet_entry_faults [1-9]", one.api("GET", "/metrics").data) for one in self.machines), 30,
+                 "the wildcard's missing certificate is counted")
