@@ -15,6 +15,10 @@
 /* clang-format off */
 ROUTE("/backup", "", HTTP_GET, ROLE_ADMIN, api_backup, API_CLASS_OPERATIONS, 0, "getBackup",
       "Fetch a page of the entries of a backup", "200", "nextPageToken", .reply = BYTES)
+ROUTE("/backup-secret", "", HTTP_GET, ROLE_ADMIN, api_backup_secret, API_CLASS_SECRETS, ROUTE_FOR_ROOT, "getBackupSecret",
+      "Fetch the encrypted secret of the repository for data", "200", .reply = { &transfer_secret_schema })
+ROUTE("/backup-times/", "{name}", HTTP_PUT, ROLE_ADMIN, api_backup_times, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "putBackupTimes",
+      "Say when the next backup of a unit's data is due", "204", .request = { &data_record_schema })
 ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS, 0, "getCluster",
       "Show the epoch, the store's members and the last backup", "200", .reply = { &cluster_record_schema })
 ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
@@ -147,6 +151,16 @@ ROUTE("/tokens/", "{id}", HTTP_PUT, ROLE_ADMIN, api_token_put, API_CLASS_ACCESS,
       .reply = { &token_entry_schema })
 ROUTE("/tokens/", "{id}", HTTP_DELETE, ROLE_ADMIN, api_token_delete, API_CLASS_ACCESS, 0, "revokeToken",
       "Revoke a token", "204")
+ROUTE("/transfer-reports/", "{id}", HTTP_PUT, ROLE_ADMIN, api_transfer_report, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "reportTransfer",
+      "Report how far this machine has got with a transfer", "204", .request = { &transfer_record_schema })
+ROUTE("/transfers", "", HTTP_GET, ROLE_ADMIN, api_transfers_list, API_CLASS_OPERATIONS, 0, "listTransfers",
+      "List the backups, restores and moves of data that are under way", "200", .reply = { &transfer_list_schema })
+ROUTE("/transfers/", "{id}", HTTP_GET, ROLE_ADMIN, api_transfer_get, API_CLASS_OPERATIONS, 0, "getTransfer",
+      "Show the progress or the outcome of a transfer", "200", .reply = { &transfer_record_schema })
+ROUTE("/transfers/", "{id}", HTTP_PUT, ROLE_ADMIN, api_transfer_put, API_CLASS_OPERATIONS, 0, "requestTransfer",
+      "Back up, restore or move data, or list its snapshots", "204", .request = { &transfer_record_schema })
+ROUTE("/transfers/", "{id}", HTTP_DELETE, ROLE_ADMIN, api_transfer_delete, API_CLASS_OPERATIONS, 0, "cancelTransfer",
+      "Give up a transfer", "204")
 ROUTE("/units", "", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNITS, ROUTE_DEPLOY_UNITS, "listUnits",
       "List units", "200", "nextPageToken unitPrefix machinePrefix pages states sets generations",
       .reply = { &page_schema })

@@ -8,6 +8,7 @@
 
 #include "engine/standby.h"
 #include "engine/state.h"
+#include "engine/view/cluster-data.h"
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 
@@ -198,6 +199,17 @@ void engine_report(const Engine *engine, ReportRecord *report) {
                                            extra->unit->wanted->why);
 }
 
+static void count_backups(const Engine *engine, EngineStats *stats) {
+        const uint64_t now_s = env_wall_us(loop_env(engine->loop)) / US_PER_S;
+
+        FOREACH_IN_LIST (const ClusterData, data, &engine->cluster.data, node) {
+                const BackupState state = data_backup_state(&data->record, now_s);
+
+                stats->n_backups_failed += data->unit->is_known && state == BACKUP_FAILED;
+                stats->n_backups_overdue += data->unit->is_known && state == BACKUP_OVERDUE;
+        }
+}
+
 EngineStats engine_stats(const Engine *engine) {
         EngineStats stats = engine->stats;
 
@@ -213,6 +225,8 @@ EngineStats engine_stats(const Engine *engine) {
         stats.n_rereads = engine->reread.n_done;
         stats.n_units = stats.is_leader ? engine->cluster.n_known : 0;
         stats.n_unplaced = engine->cluster.n_explained;
+        if (stats.is_leader)
+                count_backups(engine, &stats);
         return stats;
 }
 

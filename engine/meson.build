@@ -11,6 +11,7 @@ placement = static_library('placement', [
     'schedule/placement.c',
     'schedule/ranking.c',
     'schedule/reasons.c',
+    'schedule/switched-data.c',
     'schedule/start-first.c',
     'view/cluster-apply.c',
     'view/cluster-data.c',

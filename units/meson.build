@@ -47,6 +47,10 @@ install_data('wg-quick.conf', rename: 'fleet.conf', install_dir: unitdir / 'wg-q
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
 install_data('fleet-host-names.service', install_dir: unitdir)
+foreach name : ['fleet-transfers.service', 'fleet-transfer@.service']
+  configure_file(input: name + '.in', output: name, configuration: { 'transfer': guard_dir / 'fleet-transfer' }, install: true, install_dir: unitdir)
+endforeach
+install_data('fleet-transfers.path', install_dir: unitdir)
 configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service', configuration: { 'architecture': etcd_architecture },
   install: true, install_dir: unitdir)
 configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },

@@ -310,8 +310,11 @@ static void on_assignment(Handover *handover, const Record *record) {
 
         handover->base.unit->successor_group = is_there ? assignment->trial_group : 0;
         handover->is_watched = is_there && assignment->healthy_ms > 0;
+        /* If the unit's data is in use there, as after a restore, our copy takes writes that are
+         * lost. */
         handover->must_end = handover->is_awaited ||
-                             (is_there && assignment->desired != JOB_STATE_LAUNCHED);
+                             (is_there && (assignment->desired != JOB_STATE_LAUNCHED ||
+                                           assignment->data_use == DATA_USED));
 }
 
 static void on_state(Handover *handover, const Record *record) {

@@ -70,3 +70,21 @@ void check_backups(Findings *findings, const DoctorView *view) {
                 findings_end(findings, "the last is %zu hour%s old, on %s and %zu other machine%s",
                              PLURAL(age_s / HOUR_S), label.text, PLURAL(n_copies));
 }
+
+void check_data_backups(Findings *findings, const DoctorView *view) {
+        for (size_t i = 0; i < view->backups.n_items; i++) {
+                const DataRecord *data = &view->backups.items[i];
+                const BackupState state = data_backup_state(data, view->asked_ms / 1000);
+                char span[SPAN_TEXT_BYTES];
+
+                if (state == BACKUP_FAILED)
+                        findings_add(findings, data->unit,
+                                     "remove the cause, then run: fleetctl data backup UNIT",
+                                     "its backup has failed: %s", data->backup.fault);
+                else if (state == BACKUP_OVERDUE)
+                        findings_add(findings, data->unit,
+                                     "fleetctl data backup UNIT makes one, or says why it cannot",
+                                     "its backup is overdue by %s",
+                                     span_format(view->asked_ms - data->backup.due_s * 1000, span));
+        }
+}

@@ -388,6 +388,7 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                 check_assignment(findings, view, &view->assignments[i]);
         }
         check_updates(findings, view, units);
+        check_data_backups(findings, view);
         findings_end(findings, "%zu unit%s, %zu of them to be loaded or launched",
                      PLURAL(view->units.n_nodes), n_wanted);
 }

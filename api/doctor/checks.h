@@ -87,3 +87,6 @@ static const char check_remedy_quota[] =
         "mkdir -p /etc/systemd/system/fleet-etcd.service.d && "
         "printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8589934592\\n' >/etc/systemd/system/fleet-etcd.service.d/quota.conf && "
         "systemctl daemon-reload && systemctl restart fleet-etcd fleet-members";
+
+/* backups.c: reports backups of data that have failed or are overdue. Part of the check "units". */
+void check_data_backups(Findings *findings, const DoctorView *view);

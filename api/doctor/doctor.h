@@ -139,6 +139,7 @@ typedef struct DoctorView {
         StrList updates;      /* a message for each unfinished update, with advice */
         StrList expiring;     /* the keys with the role deploy that expire within a month */
         StrList abandoned;    /* the status text of each update that the leader has given up */
+        DataList backups;     /* the records of data with scheduled backups */
         HashMap answers;
         const DoctorMachine *first_machine; /* head of the sorted list; set by doctor_check() */
         const DoctorAnswer *first_answer;   /* likewise */

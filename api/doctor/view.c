@@ -72,6 +72,7 @@ void doctor_view_done(DoctorView *view) {
         free(view->strays);
         strlist_done(&view->updates);
         strlist_done(&view->abandoned);
+        data_list_done(&view->backups);
         strlist_done(&view->expiring);
         strlist_done(&view->revoked);
         strlist_done(&view->admitted);
@@ -422,6 +423,15 @@ static int apply_releases(DoctorView *view, const Record *record) {
                             update.to, record->key.unit, record->key.unit);
 }
 
+static int apply_data(DoctorView *view, const Record *record) {
+        DataRecord data = record->data;
+
+        data.unit = record->key.unit;
+        return data.backup.calendar && doctor_unit(view, data.unit)
+                       ? data_list_add(&view->backups, &data)
+                       : 0;
+}
+
 static int apply_update(DoctorView *view, const Record *record) {
         _cleanup_(buf_done) Buf text = buf_make(RECORD_MAX_BYTES);
         const UpdateRecord *update = &record->update;
@@ -484,7 +494,7 @@ static const struct {
         { RECORD_METADATA, apply_metadata },   { RECORD_ENDPOINT, apply_endpoint },
         { RECORD_AWAITED, apply_awaited },     { RECORD_RELEASES, apply_releases },
         { RECORD_VERSIONS, apply_versions },   { RECORD_KEY, apply_key },
-        { RECORD_UPDATE, apply_update },
+        { RECORD_UPDATE, apply_update },       { RECORD_DATA, apply_data },
 };
 
 /* The index of a kind in `readers`, or ELEMENTSOF(readers) if it is not there. */

@@ -381,6 +381,23 @@ static Event of_backup(Entries *entries, const Record *record) {
                         .why = backup->failure };
 }
 
+/* A scheduled backup is news only if it fails. */
+static Event of_transfer(const Record *record) {
+        const TransferRecord *transfer = &record->transfer;
+
+        if (!transfer_has_ended(transfer) || transfer->verb == TRANSFER_SNAPSHOTS ||
+            (transfer->is_scheduled && !transfer->why))
+                return (Event){ .kind = EVENT_UNKNOWN };
+        return (Event){ .kind = EVENT_TRANSFER,
+                        .revision = (uint64_t)record->mod_revision,
+                        .unit = transfer->parts[0].unit,
+                        .machine = transfer->machine,
+                        .from = transfer->source,
+                        .change = transfer_verb_to_string(transfer->verb),
+                        .by = transfer->by,
+                        .why = transfer->why };
+}
+
 /* Is the event worth an entry? A placement is rewritten with each request, and only a leader that keeps
  * the history marks real decisions with a reason. A placement read late may be from another leader. */
 static bool is_news(const Entries *entries, const Record *record, const Event *event) {
@@ -460,6 +477,9 @@ int entries_add(Entries *entries, const Record *record, uint64_t now_ms) {
                 break;
         case RECORD_VERSIONS:
                 event = of_verdict(record);
+                break;
+        case RECORD_TRANSFER:
+                event = of_transfer(record);
                 break;
         case RECORD_CLUSTER:
                 event = of_backup(entries, record);

@@ -51,7 +51,7 @@ typedef struct Entries {
          ENTRIES_KIND(EVICT) | ENTRIES_KIND(JOB) | ENTRIES_KIND(MACHINE) |          \
          ENTRIES_KIND(OPERATION) | ENTRIES_KIND(PLACEMENT) | ENTRIES_KIND(REBOOT) | \
          ENTRIES_KIND(REMOVED) | ENTRIES_KIND(STATE) | ENTRIES_KIND(UNIT) |         \
-         ENTRIES_KIND(VERSIONS))
+         ENTRIES_KIND(TRANSFER) | ENTRIES_KIND(VERSIONS))
 
 /* Free everything; zeroed afterwards. */
 void entries_done(Entries *entries);

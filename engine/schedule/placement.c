@@ -34,6 +34,7 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/fit.h"
 #include "engine/schedule/start-first.h"
+#include "engine/schedule/switched-data.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
 
@@ -251,6 +252,21 @@ static int keep_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machi
         return cluster_want_found(cluster, unit, NULL);
 }
 
+/* The unit loses its assignment even on a machine that is lost, which must not run the stale copy. */
+static int follow_data(Cluster *cluster, ClusterUnit *unit, const ClusterAssignment *current) {
+        Group group;
+        ClusterMachine *machine = switched_data_target(cluster, current, &group);
+        int r = 0;
+
+        if (!machine) {
+                drop_assignments(cluster, unit, NULL);
+                unit->is_pending = true;
+        }
+        for (size_t i = 0; r == 0 && machine && i < group.n_units; i++)
+                r = place_on(cluster, group.units[i], machine);
+        return r;
+}
+
 /* Leaves the unit where it is if it fits there, else drops its assignments. A unit on a lost or
  * unhealthy machine keeps its assignment until it has another machine. */
 static int settle_single(Round *round, ClusterUnit *unit) {
@@ -260,7 +276,9 @@ static int settle_single(Round *round, ClusterUnit *unit) {
         int r;
 
         unit->is_pending = false;
-        if (found)
+        if (current && switched_data_has_left(current))
+                return follow_data(cluster, unit, current);
+        if (found && !affinity_switched_home(unit))
                 return keep_found(cluster, unit, found);
         r = current ? start_first_plan(&round->candidates, current) : 0;
         if (r != 0)

@@ -465,9 +465,13 @@ static void write_home(Reason *reason, DataAffinity home, Text *out) {
                 return;
         }
         if (!machine || !machine->is_present) {
+                const DataRecord *record = affinity_record(home.owner);
+                const bool has_backup = record && record->backup.made_s > 0;
+
                 APPENDF(out,
-                        ", which is not there; it starts when the machine is back. Only if the data is lost for good: fleetctl data forget %s",
-                        home.recorded);
+                        ", which is not there; it starts when the machine is back. Only if the data is lost for good: fleetctl data %s %s",
+                        has_backup ? "restore" : "forget",
+                        has_backup ? home.owner->name : home.recorded);
                 return;
         }
 

@@ -35,6 +35,15 @@ bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record) {
                !(unit->stored.home && unit->stored.generation > record->destroyed);
 }
 
+const char *affinity_switched_home(const ClusterUnit *unit) {
+        const DataRecord *record = own_record(unit);
+
+        if (!record || !record->is_switched || record->is_forgotten || record->destroyed > 0 ||
+            (unit->requirements && !affinity_has_local_data(unit)))
+                return NULL;
+        return record->machine;
+}
+
 /* A machine that is away may have run the unit without being able to say so. */
 static const char *recorded_home(const ClusterUnit *unit, const DataRecord *record) {
         const DataCopy *back = data_record_way_back(record);
@@ -66,6 +75,8 @@ static const char *binding_home(const ClusterUnit *unit) {
 
         if (record && record->is_forgotten)
                 return NULL;
+        if (affinity_switched_home(unit))
+                return affinity_switched_home(unit);
         if (known->found)
                 return known->home;
         if (!record)
@@ -163,6 +174,8 @@ const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, co
                 return NULL;
         if (machine && cluster_has_machine(cluster, machine))
                 return machine;
+        if (affinity_switched_home(unit))
+                return affinity_switched_home(unit);
         if (cluster_placement(unit)->found)
                 return cluster_placement(unit)->home;
         /* Without requirements, the unit's file has not arrived or is broken, so the home is kept. */

@@ -31,6 +31,9 @@ const DataRecord *affinity_record(const ClusterUnit *unit);
 /* Is that record only a preference, because its unit was destroyed? */
 bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record);
 
+/* The machine to which a restore or a move has just brought the unit's data, or NULL. */
+const char *affinity_switched_home(const ClusterUnit *unit);
+
 /* The machine to try first, since the unit or a companion has such a preference for it, or its request
  * names it as the home of a companion to come; or NULL. */
 const char *affinity_preferred(const ClusterUnit *unit);

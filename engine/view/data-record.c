@@ -111,6 +111,8 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
 
         if (!next.hostname && former && streq(former->machine, home))
                 next.hostname = former->hostname;
+        if (former && former->id == next.id)
+                next.backup = former->backup;
         next.may_return = may_return(unit, former, &next, machine);
         return data_record_copy(&next, ret_record) ?: leave_all(ret_record, &own->record);
 }

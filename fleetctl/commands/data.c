@@ -1,17 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* data: lists where the local data of units is, and lets a unit begin without it. */
+/* data: lists, backs up, restores, moves and gives up the local data of units. */
 
 #include "fleetctl/client/data.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/transfer/transfer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
+#include "lib/model/record/transfer.h"
 #include "lib/unit/quadlet.h"
 
-static const Flag flags[] = { LISTING_NO_LEGEND_FLAG, OUTPUT_FLAG(OUTPUT_HELP) };
+static const Flag flags[] = {
+        LISTING_NO_LEGEND_FLAG,
+        OUTPUT_FLAG(OUTPUT_HELP),
+        { .name = "to",
+          .metavar = "MACHINE",
+          .help = "Restore or move to this machine, or list the snapshots from there",
+          FLAG_SETS(to_machine) },
+};
 
 /* --- list --- */
 
@@ -19,6 +28,7 @@ static const Flag flags[] = { LISTING_NO_LEGEND_FLAG, OUTPUT_FLAG(OUTPUT_HELP) }
 typedef struct Row {
         const char *unit, *machine, *hostname, *state;
         StrList names;
+        const DataRecord *record; /* NULL for a stale copy */
 } Row;
 
 static void append_machine(Cell *cell, const void *value) {
@@ -27,11 +37,36 @@ static void append_machine(Cell *cell, const void *value) {
         cell_append(cell, machine_name(row->machine, row->hostname, false).text);
 }
 
+static void append_backup(Cell *cell, const void *value) {
+        const DataRecord *record = ((const Row *)value)->record;
+        const uint64_t now_s = date_now_ms() / 1000;
+        char span[SPAN_TEXT_BYTES];
+        BackupState state;
+
+        if (!record || (record->backup.made_s == 0 && !record->backup.calendar)) {
+                cell_append(cell, "-");
+                return;
+        }
+        if (record->backup.made_s == 0)
+                cell_append(cell, "none yet");
+        else {
+                cell_append(cell, span_format(now_s > record->backup.made_s
+                                                      ? (now_s - record->backup.made_s) * 1000
+                                                      : 0,
+                                              span));
+                cell_append(cell, " ago");
+        }
+        state = data_backup_state(record, now_s);
+        if (record->has_unit && state != BACKUP_IN_ORDER)
+                cell_append(cell, state == BACKUP_FAILED ? ", failed" : ", overdue");
+}
+
 static const Column columns[] = {
         { "unit", COLUMN_TEXT(Row, unit) },
         { "machine", append_machine },
         { "state", COLUMN_TEXT(Row, state) },
         { "data", COLUMN_OF(cell_of_list, StrList, Row, names) },
+        { "backup", append_backup },
 };
 
 static const char *state_of(const DataRecord *record) {
@@ -45,9 +80,9 @@ static void print_table(const DataList *list, bool with_header) {
         size_t n_rows = 0;
 
         FOREACH_IN_ARRAY (const DataRecord, record, list->items, list->n_items) {
-                *XARRAY_APPEND(rows, n_rows) = (Row){ record->unit, record->machine,
+                *XARRAY_APPEND(rows, n_rows) = (Row){ record->unit,     record->machine,
                                                       record->hostname, state_of(record),
-                                                      record->names };
+                                                      record->names,    record };
                 FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
                         *XARRAY_APPEND(rows, n_rows) = (Row){ record->unit, copy->machine,
                                                               copy->hostname, "stale",
@@ -92,23 +127,13 @@ static int forget(Cli *cli, const DataList *list) {
 
 /* --- the command --- */
 
-static const char usage_message[] = "Use: fleetctl data list, or fleetctl data forget UNIT";
-
-static int run(Cli *cli) {
+static int run_on_records(Cli *cli, Diag *diag) {
         _cleanup_(data_list_done) DataList list = { 0 };
-        const bool is_list = cli->args.n_items == 1;
-        Diag diag = { 0 };
-        int r;
+        const int r = client_list_data(cli->client, &list, diag);
 
-        if (!streq(cli->args.items[0], is_list ? "list" : "forget"))
-                return cli_fail_usage(cli, diag_set(&diag, -EINVAL, "%s", usage_message), &diag);
-        if (cli_connect(cli) < 0)
-                return EXIT_FAILED;
-        r = client_list_data(cli->client, &list, &diag);
         if (r < 0)
-                return cli_fail_because("Error listing the data", r, &diag);
-
-        if (!is_list)
+                return r;
+        if (cli->args.n_items > 1)
                 return forget(cli, &list);
         if (cli->options.is_json)
                 json_print(&data_list_schema, &list);
@@ -117,20 +142,99 @@ static int run(Cli *cli) {
         return EXIT_OK;
 }
 
+static int run_backup(Cli *cli, Diag *diag) {
+        return transfer_backup(cli, cli->args.items[1], diag);
+}
+
+static int run_snapshots(Cli *cli, Diag *diag) {
+        return transfer_snapshots(cli, cli->args.items[1], cli->options.to_machine, diag);
+}
+
+static int run_restore(Cli *cli, Diag *diag) {
+        const StrList snapshots = { cli->args.items + 2, cli->args.n_items - 2 };
+
+        return transfer_restore(cli, cli->args.items[1], &snapshots, cli->options.to_machine, diag);
+}
+
+static int run_move(Cli *cli, Diag *diag) {
+        return transfer_move(cli, cli->args.items[1], cli->options.to_machine, diag);
+}
+
+typedef struct Verb {
+        const char *name;
+        size_t n_min, n_max;              /* arguments after the name */
+        int (*run)(Cli *cli, Diag *diag); /* returns the exit code, or an error with a message */
+        const char *failure;
+        bool takes_machine, lists;
+} Verb;
+
+static const Verb verbs[] = {
+        { "list", 0, 0, run_on_records, "Error listing the data", .lists = true },
+        { "forget", 1, 1, run_on_records, "Error listing the data" },
+        { "backup", 1, 1, run_backup, "Error backing up the data" },
+        { "snapshots", 1, 1, run_snapshots, "Error listing the snapshots", .takes_machine = true,
+          .lists = true },
+        { "restore", 1, SIZE_MAX, run_restore, "Error restoring the data", .takes_machine = true },
+        { "move", 1, 1, run_move, "Error moving the data", .takes_machine = true },
+};
+
+static const char usage_message[] =
+        "Use: fleetctl data list, or fleetctl data backup|snapshots|restore|move|forget UNIT";
+
+static int check_usage(const Cli *cli, const Verb *verb, Diag *diag) {
+        if (cli->args.n_items - 1 < verb->n_min || cli->args.n_items - 1 > verb->n_max)
+                return diag_set(diag, -EINVAL, "%s", usage_message);
+        if (cli->options.to_machine && !verb->takes_machine)
+                return diag_set(diag, -EINVAL, "'data %s' does not take --to", verb->name);
+        if (cli->options.is_json && !verb->lists)
+                return diag_set(diag, -EINVAL, "'data %s' does not take --output", verb->name);
+        return 0;
+}
+
+static int run(Cli *cli) {
+        Diag diag = { 0 };
+
+        FOREACH_IN_ARRAY (const Verb, verb, verbs, ELEMENTSOF(verbs)) {
+                int r;
+
+                if (!streq(verb->name, cli->args.items[0]))
+                        continue;
+                r = check_usage(cli, verb, &diag);
+                if (r < 0)
+                        return cli_fail_usage(cli, r, &diag);
+                if (cli_connect(cli) < 0)
+                        return EXIT_FAILED;
+                r = verb->run(cli, &diag);
+                return r < 0 ? cli_fail_because(verb->failure, r, &diag) : r;
+        }
+        return cli_fail_usage(cli, diag_set(&diag, -EINVAL, "%s", usage_message), &diag);
+}
+
 const Command cmd_data = {
         .name = "data",
-        .usage = "list | forget UNIT",
-        .summary = "Show where units have local data, or give it up",
+        .usage = "list | VERB UNIT [SNAPSHOT...] [--to=MACHINE]",
+        .summary = "List, back up, restore or move the local data of units",
         .description = "'list' shows each unit's local data and its machine. The state is\n"
                        "'current', 'unused' if no unit has the data any more, 'stale' for what\n"
                        "a unit has left behind, or 'forgotten'.\n"
+                       "\n"
+                       "'backup' makes a backup now, and 'snapshots' lists the backups. Both use\n"
+                       "the restic repository that the secret backup-repository names.\n"
+                       "\n"
+                       "'restore' brings back the latest or the named snapshot: on the unit's\n"
+                       "machine, or on another if that is gone. What it replaces is set aside.\n"
+                       "\n"
+                       "'move' copies the data while the unit runs, stops it, copies the rest,\n"
+                       "and starts it on the new machine, with the units that belong with it.\n"
+                       "These four need an admin, and go on if the command is interrupted.\n"
                        "\n"
                        "'forget' lets a unit start without its data, on any machine. Use it if\n"
                        "the data is lost for good. A running unit stays as it is, and only its\n"
                        "stale entries go. It needs an admin, and deletes no files.\n",
         .examples = { { "See on which machine each unit has its data", "list" },
+                      { "Move db and its data to the machine m4", "move db --to=m4" },
                       { "Let db start empty, since its disk has died", "forget db" } },
         .flags = FLAG_TABLE(flags),
-        TAKES(COMMAND_ARGS_NONE, 1, 2, usage_message, EXIT_USAGE),
+        TAKES(COMMAND_ARGS_NONE, 1, 2 + TRANSFER_PARTS_MAX, usage_message, EXIT_USAGE),
         .run = run,
 };

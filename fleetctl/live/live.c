@@ -4,13 +4,16 @@
 
 #include "fleetctl/live/live.h"
 
+#include "fleetctl/client/data.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
 enum {
         BACK_REVISIONS = 100,
         LOST_SHOWN_MS = 24 * 3600 * 1000,
+        BACKUPS_INTERVAL_MS = 30 * 1000,
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
         READS_PER_INTERVAL = 5, /* limits refreshes of the applications per meter interval */
@@ -172,11 +175,31 @@ static void read_lost_machines(Live *live, Client *client) {
                 picture_add_former(&live->picture, &page.events[i]);
 }
 
+/* No event tells that a backup is overdue. */
+static void read_backups(Live *live, Client *client) {
+        _cleanup_(data_list_done) DataList list = { 0 };
+
+        live->backups_read_ms = date_now_ms();
+        if (client_list_data(client, &list, &(Diag){ 0 }) < 0)
+                return;
+        live->backup_alarm = (Diag){ 0 };
+        FOREACH_IN_ARRAY (const DataRecord, data, list.items, list.n_items) {
+                const BackupState state = data_backup_state(data, live->backups_read_ms / 1000);
+
+                if (data->has_unit && state != BACKUP_IN_ORDER)
+                        (void)diag_set(&live->backup_alarm, 0,
+                                       "The backup of %s %s. See: fleetctl doctor", data->unit,
+                                       state == BACKUP_FAILED ? "has failed" : "is overdue");
+        }
+}
+
 void live_read_details(Live *live, Client *client) {
         const uint64_t n_changes = live->n_changes;
 
         if (!live->has_read_lost)
                 read_lost_machines(live, client);
+        if (live->backups_read_ms == 0)
+                read_backups(live, client);
         applications_refresh(&live->applications, client);
         live->read_ms = date_now_ms();
         live->n_read_changes = n_changes + 1; /* ask() counts this read as a change, too */
@@ -216,6 +239,9 @@ int live_tick(Live *live, Client *client) {
                 return ask(live, client, live_read_details);
         if (!live->feed.is_store_full && meter_is_due(&live->meter, interval_ms, now_ms))
                 return ask(live, client, measure);
+        if (live->backups_read_ms > 0 && now_ms < live->meter.wanted_until_ms &&
+            now_ms - live->backups_read_ms >= BACKUPS_INTERVAL_MS)
+                return ask(live, client, read_backups);
         return 0;
 }
 

@@ -61,10 +61,12 @@ typedef struct Live {
         Meter meter;
         Applications applications;
         uint64_t read_ms, n_read_changes; /* time and `n_changes` when `applications` was read */
-        bool has_read_lost;               /* the picture has the history's lost machines */
-        bool is_silent;                   /* the daemon's heartbeat is overdue */
-        bool is_asking;                   /* live_tick() waits for a reply */
-        int tick_result;                  /* what the feed's on_tick() returned during that wait */
+        Diag backup_alarm;                /* names a backup that has failed or is overdue */
+        uint64_t backups_read_ms;
+        bool has_read_lost; /* the picture has the history's lost machines */
+        bool is_silent;     /* the daemon's heartbeat is overdue */
+        bool is_asking;     /* live_tick() waits for a reply */
+        int tick_result;    /* what the feed's on_tick() returned during that wait */
 } Live;
 
 /* Initialise `live`, with `on_tick` as the callback of its feed. */

@@ -167,6 +167,15 @@ static void describe_gap(const Event *event, Words *words) {
         add(words, ": ", event->why);
 }
 
+static void describe_transfer(const Event *event, Words *words) {
+        begin(words, event->why ? GROUP_FAILING : GROUP_ACTIVE, event->change);
+        add(words, " ", "of its data");
+        add_machine(words, " from ", event->from, event->from_hostname);
+        add_machine(words, event->from ? " to " : " on ", event->machine, event->hostname);
+        add(words, " by ", event->by);
+        add(words, " has failed: ", event->why);
+}
+
 /* Adds nothing for the kinds of events that news_make() can describe without a picture. */
 static void describe(const Event *event, Words *words) {
         switch (event->kind) {
@@ -196,6 +205,9 @@ static void describe(const Event *event, Words *words) {
                 break;
         case EVENT_VERDICT:
                 describe_verdict(event, words);
+                break;
+        case EVENT_TRANSFER:
+                describe_transfer(event, words);
                 break;
         case EVENT_BACKUP:
                 begin(words, GROUP_FAILING, "could not back up the store");

@@ -243,6 +243,8 @@ static void find_alarm(Overview *overview, const Live *live) {
         else if (unhealthy)
                 (void)diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor",
                                unhealthy->name, unhealthy->verdict.why);
+        else
+                *alarm = live->backup_alarm;
 }
 
 /* --- groups --- */

@@ -54,13 +54,15 @@ typedef struct Options {
         bool sign;            /* accepted and ignored, as fleet 1.0 did */
 
         /* plan, apply, rollback */
-        const char *set;         /* name of the folder's set; NULL = what the folder says */
-        const char *take_from;   /* another set, whose units may be taken over; or NULL */
-        const char *prune;       /* destroy units not in the folder: NULL = no, "" or "all" */
-        const char *out;         /* file for the plan, or NULL */
-        const char *by;          /* author of new content; NULL = the user */
-        Count canary;            /* how many instances of each service to update */
-        Count to;                /* number of the version to return to */
+        const char *set;        /* name of the folder's set; NULL = what the folder says */
+        const char *take_from;  /* another set, whose units may be taken over; or NULL */
+        const char *prune;      /* destroy units not in the folder: NULL = no, "" or "all" */
+        const char *out;        /* file for the plan, or NULL */
+        const char *by;         /* author of new content; NULL = the user */
+        Count canary;           /* how many instances of each service to update */
+        Count to;               /* number of the version to return to */
+        const char *to_machine; /* where data is to go */
+        bool with_data;
         Count release;           /* number of the release to return to */
         bool show_values;        /* show the values of directives, too */
         bool exit_code;          /* exit with 3 if there is something to do */

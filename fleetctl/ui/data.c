@@ -125,6 +125,8 @@ static const char *timeline_row(const Event *event, const News *news) {
         case EVENT_UNDRAINED:
         case EVENT_REBOOTING:
                 return "requests";
+        case EVENT_TRANSFER:
+                return event->why ? "failures" : "requests";
         case EVENT_BACKUP:
                 return "failures";
         default:

@@ -9,6 +9,7 @@
 #include "api/doctor/checks.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/system/file.h"
+#include "lib/host/files/data.h"
 
 enum { ENTRY_FAULTS_MAX_BYTES = 8192 /* of one file */ };
 
@@ -249,6 +250,7 @@ static void on_notified(void *userdata) {
                 .has_store = daemon->sqlite,
         };
 
+        data_wake_transfers(daemon->runtime->data_directory);
         if (daemon->reboot || reboot_new(&daemon->reboot, &options) == 0)
                 reboot_check(daemon->reboot);
 }

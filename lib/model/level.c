@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "lib/unit/options/attached.h"
+#include "lib/unit/options/backup.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
@@ -38,6 +39,7 @@ static const struct {
         [FEATURE_DOTTED_SECRETS] = { LEVEL_2_4, "dots or hyphens in the variable of a Secret=" },
         [FEATURE_ROUTES] = { LEVEL_2_4, "StopDelay=, or a wildcard or port in Domain=" },
         [FEATURE_DATA] = { LEVEL_2_4, "DataPath= or the records of data" },
+        [FEATURE_TRANSFERS] = { LEVEL_2_4, "backups and moves of data" },
 };
 
 FeatureLevel feature_level(Feature feature) {
@@ -71,6 +73,8 @@ static bool has_service_options(const UnitFile *file) {
 Feature feature_of_content(const UnitFile *file) {
         if (secret_has_dotted_variable(file))
                 return FEATURE_DOTTED_SECRETS;
+        if (backup_calendar(file))
+                return FEATURE_TRANSFERS;
         if (unit_file_get_last(file, "X-Fleet", "DataPath"))
                 return FEATURE_DATA;
         if (domain_has_wildcard_or_port(file) || unit_file_get_last(file, "X-Fleet", "StopDelay"))

@@ -78,6 +78,7 @@ typedef enum Feature {
         FEATURE_ROUTES,
         FEATURE_DATA,
         FEATURE_DEPLOY_ROLLBACK,
+        FEATURE_TRANSFERS,
 } Feature;
 
 /* The lowest level that has the feature. */

@@ -38,6 +38,7 @@ model = static_library('model', [
     'record/record.c',
     'record/release.c',
     'record/data.c', 'record/domains.c', 'record/update.c', 'record/variables.c',
+    'record/transfer.c',
     'record/unit.c',
     'record/versions.c',
   ],

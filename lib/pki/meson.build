@@ -1,3 +1,3 @@
 # For fleetctl and fleet-admin. fleetd never links it.
-pki = static_library('pki', 'channel.c', 'client.c', 'crl-check.c', 'key.c', 'message.c', 'sign.c', 'token.c',
+pki = static_library('pki', 'channel.c', 'client.c', 'crl-check.c', 'key.c', 'message.c', 'relay.c', 'sign.c', 'token.c',
   dependencies: openssl, link_with: base, include_directories: root)

@@ -2,6 +2,7 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <service>
   <short>fleet</short>
-  <description>The API of a machine of a fleet cluster, for workstations.</description>
+  <description>The API of a machine of a fleet cluster, for workstations, and moves of data between its machines.</description>
   <port protocol="tcp" port="4443"/>
+  <port protocol="tcp" port="4445"/>
 </service>

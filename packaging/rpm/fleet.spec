@@ -43,6 +43,8 @@ Recommends:     openssl
 Suggests:       etcd
 Suggests:       haproxy >= 2.6
 Suggests:       python3
+Suggests:       restic
+Suggests:       rsync
 Suggests:       uacme
 Suggests:       podman >= 4.4
 

@@ -38,7 +38,9 @@ typedef struct Run {
         Notes notes;
         bool has_notes; /* their file could be read */
         char notes_path[PATH_MAX];
+        bool is_check;
         bool has_waited;
+        bool was_held;
 } Run;
 
 /* Returns 1 if another round is needed, 0 if not, or a negative errno. */
@@ -65,6 +67,18 @@ __attribute__((format(printf, 3, 4))) static void tell(const Run *run, const cha
         (void)data_file_set(arguments->data_directory, arguments->service, suffix, text);
 }
 
+static bool is_held_in(Run *run, const char *directory) {
+        _cleanup_(freep) char *why = NULL;
+        char path[PATH_MAX];
+
+        if (access(data_hold_path(directory, run->expected.id, path), F_OK) < 0)
+                return false;
+        (void)file_read(path, HOST_WHY_MAX_BYTES, &why, NULL);
+        tell(run, data_file_missing, "%s", why ?: "waits for its data");
+        run->was_held = true;
+        return true;
+}
+
 /* Reads the unit and its notes, runs the round, and writes the notes. Returns as a Round. */
 static int run_round(Run *run, Round round) {
         const DataArguments *arguments = &run->arguments;
@@ -81,6 +95,10 @@ static int run_round(Run *run, Round round) {
         r = data_expectation_read(arguments->data_directory, arguments->service, &run->expected);
         if (r < 0 || run->expected.id == 0)
                 return r;
+        /* Before the notes are read, since the holder writes them. */
+        if (run->is_check && (is_held_in(run, arguments->data_directory) ||
+                              is_held_in(run, arguments->notes_directory)))
+                return 1;
         r = data_unit_read(arguments, &run->unit);
         if (r < 0)
                 return r;
@@ -158,6 +176,7 @@ static void check(Run *run) {
 
         (void)data_file_path(arguments->data_directory, arguments->service, data_file_missing,
                              missing_path);
+        run->is_check = true;
         (void)signal(SIGTERM, on_terminate);
         (void)data_file_set(arguments->data_directory, arguments->service, data_file_empty, NULL);
         while ((r = run_round(run, check_round)) != 0) {
@@ -167,7 +186,7 @@ static void check(Run *run) {
                              strerror(-r));
                 run->has_waited = true;
                 (void)poll(NULL, 0, pause_ms);
-                if (pause_ms < CHECK_PAUSE_MAX_MS)
+                if (pause_ms < CHECK_PAUSE_MAX_MS && !run->was_held)
                         pause_ms += CHECK_PAUSE_MIN_MS;
         }
         (void)unlink(missing_path);
@@ -237,6 +256,9 @@ int main(int argc, char **argv) {
                 check(&run);
         else
                 r = streq(argv[1], "started") ? started(&run) : run_round(&run, stopped_round);
+        /* The unit was unloaded while it waited: its data has moved, and this start must not happen. */
+        if (run.was_held && run.expected.id == 0)
+                return 1;
         /* The unit's file is gone if it was unloaded right after its stop. */
         if (r >= 0 || r == -ENOENT)
                 return 0;

@@ -29,10 +29,10 @@ static bool is_local_device(const char *device) {
 }
 
 /* A volume with Device= is made again from its file after a prune, so only the device counts. */
-static int add_described_volume(DataUnit *unit, const Source *source) {
+int data_unit_add_volume(DataUnit *unit, const UnitFile *file, const char *name) {
         _cleanup_(freep) char *device = NULL, *volume = NULL;
-        int r = quadlet_get(source->file, "Volume", "Device", &device)
-                        ?: unit_data_resolve_volume(source->file, source->name, &volume);
+        int r = quadlet_get(file, "Volume", "Device", &device)
+                        ?: unit_data_resolve_volume(file, name, &volume);
 
         if (r < 0)
                 return r;
@@ -55,12 +55,12 @@ static int add_volume_file(const DataArguments *arguments, DataUnit *unit, const
         r = r ?: task_parse(&task, sources, n_bytes, NULL);
         for (size_t i = 0; r == 0 && i < task.n_sources; i++)
                 if (streq(task.sources[i].name, name))
-                        return add_described_volume(unit, &task.sources[i]);
+                        return data_unit_add_volume(unit, task.sources[i].file, name);
         return r;
 }
 
-static int add_data(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
-                    const char *name) {
+int data_unit_add(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
+                  const char *name) {
         const char *rest;
         const DataKind kind = unit_data_kind(name, &rest);
 
@@ -115,7 +115,7 @@ int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
         if (r == 0 && !mounts_at_start(file))
                 r = unit_data_list(file, arguments->service, &names);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = add_data(arguments, ret_unit, file, names.items[i]);
+                r = data_unit_add(arguments, ret_unit, file, names.items[i]);
         return r;
 }
 

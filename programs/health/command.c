@@ -21,7 +21,6 @@
 
 enum {
         COMPANION_NAME_BYTES = sizeof(check_companion_prefix) + UNIT_NAME_MAX_BYTES,
-        UID_NOBODY = 65534
 };
 
 static const char *companion_of(const Checked *unit, char room[COMPANION_NAME_BYTES]) {
@@ -35,19 +34,6 @@ static const char *output_of(const Checked *unit, char room[PATH_MAX]) {
 
 /* The companion's file */
 
-static int add_settings(UnitFile *settings, const char *path, Diag *diag) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(freep) char *text = NULL;
-        size_t n_bytes;
-        int r = file_read(path, UNIT_FILE_MAX_BYTES, &text, &n_bytes);
-
-        if (r == 0)
-                r = unit_file_parse(text, n_bytes, &file, NULL);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = unit_file_add_option(settings, &file->options[i]);
-        return r < 0 ? diag_set(diag, r, "cannot read %s: %s", path, strerror(-r)) : 0;
-}
-
 static int add_drop_ins(UnitFile *settings, sd_bus_message *properties, Diag *diag) {
         const char *text;
         int r;
@@ -56,18 +42,9 @@ static int add_drop_ins(UnitFile *settings, sd_bus_message *properties, Diag *di
             sd_bus_message_enter_container(properties, 'a', "s") <= 0)
                 return diag_set(diag, -EBADMSG, "systemd does not list the unit's drop-ins");
         while ((r = sd_bus_message_read_basic(properties, 's', &text)) > 0)
-                if ((r = add_settings(settings, text, diag)) < 0)
+                if ((r = companion_add_settings(settings, text, diag)) < 0)
                         break;
         return r;
-}
-
-/* With DynamicUser=, systemd 257 lets the user "nobody" own a directory, and ID-maps it to the user. */
-static int mapped_mode(const char *path) {
-        struct stat status;
-
-        return stat(path, &status) == 0 && status.st_uid == UID_NOBODY
-                       ? (int)(status.st_mode & ALLPERMS)
-                       : -1;
 }
 
 int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
@@ -80,7 +57,7 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
                                 .slice = "",
                                 .output = output_of(unit, output),
                                 .main_pid = unit->spec.container ? 0 : unit->main_pid,
-                                .mapped_mode = mapped_mode };
+                                .mapped_mode = companion_mapped_mode };
         const char *fragment = "";
         const SystemdProperty wanted[] = { { "FragmentPath", "s", &fragment },
                                            { "User", "s", &companion.user },
@@ -92,7 +69,7 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
         if (r == 0)
                 r = unit_file_new(&settings);
         if (r == 0)
-                r = add_settings(settings, fragment, diag);
+                r = companion_add_settings(settings, fragment, diag);
         if (r == 0)
                 r = add_drop_ins(settings, properties, diag);
         companion.settings = settings;

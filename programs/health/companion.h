@@ -24,3 +24,11 @@ typedef struct Companion {
 /* Append the companion's unit file. Sets `ret_has_modes` if the file contains the present mode of a
  * directory, and so is valid for only one run. Errors as buf_append(). */
 int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes);
+
+/* companion-input.c: reads the input from the machine */
+
+/* Append the options of a unit file or drop-in. Returns 0, or a negative errno with a message. */
+int companion_add_settings(UnitFile *settings, const char *path, Diag *diag);
+
+/* For Companion.mapped_mode. */
+int companion_mapped_mode(const char *path);

@@ -1,5 +1,5 @@
 # Runs the health checks of this machine's units.
-health_parts = static_library('health-parts', 'companion.c', 'reply.c', 'tally.c', include_directories: root)
+health_parts = static_library('health-parts', 'companion.c', 'companion-input.c', 'reply.c', 'tally.c', include_directories: root)
 executable('fleet-health', 'after.c', 'command.c', 'main.c', 'network.c', 'probe.c', 'process.c', 'unit.c', notify_source,
   include_directories: root,
   link_with: [health_parts, host, unit, loop, base],

@@ -209,6 +209,14 @@ static void tell_of_end(Checked *unit) {
         put_file(unit, check_passed_folder, text);
 }
 
+/* May a backup have kept the unit from answering the probe that has just ended? */
+static bool was_frozen(const Checked *unit, uint64_t now_us) {
+        const uint64_t until_us = check_excused_until_us(unit->checker->directory, unit->name);
+
+        return until_us > 0 &&
+               now_us < until_us + (uint64_t)unit->spec.check.timeout_ms * US_PER_MS;
+}
+
 static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         const uint64_t now_us = now_of(unit);
         const CheckVerdict former = unit->tally.verdict;
@@ -226,7 +234,9 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
                 unit->tally.passed_us = now_us;
                 if (unit->phase == UNIT_UP && !tally_is_failing(&unit->tally))
                         unit->tally.verdict = CHECK_STARTING;
-        } else if (unit->phase == UNIT_UP)
+        } else if (was_frozen(unit, now_us))
+                unit->tally.passed_us = now_us;
+        else if (unit->phase == UNIT_UP)
                 tally_fail(&unit->tally, &unit->spec.check, outcome == PROBE_TIMED_OUT, now_us);
         set_text(unit, outcome == PROBE_PASSED ? NULL : text);
 

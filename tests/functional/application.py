@@ -81,8 +81,7 @@ class Application:
 
     def drainable(self):
         """Return a machine with a web server, and without data."""
-        pinned = [self.home("db.service"), self.home("backup.service")]
-        return next(machine for machine in self.webs().values() if machine not in pinned)
+        return next(machine for machine in self.webs().values() if machine is not self.home("db.service"))
 
     def statistics(self):
         """Return HAProxy's rows by the name of the server; BACKEND has the sums."""

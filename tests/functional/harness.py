@@ -633,7 +633,7 @@ class Cluster:
 
     def _nothing_is_left(self):
         # The engine removes contents later; the times at which names were last destroyed stay, and so do tokens.
-        left = [key for key in self.records() if not key.startswith(("cluster", "machine/", "metadata/", "data/", "engine/", "file/", "kept/", "removed/", "release/", "releases/", "set/", "update/", "checkup/", "report/", "progress/cluster/", "token/"))]
+        left = [key for key in self.records() if not key.startswith(("cluster", "machine/", "metadata/", "data/", "transfer/", "engine/", "file/", "kept/", "removed/", "release/", "releases/", "set/", "update/", "checkup/", "report/", "progress/cluster/", "token/"))]
         assert not left, " ".join(left)
         return True
 

@@ -89,11 +89,13 @@ class Client(threading.Thread):
         self.machines = machines
         self.acknowledged = {port: set() for port in ports}
         self.fault = None
+        self.is_writing = True
         self.ends = threading.Event()
         self._next_row = 0
 
     def run(self):
-        with open(self.machines[0].root.parent / "ns/net") as network:  # only this thread enters the lab's network
+        keeper = (self.machines[0].lab.state / "keeper").read_text().split()[0]  # its network outlasts the power cut of any machine
+        with open(f"/proc/{keeper}/ns/net") as network:  # only this thread enters it
             if ctypes.CDLL(None).setns(network.fileno(), _CLONE_NEWNET) != 0:
                 self.fault = "the client cannot enter the lab's network"
         while not self.fault and not self.ends.wait(POLL_S):
@@ -118,7 +120,7 @@ class Client(threading.Thread):
                     self.fault = f"Redis on {machine.name}:{port} lacks {len(lost)} of {len(rows)} acknowledged rows"
                     return
             self._next_row += 1
-            if ask("SADD", "rows", self._next_row) == b":1\r\n":
+            if self.is_writing and ask("SADD", "rows", self._next_row) == b":1\r\n":
                 self.acknowledged[port].add(self._next_row)
 
 

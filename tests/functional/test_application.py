@@ -5,6 +5,7 @@ import shutil
 
 from application import EXAMPLE, HOST, WEBS, Application
 from harness import ClusterTest, needs_etcd, wait_for
+from transfers import set_repository
 
 RATE = 40  # tests/soak/application sends 200 requests a second
 
@@ -15,7 +16,7 @@ class Notes(ClusterTest):
     ttl_s = 15  # the default: initdb and five proxies keep the processors busy
 
     def test_one_apply_brings_it_up_and_no_request_is_lost(self):
-        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 55)
+        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 41)
         app = Application(self.cluster)
         app.apply()
         self.assertEqual(app.early_starts(with_job=True), [])
@@ -28,7 +29,7 @@ class Notes(ClusterTest):
         self.check_staging(app)
         app.fleetctl("destroy", "*")
         app.entry.close()
-        for name in ("db-password", "api-token", "staging-api-token", "entry.account", "entry.acme." + HOST):
+        for name in ("backup-repository", "repository-login", "db-password", "api-token", "staging-api-token", "entry.account", "entry.acme." + HOST):
             wait_for(lambda: app.door.fleetctl("secret", "remove", name).rc == 0, 60, f"{name} is removed")
 
     def check_new_password(self, app):
@@ -63,15 +64,19 @@ class Notes(ClusterTest):
         self.assertIn("no pg_hba.conf entry", app.door.exec(*login, "postgres").err)
 
     def check_backup(self, app):
-        keeper = app.home("backup.service")
+        shutil.copytree(EXAMPLE.parent / "repository", app.door.root / "root/units/repository")
+        app.set_secret("repository-login", "login")
+        app.fleetctl("apply", "--healthy-for=0", "repository")
+        keeper = app.home("repository.service")
         self.assertIsNot(keeper, app.home("db.service"))
-        self.assertTrue(keeper.is_active("backup.timer"))
-        keeper.exec("systemctl", "start", "backup.service").ok()  # as the timer does
-        [dump] = (keeper.root / "var/lib/private/notes-backup").iterdir()
-        (app.home("db.service").root / "tmp/notes.dump").write_bytes(dump.read_bytes())
+        self.assertIn("401", app.door.exec("curl", "-f", f"http://{keeper.address}:8700/keys/").err)
+        set_repository(self.cluster, f"rest:http://fleet:login@{keeper.address}:8700/")
+        app.fleetctl("data", "backup", "db")
         app.curl("--data", "written after the backup")
-        self.sql(app, "pg_restore", "--clean", "--if-exists", "--single-transaction", "--dbname=notes", "/tmp/notes.dump")
-        self.assertEqual(app.curl().splitlines()[1:], ["buy milk"])
+        app.fleetctl("data", "restore", "db")
+        wait_for(lambda: app.curl().splitlines()[1:] == ["buy milk"], 60, "the notes are those of the backup")
+        app.fleetctl("destroy", "repository")
+        app.wait_for_servers(3)
 
     def check_changes(self, app):
         with app.load(RATE) as update:

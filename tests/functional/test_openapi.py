@@ -126,6 +126,20 @@ class OpenApi(JoinedTest):
         self.ask("DELETE", "/secrets/pw")
         self.ask("POST", "/discard", {"keep": []})
 
+    def use_transfers(self):
+        self.machine.exec("systemctl", "stop", "fleet-transfers.path").ok()  # this test plays the machine
+        options = [{"section": "Service", "name": "ExecStart", "value": "/bin/true"}, {"section": "X-Fleet", "name": "DataPath", "value": "/srv/kept"}]
+        self.ask("PUT", "/units/kept.service", {"desiredState": "loaded", "options": options})
+        self.ask("PUT", "/backup-times/kept.service", wait_for(lambda: self.cluster.record("data/kept.service"), what="the data is recorded"))
+        self.ask("DELETE", "/units/kept.service")
+        self.ask("PUT", "/secrets/backup-repository", b"RESTIC_PASSWORD=a")
+        self.ask("GET", "/backup-secret")
+        self.ask("DELETE", "/secrets/backup-repository")
+        self.ask("PUT", "/transfers/0123456789ab", {"verb": "snapshots", "machine": self.machine.id, "parts": [{"unit": "kept.service"}]})
+        self.ask("PUT", "/transfer-reports/0123456789ab", {**self.ask("GET", "/transfers/0123456789ab").body, "stage": "taken"})
+        self.ask("GET", "/transfers")
+        self.ask("DELETE", "/transfers/0123456789ab")
+
     def test_the_document_is_valid(self):
         jsonschema.Draft4Validator(json.loads(SPECIFICATION.read_text())).validate(self.document)
 
@@ -149,6 +163,7 @@ class OpenApi(JoinedTest):
         self.use_machines()
         self.use_secrets_and_keys()
         self.use_updates()
+        self.use_transfers()
         self.ask("DELETE", "/units/web.service")
         described = [operation["operationId"] for path in self.document["paths"].values() for operation in path.values()]
         self.assertEqual(len(described), len(set(described)))

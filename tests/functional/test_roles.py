@@ -78,6 +78,10 @@ ROUTES = [
     ("operate", "PUT", "/reboots/0123", {"stage": "asked"}, 409),
     ("operate", "DELETE", "/reboots/0123", None, 204),
     ("admin", "PUT", "/evictions/0123", None, 404),
+    ("admin", "GET", "/transfers", None, 200),
+    ("admin", "GET", "/transfers/0123456789ab", None, 410),
+    ("admin", "PUT", "/transfers/0123456789ab", {}, 400),
+    ("admin", "DELETE", "/transfers/0123456789ab", None, 204),
     ("view", "GET", "/whoami", None, 200),
     ("view", "GET", "/keys", None, 200),
     ("admin", "GET", "/tokens", None, 200),
@@ -221,6 +225,8 @@ class Roles(LockedTest):
     def test_every_route_against_every_role(self):
         self.assertEqual([self.api_as("anna", "POST", V1 + path, {})[0] for path in FOR_ROOT], [403] * len(FOR_ROOT))
         self.assertEqual(self.api_as("anna", "PUT", V1 + "/cluster/0", {})[0], 403)
+        for method, path in ("GET", "/backup-secret"), ("PUT", "/backup-times/web.service"), ("PUT", "/transfer-reports/0123456789ab"):
+            self.assertEqual(self.api_as("anna", method, V1 + path, None)[0], 403)
         rows = [(needed, method, V1 + path, *rest) for needed, method, path, *rest in ROUTES]
         for needed, method, path, body, expected in [*rows, ("view", "GET", "/metrics", None, 200), ("admin", "DELETE", "/v1-alpha/units/echo@.service", None, 204)]:
             self.assertEqual(self.api_as(None, method, path, body), (0, ""))

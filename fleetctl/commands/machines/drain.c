@@ -4,6 +4,7 @@
  * that. rebalance evens out the cluster, now or whenever a machine joins. */
 
 #include "fleetctl/maintenance/maintenance.h"
+#include "fleetctl/transfer/transfer.h"
 
 static OperationSpec drain_of(const Maintenance *maintenance, size_t i) {
         return (OperationSpec){ OPERATION_DRAIN, maintenance->chosen.items[i],
@@ -14,7 +15,7 @@ static int await(Maintenance *maintenance, const OperationSpec *operation, Deadl
         MoveTally moves;
         int r;
 
-        if (!maintenance->options->wait)
+        if (!maintenance->options->wait && !maintenance->options->with_data)
                 return moves_await_answer(maintenance, operation);
 
         r = moves_follow(maintenance, operation, deadline, &moves);
@@ -25,6 +26,23 @@ static int await(Maintenance *maintenance, const OperationSpec *operation, Deadl
         text_print_line(stdout, "Machine %s is drained",
                         maintenance_name(maintenance, operation->machine).text);
         return 0;
+}
+
+/* The second request makes the leader look again at the units that their data had pinned. */
+static int move_data(const Cli *cli, Maintenance *maintenance) {
+        int code = EXIT_OK;
+
+        for (size_t i = 0; i < maintenance->chosen.n_items; i++) {
+                const OperationSpec operation = drain_of(maintenance, i);
+                int r = transfer_move_all(cli, operation.machine, &maintenance->diag);
+
+                r = r
+                            ?: operations_request(&maintenance->operations, &operation,
+                                                  &maintenance->diag);
+                if (r < 0)
+                        code = maintenance_fail(maintenance, "draining", operation.machine, r);
+        }
+        return code;
 }
 
 static int run_drain(Cli *cli) {
@@ -46,6 +64,8 @@ static int run_drain(Cli *cli) {
                 text_print_line(stdout, "Machine %s is being drained",
                                 maintenance_name(&maintenance, operation.machine).text);
         }
+        if (cli->options.with_data && move_data(cli, &maintenance) != EXIT_OK)
+                return EXIT_FAILED;
         deadline = moves_deadline(&maintenance);
         for (size_t i = 0; i < maintenance.chosen.n_items; i++) {
                 const OperationSpec operation = drain_of(&maintenance, i);
@@ -61,13 +81,16 @@ static int run_drain(Cli *cli) {
 
 static const Flag drain_rows[] = {
         { .name = "wait", .help = "Wait until the units have moved", FLAG_SETS(wait) },
+        { .name = "with-data",
+          .help = "Also move the units with local data, as 'data move' does; implies --wait",
+          FLAG_SETS(with_data) },
         TIMEOUT_FLAG(NULL, "With --wait, exit with 1 after this time; the drain continues"),
         MAINTENANCE_PARALLEL_FLAG,
 };
 
 const Command cmd_drain = {
         .name = "drain",
-        .usage = "[--wait] [--timeout=SECONDS] [--parallel=N] MACHINE...",
+        .usage = "[--wait] [--with-data] [--timeout=SECONDS] [--parallel=N] MACHINE...",
         .summary = "Move the units off machines, and keep new ones away",
         .description = "Each unit stops once its successor runs; an Exclusive unit stops\n"
                        "first. Global units stay. So do units that are pinned or fit\n"

@@ -180,7 +180,7 @@ static int refuse_for_data(Remove *self) {
         return diag_set(
                 &self->maintenance.diag, -EBUSY,
                 "it has the local data of %" PRIu64
-                " unit%s, which can run nowhere else: %.300s. Move the data and the units, or destroy them; --force removes it anyway",
+                " unit%s, which can run nowhere else: %.300s. Move them with 'fleetctl drain --with-data'; --force removes it anyway",
                 removal->n_data, removal->n_data == 1 ? "" : "s", names);
 }
 
@@ -438,7 +438,7 @@ static void report_removed(const Remove *self) {
         if (self->removal.n_data > 0)
                 text_print_line(
                         stdout,
-                        "Units whose data is there run nowhere until it returns, or 'fleetctl data forget UNIT' lets them start empty");
+                        "Units whose data is there run nowhere until it returns, 'fleetctl data restore UNIT' brings back a backup, or 'fleetctl data forget UNIT' lets them start empty");
         report_access(self);
 }
 

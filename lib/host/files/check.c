@@ -11,6 +11,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
@@ -89,7 +90,7 @@ static int print_restarts(const UnitFile *service, const UnitFile *source, Buf *
 }
 
 /* podman's generator leaves the container's options in the service, under another header. */
-static int print_container(const UnitFile *service, Buf *out) {
+int check_print_container(const UnitFile *service, Buf *out) {
         _cleanup_(freep) char *container = NULL;
         const char *start = service_value(service, "ExecStart") ?: "",
                    *run = strstr(start, " run ");
@@ -98,7 +99,7 @@ static int print_container(const UnitFile *service, Buf *out) {
         if (r < 0)
                 return r;
         /* fleet-env, the container's init, sets the variables of Secret=. */
-        return buf_printf(out, "Container=%.*s --events-backend=none exec %s%s\n",
+        return buf_printf(out, "%.*s --events-backend=none exec %s%s",
                           run ? (int)(run - start) : (int)strlen("podman"), run ? start : "podman",
                           container ?: "systemd-%N",
                           strstr(start, ":/run/fleet-env/") ? " /run/podman-init --" : "");
@@ -132,7 +133,9 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                 r = buf_append_string(out, "ActiveEarly=1\n");
         if (r == 0 && health_check_find_obstacle(source, check, &obstacle))
                 r = buf_printf(out, "Obstacle=%s\n", obstacle.message);
-        return r == 0 && source != service ? print_container(service, out) : r;
+        if (r < 0 || source == service)
+                return r;
+        return buf_append_string(out, "Container=") ?: check_print_container(service, out) ?: buf_append_string(out, "\n");
 }
 
 /* Finds the container's file in the text of its service. Both outputs stay NULL for a plain service. */
@@ -292,4 +295,22 @@ void check_clean_text(const char *bytes, size_t n_bytes, char ret_text[CHECK_TEX
                 i += n_step;
         }
         ret_text[n - (n > 0 && ret_text[n - 1] == ' ')] = '\0';
+}
+
+void check_excuse(const char *directory, const char *name, uint64_t until_us) {
+        char path[PATH_MAX], text[24];
+
+        (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)until_us);
+        (void)mkdir(check_path(directory, check_frozen_folder, "", path), 0755);
+        (void)file_write(check_path(directory, check_frozen_folder, name, path), text, strlen(text),
+                         0644);
+}
+
+uint64_t check_excused_until_us(const char *directory, const char *name) {
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX];
+
+        (void)file_read(check_path(directory, check_frozen_folder, name, path), PATH_MAX, &text,
+                        NULL);
+        return text ? strtoull(text, NULL, 10) : 0;
 }

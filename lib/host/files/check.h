@@ -18,6 +18,7 @@
  *   <runtime>/checks/pause/NAME         fleet-health: the time (env_now_us()) before which the unit
  *                                       must not start, and how long one command may wait for that
  *   <runtime>/checks/output/NAME        fleet-health: a FIFO for the output of the check's command
+ *   <runtime>/checks/frozen/NAME        fleet-transfer: the time until which a backup has frozen it
  */
 
 #include <limits.h>
@@ -35,6 +36,7 @@ static const char check_passed_folder[] = "passed/";
 static const char check_ended_suffix[] = " ended";
 static const char check_pause_folder[] = "pause/";
 static const char check_output_folder[] = "output/";
+static const char check_frozen_folder[] = "frozen/";
 
 enum {
         CHECK_TEXT_BYTES = 400, /* size of a result's text, with its NUL */
@@ -99,3 +101,10 @@ int check_result_write(const char *directory, const char *name, const CheckResul
 /* Turn arbitrary bytes into a result's text: each run of blanks and control characters becomes one
  * blank, invalid UTF-8 becomes "?", and what does not fit is cut off. */
 void check_clean_text(const char *bytes, size_t n_bytes, char ret_text[CHECK_TEXT_BYTES]);
+
+/* Note that the service is frozen until this time (env_now_us()); and get that time, or 0. */
+void check_excuse(const char *directory, const char *name, uint64_t until_us);
+uint64_t check_excused_until_us(const char *directory, const char *name);
+
+/* Append CheckSpec.container for the generated service of a container. Errors as buf_append(). */
+int check_print_container(const UnitFile *service, Buf *out);

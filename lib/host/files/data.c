@@ -2,6 +2,7 @@
 
 #include "lib/host/files/data.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -50,4 +51,16 @@ int data_expectation_read(const char *directory, const char *service,
                 return -EBADMSG;
         *ret_expected = (DataExpectation){ id, (DataUse)use };
         return 0;
+}
+
+const char *data_hold_path(const char *directory, uint32_t id, char room[PATH_MAX]) {
+        (void)path_format(room, "%s/%" PRIu32 ".held", directory, id);
+        return room;
+}
+
+void data_wake_transfers(const char *directory) {
+        char path[PATH_MAX];
+
+        (void)path_format(path, "%s" DATA_WAKE_SUFFIX, directory);
+        fd_closep(&(int){ open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) });
 }

@@ -18,6 +18,9 @@ static const char data_file_missing[] = ".missing";
 static const char data_file_empty[] = ".empty";
 static const char data_file_image[] = ".image";
 
+/* Written by fleetd, empty: the unit has Backup=. */
+static const char data_file_backup[] = ".backup";
+
 /* What the cluster knows of a unit's data; as in its assignment. */
 typedef struct DataExpectation {
         uint32_t id; /* 0 = it has no local data */
@@ -38,3 +41,11 @@ int data_expectation_write(const char *directory, const char *service, DataExpec
 /* Read the expectation; its ID is 0 if there is none. Returns 0 or a negative errno. */
 int data_expectation_read(const char *directory, const char *service,
                           DataExpectation *ret_expected);
+
+/* The path of a hold, in `room`. While fleet-transfer has this file for some data, no unit starts on
+ * it; the content says why. It is in the folder "data" of the runtime or of the state directory. */
+const char *data_hold_path(const char *directory, uint32_t id, char room[PATH_MAX]);
+
+/* Have systemd run `fleet-transfer plan`, by a file beside the folder (units/fleet-transfers.path). */
+#define DATA_WAKE_SUFFIX ".due"
+void data_wake_transfers(const char *directory);

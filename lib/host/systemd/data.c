@@ -263,14 +263,35 @@ static int needs_check(const HostSystemd *host, const char *name, const char *te
         return expected.id != 0 || (unit_data_is_local(file) && !requirements->global);
 }
 
+static bool has_backups(const HostSystemd *host, const char *name) {
+        char path[PATH_MAX];
+
+        return host->data &&
+               access(data_file_path(host->data_directory, name, data_file_backup, path), F_OK) ==
+                       0;
+}
+
+/* fleet-transfer reads the option itself, so a false match costs only a run of it. */
+static void plan_backups(const HostSystemd *host, const char *name, const char *text) {
+        const bool is_wanted = text && strstr(text, "Backup=");
+
+        if (!is_wanted && !has_backups(host, name))
+                return;
+        (void)data_file_set(host->data_directory, name, data_file_backup, is_wanted ? "" : NULL);
+        data_wake_transfers(host->data_directory);
+}
+
 int systemd_data_bind(HostSystemd *host, const char *name, const char *text) {
         int r = text && can_be_checked(host, name) ? needs_check(host, name, text) : 0;
 
         if (r < 0)
                 return r;
-        if (r == 0)
+        if (r == 0) {
+                plan_backups(host, name, NULL);
                 return host->data ? drop_in_set(host->link_directory, name, drop_in_name, NULL) : 0;
+        }
         r = systemd_data_follow(host) ?: write_templates(host);
+        plan_backups(host, name, text);
         return r ?: drop_in_set(host->link_directory, name, drop_in_name, drop_in_text);
 }
 
@@ -289,6 +310,8 @@ int systemd_data_expect(Host *base, const char *name, DataExpectation expected) 
                 return r;
 
         (void)data_file_set(host->data_directory, name, data_file_empty, NULL);
+        if (has_backups(host, name))
+                data_wake_transfers(host->data_directory);
         /* As at an upgrade: the unit has started without a check, so take its folders as they are. */
         if (expected.id != 0 && unit &&
             (expected.use == DATA_UNUSED || streq(unit->active, "active")))
@@ -313,6 +336,8 @@ static int adopt_unit(HostSystemd *host, const char *name) {
 int systemd_data_adopt(HostSystemd *host) {
         if (!host->data_directory)
                 return 0;
+        if (state_has(STATE_TRANSFERS))
+                data_wake_transfers(host->data_directory);
         if (access(host->data_directory, F_OK) == 0 && systemd_data_follow(host) < 0)
                 return -ENOMEM;
         FOREACH_IN_MAP (const HostUnit, unit, &host->base.units, node) {

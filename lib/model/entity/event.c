@@ -46,6 +46,7 @@ static const struct {
         [EVENT_VERDICT] = { "verdict", { "name" } },
         [EVENT_BACKUP] = { "backup" },
         [EVENT_GAP] = { "gap" },
+        [EVENT_TRANSFER] = { "transfer", { "name", "machineID" } },
 };
 
 const char *event_kind_to_string(EventKind kind) {

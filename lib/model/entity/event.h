@@ -43,9 +43,10 @@ typedef enum EventKind {
         EVENT_LEADER,    /* `machine` is the leader; if that is NULL, there is none */
         EVENT_RETAINED,  /* eviction pause: `n_machines` missing machines keep their units */
         /* Only in the history: */
-        EVENT_VERDICT, /* the update to `hash` has ended: it is healthy, or `has_failed` */
-        EVENT_BACKUP,  /* an automatic backup has failed on the machine, for the reason in `why` */
-        EVENT_GAP,     /* events may be missing up to `last_ms`, or up to now if it is unset */
+        EVENT_VERDICT,  /* the update to `hash` has ended: it is healthy, or `has_failed` */
+        EVENT_BACKUP,   /* an automatic backup has failed on the machine, for the reason in `why` */
+        EVENT_GAP,      /* events may be missing up to `last_ms`, or up to now if it is unset */
+        EVENT_TRANSFER, /* the backup, restore or move in `change` has ended; `why` if it failed */
         _EVENT_KIND_MAX,
 } EventKind;
 

@@ -20,6 +20,11 @@ const Schema data_copy_schema = { SCHEMA(DataCopy, copy_fields), "a copy of data
                                   LINKS({ "use", .words = &data_use_words }) };
 
 static const Field data_fields[] = {
+        { "backup", MEMBER(DataRecord, backup.calendar) },
+        { "backupDue", MEMBER(DataRecord, backup.due_s) },
+        { "backupFault", MEMBER(DataRecord, backup.fault) },
+        { "backupMade", MEMBER(DataRecord, backup.made_s) },
+        { "backupTried", MEMBER(DataRecord, backup.tried_s) },
         { "destroyed", MEMBER(DataRecord, destroyed) },
         { "dropped", MEMBER(DataRecord, is_dropped) },
         { "forgotten", MEMBER(DataRecord, is_forgotten) },
@@ -32,6 +37,7 @@ static const Field data_fields[] = {
         { "mayReturn", MEMBER(DataRecord, may_return) },
         { "names", MEMBER(DataRecord, names) },
         { "overruled", MEMBER(DataRecord, overruled) },
+        { "switched", MEMBER(DataRecord, is_switched) },
         { "unit", MEMBER(DataRecord, unit) },
         { "use", MEMBER_WORD(DataRecord, use) },
 };
@@ -74,4 +80,16 @@ const DataRecord *data_list_find(const DataList *list, const char *unit) {
         if (list->n_items == 0)
                 return NULL;
         return bsearch(unit, list->items, list->n_items, sizeof(DataRecord), compare_unit);
+}
+
+BackupState data_backup_state(const DataRecord *record, uint64_t now_s) {
+        const DataBackup *backup = &record->backup;
+
+        if (!backup->calendar || record->is_forgotten)
+                return BACKUP_IN_ORDER;
+        if (backup->fault)
+                return BACKUP_FAILED;
+        if (backup->due_s > backup->made_s && now_s > backup->due_s + BACKUP_GRACE_S)
+                return BACKUP_OVERDUE;
+        return BACKUP_IN_ORDER;
 }

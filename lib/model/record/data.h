@@ -34,6 +34,24 @@ typedef struct DataCopy {
 } DataCopy;
 DECLARE_RECORD(DataCopy, data_copy)
 
+/* The backups of the data, as its machine reports them. Times are since the epoch; 0 = none. */
+typedef struct DataBackup {
+        const char *calendar; /* the unit's Backup=; NULL if none is scheduled */
+        uint64_t due_s;       /* of the next one */
+        uint64_t made_s;      /* of the last one */
+        uint64_t tried_s;     /* when the last attempt has ended */
+        const char *fault;    /* why that has failed, or NULL */
+} DataBackup;
+
+/* Whether the scheduled backups of some data need attention. */
+typedef enum BackupState {
+        BACKUP_IN_ORDER,
+        BACKUP_FAILED,
+        BACKUP_OVERDUE, /* none was made, although one was due BACKUP_GRACE_S ago */
+} BackupState;
+
+enum { BACKUP_GRACE_S = 3600 }; /* time for a backup to run */
+
 /* The record. */
 typedef struct DataRecord {
         const char *machine;  /* ID of the machine with the data */
@@ -53,6 +71,10 @@ typedef struct DataRecord {
         bool is_dropped;   /* the unit is a container that mounts no data for now */
         /* MachineID= took the unit here from the last of `left`. It can return while DATA_UNUSED. */
         bool may_return;
+        /* A restore or a move has written `machine`, which overrules the unit's placement. The leader
+ * clears this when that has followed. */
+        bool is_switched;
+        DataBackup backup;
         DataCopy *left; /* owned array, the newest last */
         size_t n_left;
 
@@ -78,3 +100,6 @@ const DataCopy *data_record_way_back(const DataRecord *record);
 
 /* The record of this unit, or NULL. Borrowed. */
 const DataRecord *data_list_find(const DataList *list, const char *unit);
+
+/* The state of the backups at this time. It means nothing if the unit no longer exists. */
+BackupState data_backup_state(const DataRecord *record, uint64_t now_s);

@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
 /* Limits. */
@@ -98,3 +99,36 @@ typedef struct ProgressRecord {
         bool is_partial;    /* of a preview: more moves may follow those listed */
 } ProgressRecord;
 DECLARE_RECORD(ProgressRecord, progress_record)
+
+/* The stage of a reboot. The API infers DOWN, and usually BACK, from the machine's record.
+ *
+ *          daemon          API
+ *   ASKED --------> READY -----> DUE ....> DOWN ....> BACK
+ *     |                           |
+ *     +-------> REFUSED <---------+ daemon
+ */
+typedef enum RebootStage {
+        REBOOT_NONE,    /* no reboot was requested */
+        REBOOT_ASKED,   /* the daemon must report whether it can reboot */
+        REBOOT_READY,   /* the daemon can reboot */
+        REBOOT_REFUSED, /* the daemon cannot reboot, for the reason in `why` */
+        REBOOT_DUE,     /* the daemon must reboot now */
+        REBOOT_DOWN,    /* the machine is not in the cluster, or is leaving it */
+        REBOOT_BACK,    /* it has rejoined with a new boot ID */
+        _REBOOT_STAGE_MAX,
+} RebootStage;
+
+/* reboot/<machine>: a request to end one particular boot of a machine. The API returns and accepts the
+ * same JSON. Strings may be NULL. */
+typedef struct RebootRecord {
+        RebootStage stage;
+        const char *boot_id;  /* the boot to end */
+        const char *hostname; /* identifies the machine to users while it is down */
+        const char *by;       /* who asked */
+        const char *why;
+        uint64_t asked_s; /* when it was requested, since the epoch; for display only */
+        StrList units;    /* from DUE on: the units that were still active on the machine */
+        bool is_needed;   /* from READY on: its operating system says that it needs a reboot */
+        bool has_store;   /* from READY on: it has the built-in store */
+} RebootRecord;
+DECLARE_RECORD(RebootRecord, reboot_record)

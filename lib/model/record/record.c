@@ -562,6 +562,8 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
                              &started_record_schema },
         [RECORD_STATE] = { "state/", RECORD_HAS_MACHINE, unit_name_is_valid, &state_record_schema },
         [RECORD_TOKEN] = { "token/", 0, token_id_is_valid, &token_record_schema },
+        [RECORD_TRANSFER] = { "transfer/", RECORD_IS_LOCAL, transfer_id_is_valid,
+                              &transfer_record_schema },
         [RECORD_TRIES] = { "tries/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                            &tries_record_schema },
         [RECORD_UNIT] = { "unit/", 0, unit_name_is_valid, &unit_record_schema },

@@ -22,6 +22,7 @@
 #include "lib/model/record/operation.h"
 #include "lib/model/record/release.h"
 #include "lib/model/record/secret.h"
+#include "lib/model/record/transfer.h"
 #include "lib/model/record/unit.h"
 #include "lib/model/record/update.h"
 #include "lib/model/record/versions.h"
@@ -206,7 +207,7 @@ typedef struct DoctorRecord {
         const char *machine; /* ID of the machine that asks */
         bool wants_memory;   /* reports must include memory usage */
         /* If set, this is not a doctor run: it only makes the machine with this ID read
-         * reboot/<machine>. Stored as "rings". */
+         * reboot/<machine> and the transfers. Stored as "rings". */
         const char *notify;
         bool is_quick;      /* a quick doctor run: only the leader, named in `notify`, answers */
         uint32_t spread_ms; /* each daemon answers after a random delay of up to this */
@@ -277,39 +278,6 @@ typedef struct EvictRecord {
 } EvictRecord;
 DECLARE_RECORD(EvictRecord, evict_record)
 
-/* The stage of a reboot. The API infers DOWN, and usually BACK, from the machine's record.
- *
- *          daemon          API
- *   ASKED --------> READY -----> DUE ....> DOWN ....> BACK
- *     |                           |
- *     +-------> REFUSED <---------+ daemon
- */
-typedef enum RebootStage {
-        REBOOT_NONE,    /* no reboot was requested */
-        REBOOT_ASKED,   /* the daemon must report whether it can reboot */
-        REBOOT_READY,   /* the daemon can reboot */
-        REBOOT_REFUSED, /* the daemon cannot reboot, for the reason in `why` */
-        REBOOT_DUE,     /* the daemon must reboot now */
-        REBOOT_DOWN,    /* the machine is not in the cluster, or is leaving it */
-        REBOOT_BACK,    /* it has rejoined with a new boot ID */
-        _REBOOT_STAGE_MAX,
-} RebootStage;
-
-/* reboot/<machine>: a request to end one particular boot of a machine. The API returns and accepts the
- * same JSON. Strings may be NULL. */
-typedef struct RebootRecord {
-        RebootStage stage;
-        const char *boot_id;  /* the boot to end */
-        const char *hostname; /* identifies the machine to users while it is down */
-        const char *by;       /* who asked */
-        const char *why;
-        uint64_t asked_s; /* when it was requested, since the epoch; for display only */
-        StrList units;    /* from DUE on: the units that were still active on the machine */
-        bool is_needed;   /* from READY on: its operating system says that it needs a reboot */
-        bool has_store;   /* from READY on: it has the built-in store */
-} RebootRecord;
-DECLARE_RECORD(RebootRecord, reboot_record)
-
 /* closed: the store's records are being migrated to or from another store. While this record exists, no
  * machine joins the cluster and nothing persistent is written. Written and removed by the migration
  * tool. */
@@ -373,6 +341,7 @@ typedef enum RecordKind {
         RECORD_STARTED,   /* started/<unit> */
         RECORD_STATE,     /* state/<machine>/<unit> */
         RECORD_TOKEN,     /* token/<id> */
+        RECORD_TRANSFER,  /* transfer/<id> */
         RECORD_TRIES,     /* tries/<unit> */
         RECORD_UNIT,      /* unit/<name> */
         RECORD_UPDATE,    /* update/<number> */
@@ -473,6 +442,7 @@ typedef struct Record {
                 SecretRecord secret;
                 CurrentRecord current;
                 TokenRecord token;
+                TransferRecord transfer;
                 KeyRecord public_key;
                 HistoryHeadRecord head;
                 HistoryIndexRecord index;

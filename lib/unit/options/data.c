@@ -7,6 +7,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
+#include "lib/unit/options/backup.h"
 #include "lib/unit/quadlet.h"
 
 #define VOLUME_PREFIX "volume:"
@@ -110,7 +111,8 @@ bool unit_data_is_waived(const UnitFile *file) {
 
 bool unit_data_is_declared(const UnitFile *file) {
         return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "local") ||
-               (unit_file_get_last(file, "X-Fleet", "DataPath") && !unit_data_is_waived(file));
+               ((unit_file_get_last(file, "X-Fleet", "DataPath") || backup_calendar(file)) &&
+                !unit_data_is_waived(file));
 }
 
 bool unit_data_is_local(const UnitFile *file) {
@@ -339,6 +341,23 @@ bool unit_data_has(const StrList *names, const char *name) {
                 if (streq_optional(below_state(names->items[i]), state))
                         return true;
         return strlist_has(names, name);
+}
+
+static bool is_inside(const char *name, const char *outer) {
+        if (below_state(name) && below_state(outer)) {
+                name = below_state(name);
+                outer = below_state(outer);
+        }
+        return begins_with(name, outer) && name[strlen(outer)] == '/';
+}
+
+bool unit_data_shares_files(const StrList *a, const StrList *b) {
+        for (size_t i = 0; i < a->n_items; i++)
+                for (size_t k = 0; k < b->n_items; k++)
+                        if (is_inside(a->items[i], b->items[k]) ||
+                            is_inside(b->items[k], a->items[i]))
+                                return true;
+        return unit_data_overlaps(a, b);
 }
 
 size_t unit_data_count_common(const StrList *names, const StrList *others) {

@@ -45,6 +45,9 @@ static inline bool unit_data_overlaps(const StrList *a, const StrList *b) {
         return unit_data_count_common(a, b) > 0;
 }
 
+/* Like unit_data_overlaps(), but also if a folder of one list is inside a folder of the other. */
+bool unit_data_shares_files(const StrList *a, const StrList *b);
+
 /* Can the unit `name` be the unit `former` under another name? Different instances cannot: they are
  * replicas, each with its own data. */
 bool unit_data_may_be_renamed(const char *former, const char *name);
@@ -54,7 +57,7 @@ bool unit_data_may_be_renamed(const char *former, const char *name);
  * a reboot, or mounts anything by PodmanArgs=. */
 bool unit_data_is_local(const UnitFile *file);
 
-/* Does [X-Fleet] itself make the data local, by Data=local or DataPath=? */
+/* Does [X-Fleet] itself make the data local, by Data=local, DataPath= or Backup=? */
 bool unit_data_is_declared(const UnitFile *file);
 
 /* Does the file have Data=shared or Data=disposable? */

@@ -26,6 +26,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
+#include "lib/unit/options/backup.h"
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
@@ -198,6 +199,9 @@ static const Key keys[] = {
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
         { "DataPath", 0, .check = unit_data_check_paths },
+        { "Backup", KEY_SINGLE | KEY_STAYS, .check = backup_check },
+        { "BackupCommand", KEY_SINGLE | KEY_STAYS, .check = backup_check },
+        { "BackupKeep", KEY_SINGLE | KEY_STAYS, .check = backup_check },
         /* Read by lib/unit/options/health-check.c. */
         { "HealthCheck", KEY_SINGLE | KEY_STAYS, .check = check_health },
         { "HealthCheckInterval", .flags = KEY_SINGLE | KEY_STAYS },

@@ -316,6 +316,7 @@ static int give_container(Client *client, const StrList *names, Unit *ret_units,
 /* The set shop has web, and a release that was interrupted. */
 static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
         const char *const bodies[][2] = {
+                { "data", "{}" },
                 { "services", "{'services':[{'name':'a.service'},{'name':'b.service'},"
                               "{'name':'data.volume','set':'shop'},{'name':'log.service'},"
                               "{'name':'spare.volume','set':'shop'},"

@@ -26,6 +26,10 @@ test('fleetd quadlet',
   executable('test-fleetd-quadlet', 'test-quadlet.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 
+test('fleetd transfer',
+  executable('test-transfer', 'test-transfer.c', dependencies: [unit_test, jansson], link_with: [transfer_parts, unit, base]),
+  suite: ['unit', 'slow'], env: ['CK_FORK=no'])
+
 test('fleetd health',
   executable('test-health', 'test-health.c', dependencies: unit_test, link_with: [health_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])

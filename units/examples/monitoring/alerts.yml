@@ -24,6 +24,14 @@ groups:
           summary: 'systemd starts {{ $labels.unit }} again and again on {{ $labels.instance }}'
           description: 'fleetctl journal {{ $labels.unit }} says why.'
 
+      - alert: FleetDataBackupsMissing
+        expr: fleet_engine_data_backups_failed + fleet_engine_data_backups_overdue > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'the backups of {{ $value }} units have failed or are overdue'
+          description: 'fleetctl doctor names them, with the reasons.'
+
       - alert: FleetUnitsUnplaced
         expr: fleet_engine_unplaced_units > 0 and fleet_engine_leading == 1
         for: 5m

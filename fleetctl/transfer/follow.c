@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <inttypes.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/api.h"
+#include "fleetctl/client/deadline.h"
+#include "fleetctl/print/progress.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/transfer/request.h"
+#include "lib/base/env.h"
+
+enum {
+        MB = 1000 * 1000,
+        POLL_MS = 200,
+        REMIND_MS = 3000,
+        TAKE_MS = 30 * 1000, /* for a machine to take the request */
+        PATIENCE_MS = 60 *
+                      1000,  /* for the store, and for a target that is stuck after the switch */
+        LINE_MS = 10 * 1000, /* between lines of progress, without a terminal */
+        START_MS = 600 * 1000,
+        FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
+};
+
+typedef struct Follower {
+        Request *request;
+        char id[TRANSFER_ID_BYTES];
+        Progress progress;
+        Deadline take, remind, line, stuck;
+        bool has_told_stop;
+} Follower;
+
+static int call_patiently(Client *client, ClientCall call, Diag *diag) {
+        const Deadline deadline = deadline_begin(PATIENCE_MS);
+        int r;
+
+        do {
+                ClientCall attempt = call;
+
+                r = client_call(client, &attempt, diag);
+        } while (deadline_retries(&deadline, r));
+        return r;
+}
+
+static int send_request(Follower *follower, Diag *diag) {
+        const Request *request = follower->request;
+
+        follower->remind = deadline_begin(REMIND_MS);
+        return call_patiently(request->client,
+                              (ClientCall){ "PUT", "transfers", follower->id,
+                                            .feature = FEATURE_TRANSFERS,
+                                            .sends = { &transfer_record_schema, &request->asked } },
+                              diag);
+}
+
+static void show(Follower *follower, const TransferRecord *now) {
+        char text[64];
+
+        if (now->stage >= TRANSFER_COPIED) {
+                progress_clear(&follower->progress);
+                if (now->source && now->stage != TRANSFER_FAILED && !follower->has_told_stop)
+                        text_print_line(stdout,
+                                        "Copied %" PRIu64 " MB; stopping %s to copy the rest",
+                                        (now->total_bytes + MB - 1) / MB, follower->request->unit);
+                follower->has_told_stop = true;
+                return;
+        }
+        if (now->done_bytes == 0)
+                return;
+        (void)snprintf(text, sizeof(text), "Copied %" PRIu64 " of %" PRIu64 " MB",
+                       now->done_bytes / MB, (now->total_bytes + MB - 1) / MB);
+        if (follower->progress.is_terminal)
+                progress_show_text(&follower->progress, text);
+        else if (deadline_has_passed(&follower->line)) {
+                text_print_line(stderr, "%s", text);
+                follower->line = deadline_begin(LINE_MS);
+        }
+}
+
+/* Returns 0 if it is too late for that. */
+static int give_up(const Follower *follower, const char *why, Diag *diag) {
+        ClientCall call = { "DELETE", "transfers", follower->id };
+
+        if (client_call(follower->request->client, &call, &(Diag){ 0 }) < 0)
+                return 0;
+        return diag_set(diag, -EHOSTDOWN, "%s", why);
+}
+
+/* Returns 0 to go on waiting. */
+static int judge(Follower *follower, const TransferRecord *now, Diag *diag) {
+        const bool is_taken = now->stage > TRANSFER_ASKED && (!now->source || now->source_key);
+        const MachineName name = request_machine_name(
+                follower->request,
+                is_taken || now->stage == TRANSFER_ASKED ? now->machine : now->source);
+        _cleanup_(freep) char *why = NULL;
+
+        if (now->stage == TRANSFER_FAILED || (now->stage == TRANSFER_DONE && now->why))
+                return diag_set(diag, -EREMOTEIO, "%s", now->why ?: "it has failed");
+        if (now->stage == TRANSFER_SWITCHED && (now->lacks_machine || now->why)) {
+                if (!deadline_has_passed(&follower->stuck))
+                        return 0;
+                return diag_set(
+                        diag, -EINPROGRESS,
+                        "the data is on machine %s now, and the unit starts there by itself once this is over: %s",
+                        name.text, now->why ?: "the machine is not in the cluster");
+        }
+        follower->stuck = deadline_begin(PATIENCE_MS);
+        if (now->stage >= TRANSFER_SWITCHED)
+                return 0;
+        if (now->lacks_machine)
+                return give_up(
+                        follower,
+                        "a machine that takes part has left the cluster; the data is as it was",
+                        diag);
+        if (is_taken)
+                return 0;
+        if (!deadline_has_passed(&follower->take))
+                return deadline_has_passed(&follower->remind) ? send_request(follower, diag) : 0;
+        why = xformat(
+                "machine %s does not take the request; see there: systemctl status 'fleet-transfer*'",
+                name.text);
+        return give_up(follower, why, diag);
+}
+
+int request_run(Request *request, TransferVerb verb, Diag *diag) {
+        Follower follower = { request, .progress = progress_begin("copied", 1),
+                              .line = deadline_begin(LINE_MS),
+                              .stuck = deadline_begin(PATIENCE_MS) };
+        TransferRecord *now = &request->outcome;
+        int r;
+
+        transfer_record_done(now);
+        transfer_id_make(follower.id);
+        request->asked.verb = verb;
+        r = send_request(&follower, diag);
+        follower.take = deadline_begin(TAKE_MS);
+        while (r == 0 && now->stage != TRANSFER_DONE) {
+                (void)fflush(stdout);
+                sleep_ms(POLL_MS);
+                transfer_record_done(now);
+                r = call_patiently(request->client,
+                                   (ClientCall){ "GET", "transfers", follower.id,
+                                                 .reads = { &transfer_record_schema, now } },
+                                   diag);
+                if (r != 0) {
+                        (void)diag_wrap(diag, r,
+                                        "its outcome is unknown (see later: fleetctl data list)");
+                        break;
+                }
+                show(&follower, now);
+                r = judge(&follower, now, diag);
+        }
+        progress_clear(&follower.progress);
+        for (size_t i = 0; i < now->notes.n_items; i++)
+                text_print_line(verb == TRANSFER_SNAPSHOTS ? stderr : stdout, "%s",
+                                now->notes.items[i]);
+        return r;
+}
+
+/* Returns 0 if the unit is as it should be, -EAGAIN, or -EIO if it has failed. */
+static int check_unit(const Request *request, const char *name, Diag *diag) {
+        const Unit *unit = snapshot_unit(&request->cluster, name);
+        const UnitState *state = states_find(&request->cluster.states, name,
+                                             request->asked.machine);
+        const bool is_job = unit && unit->options && unit_runs_once(unit->options);
+        HealthVerdict verdict;
+        bool is_down;
+
+        if (!unit || unit_desired(unit) != JOB_STATE_LAUNCHED)
+                return 0;
+        if (!state)
+                return diag_set(diag, -EAGAIN, "%s", unit->why ?: "its machine has not loaded it");
+        verdict = unit_state_health(state, EXPECT_START);
+        if (health_is_up(verdict.health) || is_job)
+                return 0;
+        /* The list gives the reason of a wait, as for an image, like that of a failure. */
+        is_down = streq_optional(state->active, "failed") ||
+                  streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED;
+        return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
+}
+
+static int await_unit(Request *request, const char *name, Diag *diag) {
+        const Deadline deadline = deadline_begin(START_MS);
+        Deadline line = deadline_begin(LINE_MS);
+        unsigned n_failures = 0;
+
+        for (;;) {
+                int r;
+
+                sleep_ms(POLL_MS);
+                snapshot_done(&request->cluster);
+                r = snapshot_read(request->client, &(StrList){ (char *[]){ (char *)name }, 1 },
+                                  &request->cluster, diag);
+                r = r ?: check_unit(request, name, diag);
+                n_failures += r != -EAGAIN;
+                if (r == 0 || n_failures > FAILING_MS / POLL_MS || deadline_has_passed(&deadline))
+                        return r;
+                if (deadline_has_passed(&line)) {
+                        text_print_line(stderr, "Waiting for %s: %s", name, diag->message);
+                        line = deadline_begin(LINE_MS);
+                }
+        }
+}
+
+int request_await_units(Request *request, Diag *diag) {
+        for (size_t i = 0; i < request->group.n_items; i++) {
+                const char *name = request->group.items[i];
+                const int r = await_unit(request, name, diag);
+
+                if (r < 0)
+                        return diag_wrap(
+                                diag, r,
+                                "the data is in place on machine %s, but %s does not run (see: fleetctl why %s)",
+                                request_machine_name(request, request->asked.machine).text, name,
+                                name);
+        }
+        return 0;
+}

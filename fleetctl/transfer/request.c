@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/transfer/request.h"
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/data.h"
+#include "fleetctl/client/machines.h"
+#include "fleetctl/predict/transfer.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/quadlet.h"
+
+enum { ID_MIN_DIGITS = 4 };
+
+void request_done(Request *request) {
+        snapshot_done(&request->cluster);
+        page_done(&request->machines);
+        data_list_done(&request->data);
+        free(request->unit);
+        strlist_done(&request->group);
+        request->asked.machine = request->asked.source = NULL;
+        transfer_record_done(&request->asked);
+        transfer_record_done(&request->outcome);
+}
+
+static void add_part(Request *request, const DataRecord *data) {
+        must(transfer_add_part(&request->asked,
+                               &(TransferPart){ data->unit, data->names, data->id }));
+}
+
+int request_begin(Request *request, Client *client, const char *word, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(freep) char *name = NULL;
+        const Unit *unit;
+        int r = client_list_data(client, &request->data, diag);
+
+        request->client = client;
+        must(unit_name_mangle(word, &name));
+        r = r ?: unit_name_check(name, diag);
+        r = r ?: snapshot_read(client, NULL, &request->cluster, diag);
+        r = r ?: machines_read_all(client, &request->machines, diag);
+        if (r != 0)
+                return r;
+
+        unit = snapshot_unit_meant(&request->cluster, name);
+        request->unit = xstrdup(unit ? unit->name : name);
+        request->home = data_list_find(&request->data, request->unit);
+        xstrlist_add(&request->group, request->unit);
+        if (unit && unit->options)
+                must(unit_data_list(unit->options, unit->name, &names));
+        add_part(request, request->home ?: &(DataRecord){ .unit = request->unit, .names = names });
+        return 0;
+}
+
+static const Machine *find_machine(const Request *request, const char *id) {
+        FOREACH_IN_ARRAY (const Machine, machine, request->machines.machines,
+                          request->machines.n_machines)
+                if (streq_optional(machine->id, id) && machine->missing_since_s == 0)
+                        return machine;
+        return NULL;
+}
+
+bool request_has_machine(const Request *request, const char *id) {
+        return find_machine(request, id);
+}
+
+MachineName request_machine_name(const Request *request, const char *id) {
+        const Machine *machine = find_machine(request, id);
+
+        if (!machine && request->home && streq(request->home->machine, id))
+                return machine_name(id, request->home->hostname, false);
+        return machine_name(id, machine ? machine_hostname(machine) : NULL, false);
+}
+
+int request_name_machine(Request *request, const char *to, Diag *diag) {
+        const Machine *machine;
+        const int r = machines_find_one(&request->machines, to, ID_MIN_DIGITS, &machine, diag);
+
+        if (r == 0)
+                request->asked.machine = machine->id;
+        return r;
+}
+
+/* Choosing a machine */
+
+typedef struct Candidate {
+        const Machine *machine;
+        size_t n_units;
+} Candidate;
+
+static int compare_candidates(const void *a, const void *b) {
+        const Candidate *x = a, *y = b;
+
+        if (x->n_units != y->n_units)
+                return x->n_units < y->n_units ? -1 : 1;
+        return strcmp(x->machine->id, y->machine->id);
+}
+
+static bool takes_units(const Machine *machine) {
+        return machine && machine->missing_since_s == 0 && !machine->is_drained &&
+               !machine->is_leaving && !machine->unhealthy;
+}
+
+static int check_machine(const Request *request, const ClusterLists *lists, Diag *diag) {
+        const MachineName name = request_machine_name(request, request->asked.machine);
+        int r;
+
+        if (!takes_units(find_machine(request, request->asked.machine)))
+                return diag_set(diag, -ENOSPC, "machine %s takes no units; see: fleetctl why %s",
+                                name.text, name.text);
+        r = predict_transfer(lists, &request->group, &request->asked, diag);
+        return r == -ENOSPC ? diag_wrap(diag, r, "machine %s does not fit", name.text) : r;
+}
+
+static int choose_machine(Request *request, const ClusterLists *lists, Diag *diag) {
+        _cleanup_(freep) Candidate *candidates = xcalloc(request->machines.n_machines + 1,
+                                                         sizeof(Candidate));
+        int r = diag_set(diag, -ENOSPC, "no other machine takes units");
+        size_t n = 0;
+
+        FOREACH_IN_ARRAY (const Machine, machine, request->machines.machines,
+                          request->machines.n_machines) {
+                if (!takes_units(machine) || streq_optional(machine->id, request->asked.source))
+                        continue;
+                FOREACH_IN_ARRAY (const Unit, unit, lists->units->units, lists->units->n_units)
+                        candidates[n].n_units += streq_optional(unit->machine_id, machine->id);
+                candidates[n++].machine = machine;
+        }
+        qsort(candidates, n, sizeof(Candidate), compare_candidates);
+        for (size_t i = 0; r < 0 && i < n; i++) {
+                request->asked.machine = candidates[i].machine->id;
+                r = check_machine(request, lists, diag);
+        }
+        if (r == 0)
+                *diag = (Diag){ 0 };
+        return r == -ENOSPC && n > 1 ? diag_wrap(diag, r, "no machine fits. For example") : r;
+}
+
+int request_relocate(Request *request, Diag *diag) {
+        const ClusterLists lists = { &request->cluster.units, &request->cluster.states,
+                                     &request->machines, &request->data };
+
+        strlist_done(&request->group);
+        predict_group(&lists, request->unit, &request->group);
+        for (size_t i = 1; request->home && i < request->group.n_items; i++) {
+                const DataRecord *data = data_list_find(&request->data, request->group.items[i]);
+
+                if (data && !data->is_forgotten && !data->is_dropped &&
+                    streq(data->machine, request->home->machine))
+                        add_part(request, data);
+        }
+        if (request->asked.n_parts > TRANSFER_PARTS_MAX)
+                return diag_set(diag, -E2BIG, "more than %d units with data belong together",
+                                TRANSFER_PARTS_MAX);
+        if (request->asked.machine)
+                return check_machine(request, &lists, diag);
+        return choose_machine(request, &lists, diag);
+}

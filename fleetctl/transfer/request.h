@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* One request for a transfer, from its making to its end. Errors are as in transfer.h. */
+
+#include "fleetctl/rollout/snapshot.h"
+#include "lib/model/machine-name.h"
+#include "lib/model/record/transfer.h"
+
+/* The request, and what it was made from. */
+typedef struct Request {
+        Client *client; /* borrowed */
+        Snapshot cluster;
+        Page machines;
+        DataList data;
+        char *unit;             /* the one that the user has named */
+        const DataRecord *home; /* in `data`: that unit's, or NULL */
+        StrList group;          /* that unit, and those that go with it to another machine */
+        TransferRecord asked;   /* it owns only its parts */
+        TransferRecord outcome; /* set by request_run() */
+} Request;
+
+/* request.c */
+
+/* Read the cluster, and make the unit the only part. Call request_done() in any case. */
+int request_begin(Request *request, Client *client, const char *word, Diag *diag);
+void request_done(Request *request);
+
+/* Is the machine in the cluster? */
+bool request_has_machine(const Request *request, const char *id);
+
+/* What messages call a machine. */
+MachineName request_machine_name(const Request *request, const char *id);
+
+/* Set the machine to that which `to` names. */
+int request_name_machine(Request *request, const char *to, Diag *diag);
+
+/* The data is to change its machine. Add the group's parts. Then check the request's machine, or if it
+ * has none, choose the one with the fewest units on which the group fits. */
+int request_relocate(Request *request, Diag *diag);
+
+/* follow.c */
+
+/* Send the request with this verb, show its progress, and wait for its end. */
+int request_run(Request *request, TransferVerb verb, Diag *diag);
+
+/* Wait until the group's launched units run on the request's machine. */
+int request_await_units(Request *request, Diag *diag);

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/transfer/transfer.h"
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/data.h"
+#include "fleetctl/print/table.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/transfer/request.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/unit/options/data.h"
+
+enum { SNAPSHOT_SHORT = 8 };
+
+static bool has_data(const DataRecord *data) {
+        return data && data->has_unit && !data->is_forgotten && !data->is_dropped;
+}
+
+static int check_local(const Request *request, Diag *diag) {
+        const Unit *unit = snapshot_unit(&request->cluster, request->unit);
+
+        if (!unit || !unit->options)
+                return diag_set(diag, -ENOENT, "the cluster has no unit %s; apply it first",
+                                request->unit);
+        if (has_data(request->home) ||
+            (unit_data_is_local(unit->options) && !unit_name_is_template(unit->name) &&
+             !unit_file_is_true(unit->options, "X-Fleet", "Global")))
+                return 0;
+        return diag_set(
+                diag, -ENODATA,
+                "%s has no local data; see 'fleetctl data list', and Data= in fleet.unit(5)",
+                request->unit);
+}
+
+static int check_readable(const Request *request, Diag *diag) {
+        const int r = check_local(request, diag);
+
+        if (r < 0)
+                return r;
+        if (!has_data(request->home))
+                return diag_set(diag, -ENODATA, "%s has no data yet", request->unit);
+        if (!request_has_machine(request, request->home->machine))
+                return diag_set(
+                        diag, -EHOSTDOWN,
+                        "the data of %s is on machine %s, which is not in the cluster; if that is lost for good, run: fleetctl data restore %s",
+                        request->unit, request_machine_name(request, request->home->machine).text,
+                        request->unit);
+        return 0;
+}
+
+/* Leaves the request without a machine if none is named, and the unit's own is gone. */
+static int prefer_home(Request *request, const char *to, Diag *diag) {
+        if (to)
+                return request_name_machine(request, to, diag);
+        if (request->home && request_has_machine(request, request->home->machine))
+                request->asked.machine = request->home->machine;
+        return 0;
+}
+
+/* --- backup --- */
+
+int transfer_backup(const Cli *cli, const char *unit, Diag *diag) {
+        _cleanup_(request_done) Request request = { 0 };
+        int r = request_begin(&request, cli->client, unit, diag);
+
+        r = r ?: check_readable(&request, diag);
+        r = r ?: prefer_home(&request, NULL, diag);
+        r = r ?: request_run(&request, TRANSFER_BACKUP, diag);
+        if (request.outcome.n_snapshots > 0)
+                text_print_line(stdout, "Backed up %s as snapshot %.*s", request.unit,
+                                SNAPSHOT_SHORT, request.outcome.snapshots[0].id);
+        return r;
+}
+
+/* --- snapshots --- */
+
+static void append_id(Cell *cell, const void *row) {
+        _cleanup_(freep) char *id = xstrndup(((const DataSnapshot *)row)->id, SNAPSHOT_SHORT);
+
+        cell_append(cell, id);
+}
+
+static void append_content(Cell *cell, const void *row) {
+        cell_append(cell, ((const DataSnapshot *)row)->is_dump ? "dump" : "files");
+}
+
+static void print_snapshots(const TransferRecord *listing, bool with_header) {
+        static const Column columns[] = {
+                { "snapshot", append_id },
+                { "time", COLUMN_OF(cell_of_time, uint64_t, DataSnapshot, at_s) },
+                { "unit", COLUMN_TEXT(DataSnapshot, unit) },
+                { "machine", COLUMN_TEXT(DataSnapshot, hostname) },
+                { "origin", COLUMN_TEXT(DataSnapshot, origin) },
+                { "content", append_content },
+        };
+
+        table_print_fixed(
+                columns, ELEMENTSOF(columns),
+                (TableRows){ NULL, listing->snapshots, listing->n_snapshots, sizeof(DataSnapshot) },
+                with_header);
+}
+
+int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *diag) {
+        _cleanup_(request_done) Request request = { 0 };
+        int r = request_begin(&request, cli->client, unit, diag) ?: prefer_home(&request, to, diag);
+
+        /* The machine that a restore would take is the most likely to have restic. Any will do. */
+        if (r == 0 && !request.asked.machine)
+                r = request_relocate(&request, diag);
+        if (request.asked.machine)
+                r = request_run(&request, TRANSFER_SNAPSHOTS, diag);
+        if (r == 0 && cli->options.is_json)
+                json_print(&transfer_snapshots_schema, &request.outcome);
+        else if (r == 0)
+                print_snapshots(&request.outcome, !cli->options.no_legend);
+        return r;
+}
+
+/* --- restore --- */
+
+static bool is_named(const DataSnapshot *snapshot, const StrList *words) {
+        for (size_t i = 0; i < words->n_items; i++)
+                if (begins_with(snapshot->id, words->items[i]))
+                        return true;
+        return false;
+}
+
+static int check_named(const Request *request, const StrList *words, Diag *diag) {
+        for (size_t i = 0; i < words->n_items; i++) {
+                bool is_known = false;
+
+                FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
+                                  request->outcome.n_snapshots)
+                        is_known |= *words->items[i] && begins_with(snapshot->id, words->items[i]);
+                if (!is_known)
+                        return diag_set(diag, -ENOENT,
+                                        "%s has no snapshot %s; see: fleetctl data snapshots %s",
+                                        request->unit, words->items[i], request->unit);
+        }
+        return 0;
+}
+
+/* Leaves the part without a snapshot if it has none. */
+static int choose_snapshot(const Request *request, TransferPart *part, const StrList *words,
+                           Diag *diag) {
+        const DataSnapshot *named = NULL, *latest = NULL, *chosen;
+        bool is_mixed = false;
+        char date[DATE_BYTES];
+
+        FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
+                          request->outcome.n_snapshots) {
+                if (!streq(snapshot->unit, part->unit))
+                        continue;
+                if (named && is_named(snapshot, words))
+                        return diag_set(diag, -ENOTUNIQ, "that names several snapshots of %s",
+                                        part->unit);
+                if (is_named(snapshot, words))
+                        named = snapshot;
+                is_mixed |= latest && !streq(latest->origin, snapshot->origin);
+                latest = snapshot;
+        }
+        if (!named && is_mixed) {
+                print_snapshots(&request->outcome, true);
+                return diag_set(
+                        diag, -ENOTUNIQ,
+                        "the snapshots of %s stem from different data, as after an empty start (see ORIGIN); add the one that you want to the command",
+                        part->unit);
+        }
+        chosen = named ?: latest;
+        if (!chosen)
+                return 0;
+        if (chosen->is_dump)
+                return diag_set(
+                        diag, -EINVAL,
+                        "the snapshot is a dump of %s, which only the service can load; get it with: restic dump %.*s dump",
+                        part->unit, SNAPSHOT_SHORT, chosen->id);
+        part->snapshot = xstrdup(chosen->id);
+        text_print_line(stdout, "Restoring %s on machine %s from snapshot %.*s of %s", part->unit,
+                        request_machine_name(request, request->asked.machine).text, SNAPSHOT_SHORT,
+                        chosen->id, date_format(chosen->at_s, date));
+        return 0;
+}
+
+/* A unit that only shares the data of another needs no backup of its own. */
+static int borrow_snapshot(const TransferRecord *asked, TransferPart *part, Diag *diag) {
+        FOREACH_IN_ARRAY (const TransferPart, other, asked->parts, asked->n_parts)
+                if (!part->snapshot && other->snapshot &&
+                    unit_data_count_common(&part->names, &other->names) == part->names.n_items)
+                        part->snapshot = xstrdup(other->snapshot);
+        if (part->snapshot)
+                return 0;
+        return diag_set(
+                diag, -ENOENT,
+                "the repository has no snapshot of %s; to let it begin empty, run: fleetctl data forget %s",
+                part->unit, part->unit);
+}
+
+int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *to,
+                     Diag *diag) {
+        _cleanup_(request_done) Request request = { 0 };
+        const TransferRecord *asked = &request.asked;
+        int r = request_begin(&request, cli->client, unit, diag);
+
+        r = r ?: check_local(&request, diag);
+        r = r ?: prefer_home(&request, to, diag);
+        if (r == 0 && !(request.home && streq_optional(request.home->machine, asked->machine)))
+                r = request_relocate(&request, diag);
+        r = r ?: request_run(&request, TRANSFER_SNAPSHOTS, diag);
+        r = r ?: check_named(&request, snapshots, diag);
+        for (size_t i = 0; r == 0 && i < asked->n_parts; i++)
+                r = choose_snapshot(&request, &asked->parts[i], snapshots, diag);
+        for (size_t i = 0; r == 0 && i < asked->n_parts; i++)
+                r = borrow_snapshot(asked, &asked->parts[i], diag);
+        r = r ?: request_run(&request, TRANSFER_RESTORE, diag);
+        r = r ?: request_await_units(&request, diag);
+        if (r == 0)
+                text_print_line(stdout, "Restored %s on machine %s", request.unit,
+                                request_machine_name(&request, asked->machine).text);
+        return r;
+}
+
+/* --- move --- */
+
+static int move(Request *request, Diag *diag) {
+        const MachineName from = request_machine_name(request, request->home->machine);
+        _cleanup_(freep) char *units = NULL;
+        MachineName to;
+        int r;
+
+        if (streq_optional(request->asked.machine, request->home->machine)) {
+                text_print_line(stdout, "%s is already on machine %s", request->unit, from.text);
+                return request_await_units(request, diag);
+        }
+        request->asked.source = request->home->machine;
+        r = request_relocate(request, diag);
+        if (r < 0)
+                return r;
+
+        to = request_machine_name(request, request->asked.machine);
+        units = must_have(strlist_join(&request->group, ", "));
+        text_print_line(stdout, "Moving %s from machine %s to %s", units, from.text, to.text);
+        r = request_run(request, TRANSFER_MOVE, diag) ?: request_await_units(request, diag);
+        if (r == 0)
+                text_print_line(stdout, "Moved %s to machine %s; a stale copy stays on %s",
+                                request->unit, to.text, from.text);
+        return r;
+}
+
+int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag) {
+        _cleanup_(request_done) Request request = { 0 };
+        int r = request_begin(&request, cli->client, unit, diag) ?: check_readable(&request, diag);
+
+        if (r == 0 && to)
+                r = request_name_machine(&request, to, diag);
+        return r ?: move(&request, diag);
+}
+
+int transfer_move_all(const Cli *cli, const char *machine, Diag *diag) {
+        _cleanup_(data_list_done) DataList list = { 0 };
+        _cleanup_(strlist_done) StrList tried = { 0 };
+        int result = client_list_data(cli->client, &list, diag);
+
+        FOREACH_IN_ARRAY (const DataRecord, data, list.items, list.n_items) {
+                _cleanup_(request_done) Request request = { 0 };
+                Diag why = { 0 };
+                int r;
+
+                if (!streq(data->machine, machine) || data->is_forgotten ||
+                    strlist_has(&tried, data->unit))
+                        continue;
+                if (!has_data(data)) {
+                        cli_warn("The unused data of %s stays behind; see: fleetctl data list",
+                                 data->unit);
+                        continue;
+                }
+                r = request_begin(&request, cli->client, data->unit, &why)
+                            ?: check_readable(&request, &why);
+                if (r == 0 && streq(request.home->machine, machine))
+                        r = move(&request, &why);
+                for (size_t i = 0; i < request.group.n_items; i++)
+                        xstrlist_add(&tried, request.group.items[i]);
+                if (r < 0) {
+                        (void)cli_fail("Error moving %s: %s", data->unit, diag_cause(&why, r));
+                        result = diag_set(diag, -EBUSY, "not all of its data was moved");
+                }
+        }
+        return result;
+}

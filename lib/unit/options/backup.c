@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/unit/options/backup.h"
+
+#include "lib/base/text.h"
+#include "lib/unit/options/data.h"
+
+enum { KEEP_DIGITS_MAX = 4 };
+
+static const char keep_default[] = "last=3 hourly=6 daily=7 weekly=4 monthly=6";
+static const char keep_periods[] = "last hourly daily weekly monthly yearly";
+
+static const char *value_of(const UnitFile *file, const char *name) {
+        const char *value = unit_file_get_last(file, "X-Fleet", name);
+
+        return value && *value ? value : NULL;
+}
+
+const char *backup_calendar(const UnitFile *file) {
+        return value_of(file, "Backup");
+}
+
+const char *backup_command(const UnitFile *file) {
+        return value_of(file, "BackupCommand");
+}
+
+static bool is_count(const char *text) {
+        return text && *text > '0' && strlen(text) <= KEEP_DIGITS_MAX &&
+               strspn(text, "0123456789") == strlen(text);
+}
+
+int backup_keep_flags(const UnitFile *file, StrList *flags, Diag *diag) {
+        _cleanup_(freep) char *words = strdup(value_of(file, "BackupKeep") ?: keep_default);
+        char *position;
+
+        if (!words)
+                return -ENOMEM;
+        if (streq(words, "all"))
+                return 0;
+        for (char *word = strtok_r(words, " \t", &position); word;
+             word = strtok_r(NULL, " \t", &position)) {
+                const char *period = strsep(&word, "=");
+
+                if (!*period || !text_has_word(keep_periods, period) || !is_count(word))
+                        return diag_set(
+                                diag, -EINVAL,
+                                "BackupKeep= must be 'all', or counts from 1 to 9999 as in 'daily=7 weekly=4', for any of: %s",
+                                keep_periods);
+                if (strlist_addf(flags, "--keep-%s=%s", period, word) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int backup_check(const UnitFile *file, Diag *diag) {
+        _cleanup_(strlist_done) StrList flags = { 0 }, names = { 0 };
+        const int r = backup_keep_flags(file, &flags, diag);
+
+        if (r < 0 || !backup_calendar(file))
+                return r;
+        if (boolean_parse(backup_calendar(file)) >= 0)
+                return diag_set(
+                        diag, -EINVAL,
+                        "Backup= takes a calendar expression, such as 'daily' (systemd.time(7))");
+        if (unit_data_is_waived(file) || unit_file_is_true(file, "X-Fleet", "Global"))
+                return diag_set(
+                        diag, -EINVAL,
+                        "Backup= is for local data: it cannot be used with Global=, Data=shared or Data=disposable");
+        if (unit_data_list(file, NULL, &names) < 0)
+                return -ENOMEM;
+        if (names.n_items == 0)
+                return diag_set(
+                        diag, -EINVAL,
+                        "Backup= finds no data: name it by StateDirectory=, Volume= or DataPath=");
+        return 0;
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A backup: copy the folders, freeze the units, copy what has changed, thaw them. Then restic can take
+ * its time with a copy that is as a power cut would have left the data. */
+
+#include "lib/unit/options/backup.h"
+
+#include <inttypes.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "lib/base/text.h"
+#include "programs/transfer/restic.h"
+
+#define SNAPSHOT_DIRECTORY WORK_DIRECTORY "/snapshot"
+
+/* Marks a folder for as long as it lives. rsync and restic take the mark along, so a folder keeps it
+ * through moves and restores, while one that begins empty gets another. */
+static const char mark_name[] = "trusted.fleet.origin";
+
+/* The mark is derived from the folder, so that it also lasts where it cannot be stored. */
+static uint64_t mark_of(const Job *job, const Place *place) {
+        const FolderIdentity *identity = &place->item.folder.identity;
+        uint64_t mark = text_digest(1, job->identity.machine, strlen(job->identity.machine));
+        char text[17] = "";
+
+        if (getxattr(place_source(place).text, mark_name, text, sizeof(text) - 1) > 0)
+                return strtoull(text, NULL, 16);
+        mark = text_digest(mark, identity, sizeof(*identity));
+        mark = text_digest(mark, &job->record.parts[0].id, sizeof(uint32_t));
+        (void)snprintf(text, sizeof(text), "%016" PRIx64, mark);
+        (void)setxattr(place_source(place).text, mark_name, text, strlen(text), 0);
+        return mark;
+}
+
+/* Single files do not count, since programs replace them with each write. */
+static int find_origin(const Job *job, Path *ret_origin, Diag *diag) {
+        bool has_data = false;
+        uint64_t sum = 0;
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                has_data |= place->is_copied;
+                if (place->is_copied && !place->is_file)
+                        sum += mark_of(job, place);
+        }
+        *ret_origin = path_of("%08" PRIx32,
+                              sum ? (uint32_t)(sum ^ sum >> 32) : job->record.parts[0].id);
+        return has_data ? 0
+                        : diag_set(diag, -ENODATA, "%s has no data yet", job->record.parts[0].unit);
+}
+
+static int copy_places(Job *job, Pass pass, uint64_t deadline_us, Diag *diag) {
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                /* Frozen units must not wait for the store. */
+                _cleanup_(run_done) Run run = { .deadline_us = deadline_us,
+                                                .tick = places_check_space,
+                                                .userdata = job };
+
+                if (r < 0 || !place->is_copied)
+                        continue;
+                words_add(&run.words, "rsync", NULL);
+                if (pass == PASS_LAST)
+                        r = tree_invalidate(place_copy(place).text, &place->last.changed, diag);
+                r = r ?: place_rsync(place, place_source(place).text, pass, &run, diag);
+        }
+        return r;
+}
+
+static int copy_frozen(Job *job, Diag *diag) {
+        const uint64_t begin_us = env_system_us();
+        uint64_t deadline_us = 0;
+        int r = services_freeze(job, &deadline_us, diag);
+        const pid_t guard = r == 0 ? services_thaw_at(job->id, deadline_us) : 0;
+
+        r = r ?: places_scan_last(job, diag);
+        r = r ?: copy_places(job, PASS_LAST, deadline_us, diag);
+        r = r ?: places_check_unchanged(job, diag);
+        run_end_child(guard);
+        services_thaw(job->id);
+
+        if (deadline_us == 0)
+                return r;
+        if (env_system_us() >= deadline_us)
+                return diag_set(diag, -ETIMEDOUT,
+                                "a consistent copy needs a longer pause than %" PRIu64
+                                " s; use BackupCommand=",
+                                (deadline_us - begin_us) / US_PER_S);
+        job_note(job, "%s was paused for %.1f s", job->record.parts[0].unit,
+                 (double)(env_system_us() - begin_us) / US_PER_S);
+        return r;
+}
+
+/* In the snapshot, each folder has its own name: /var/lib/db, or /volume:db. */
+static int make_consistent_copy(Job *job, Diag *diag) {
+        int r = places_scan_first(job, diag);
+
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_copied)
+                        r = place_stage(job, place, place->first.bytes, diag);
+        r = r ?: copy_places(job, PASS_EARLY, 0, diag);
+        r = r ?: copy_frozen(job, diag);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_copied)
+                        r = place_mount(place_copy(place).text,
+                                        path_of(SNAPSHOT_DIRECTORY "/%s", place->item.name).text,
+                                        diag);
+        r = r ?: places_describe(job, SNAPSHOT_DIRECTORY "/" MANIFEST_NAME, diag);
+        if (r == 0 && chdir(SNAPSHOT_DIRECTORY) < 0)
+                return fail_errno(diag, "enter", SNAPSHOT_DIRECTORY);
+        return r;
+}
+
+static Path tag_flag(const Job *job, const char *origin) {
+        return path_of("--tag=fleet,unit=%s,data=%s", job->record.parts[0].unit, origin);
+}
+
+/* The last line of restic's output is its summary. */
+static int take_summary(Job *job, char *output, const char *origin, Diag *diag) {
+        json_auto_t *summary = json_loads(strrchr(text_trim(output), '\n') ?: output, 0, NULL);
+        const DataSnapshot made = { json_string_value(json_object_get(summary, "snapshot_id")),
+                                    job->record.parts[0].unit, origin,
+                                    .at_s = env_system_wall_s() };
+
+        if (!made.id)
+                return diag_set(diag, -EBADMSG, "restic has not named its snapshot");
+        need(transfer_add_snapshot(&job->news, &made));
+        return 0;
+}
+
+static int make_snapshot(Job *job, const Restic *restic, const char *origin, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(restic, "backup");
+        int r;
+
+        words_add(&run.words, "--json", "--force", tag_flag(job, origin).text, NULL);
+        if (backup_command(job->units[0].options)) {
+                words_add(&run.words, "--tag=dump", "--stdin", "--stdin-filename=dump", NULL);
+                r = restic_run_locking(restic, &run, dump_run, diag);
+        } else {
+                words_add(&run.words, ".", NULL);
+                r = make_consistent_copy(job, diag) ?: restic_run_locking(restic, &run, NULL, diag);
+        }
+        (void)!chdir("/");
+        return r ?: take_summary(job, run.output, origin, diag);
+}
+
+static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(restic, "forget");
+        const size_t n_words = run.words.n_items;
+        int r = backup_keep_flags(job->units[0].options, &run.words, diag);
+
+        if (r < 0 || run.words.n_items == n_words)
+                return r;
+        words_add(&run.words, "--prune", "--group-by=tags", tag_flag(job, origin).text, NULL);
+        r = restic_run_locking(restic, &run, NULL, diag);
+        return r < 0 ? diag_wrap(diag, r, "the snapshot was made, but old ones were not removed")
+                     : 0;
+}
+
+int backup_run(Job *job, Diag *diag) {
+        const DataRecord *data = data_list_find(&job->data, job->record.parts[0].unit);
+        /* A repository that has vanished is a fault, unless a person asks. */
+        const bool creates = !job->record.is_scheduled || !data || data->backup.made_s == 0;
+        _cleanup_(restic_close) Restic restic = { 0 };
+        Path origin;
+        int r = places_expose(job, diag);
+
+        r = r ?: find_origin(job, &origin, diag);
+        r = r ?: restic_open(&restic, job, creates, diag);
+        r = r ?: make_snapshot(job, &restic, origin.text, diag);
+        return r ?: thin_out(job, &restic, origin.text, diag);
+}

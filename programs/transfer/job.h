@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* One machine's share of one transfer (lib/model/record/transfer.h).
+ *
+ * Whatever would have to be undone is first written to a journal on the disk. A process that finds a
+ * journal does not take the work up again. It only concludes it, in the same way as after an error:
+ * it completes a transfer that the store has switched, and undoes any other (conclude.c). */
+
+#include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
+#include "lib/base/system/file.h"
+#include "lib/model/entity/entity.h"
+#include "lib/model/record/transfer.h"
+#include "machine/state/identity.h"
+#include "programs/data/unit.h"
+#include "programs/transfer/location.h"
+#include "programs/transfer/run.h"
+#include "programs/transfer/tree.h"
+
+/* Each job has a tmpfs of its own here, in its mount namespace. The folders are mounted below it, so
+ * that rsync and restic get paths which nobody can redirect. */
+#define WORK_DIRECTORY RUNTIME_DIRECTORY "/transfer"
+
+/* What rsync reads: each place by its number. During a move, the target can read it. */
+#define SOURCE_DIRECTORY WORK_DIRECTORY "/source"
+
+/* Describes the places, for the target of a move and in each snapshot: places_describe(). */
+#define MANIFEST_NAME "fleet.json"
+
+enum { API_RETRY_US = 15 * US_PER_S }; /* how long a step waits for fleetd or the store */
+
+/* A path, by value. */
+typedef struct Path {
+        char text[PATH_MAX];
+} Path;
+
+/* Format a path; one that is too long is empty. */
+Path path_of(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* A folder or file that is copied. */
+typedef struct Place {
+        DataItem item;
+        size_t number;  /* in Job.places */
+        size_t i_part;  /* the first part that has it */
+        bool is_copied; /* it exists at the source, and is in no other place */
+        bool is_file;
+        bool is_staged;
+        dev_t device;          /* of its staging folder */
+        uint64_t needed_bytes; /* there */
+        Tree first, last;      /* at the source: before the first copy, and before the last */
+} Place;
+
+/* How far a job has got. */
+typedef enum JobPhase {
+        JOB_COPYING,   /* the transfer cannot have switched */
+        JOB_IN_DOUBT,  /* only the store knows whether it has */
+        JOB_INSTALLED, /* it has, and the new copy is in place */
+} JobPhase;
+
+/* The job. */
+typedef struct Job {
+        const char *id; /* borrowed */
+        Identity identity;
+        TransferRecord record; /* as it was read last */
+        TransferRecord news;   /* keys, sizes, `why`, notes and snapshots, for the next report */
+        DataList data;
+        Unit units[TRANSFER_PARTS_MAX]; /* of the parts */
+        Place *places;                  /* owned array */
+        size_t n_places;
+        uint64_t reported_us, report_pause_us;
+
+        /* The journal has these, and `record`. */
+        JobPhase phase;
+        json_t *stages; /* [{"number", "path", "inside"}]: the staging folders */
+        json_t *holds;  /* the IDs of the data on which no unit may start */
+        json_t *names;  /* the names of the places, and of the folders in them, with their paths */
+        json_t *stale;  /* the IDs of the stale copies that the new one replaces */
+} Job;
+
+/* job.c: the record and the journal */
+
+/* Free the members. */
+void job_done(Job *job);
+
+/* Is this machine the source of a move? */
+bool job_is_source(const Job *job);
+
+/* Read the record. Returns -ESTALE if it is gone, or -EAGAIN without an answer in `retry_us`. */
+int job_read(Job *job, uint64_t retry_us, Diag *diag);
+
+/* Bring the record to this stage, with the news. Returns -ECANCELED if the transfer has failed, and
+ * -EALREADY if it was to fail, but has switched. After -EAGAIN the write may still happen. */
+int job_report(Job *job, TransferStage stage, Diag *diag);
+
+/* Wait until the other machine has reached this stage. Fails if it leaves the cluster, or if the store
+ * does not answer for `patience_us`. */
+int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag);
+
+/* Add a sentence for the user to the news. */
+void job_note(Job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* A RunTick for a Job: places_check_space(), and now and then a report of the progress. */
+int job_tick(void *userdata, Diag *diag);
+
+/* Write the journal; read it, which returns -ENOENT if there is none; remove it. */
+int job_save(const Job *job, Diag *diag);
+int job_load(Job *job, Diag *diag);
+void job_forget(const Job *job);
+
+/* local_get() and local_send() of programs/admin/pki/local.h, which must not be called directly. */
+int daemon_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
+               Diag *diag);
+int daemon_put(const char *path, const char *json, uint64_t retry_us, Diag *diag);
+
+/* Read a unit from the cluster into a zeroed value, which the caller frees in any case. */
+int unit_fetch(const char *name, Unit *ret_unit, Diag *diag);
+
+/* places.c */
+
+/* Read the parts' units and the records of data, make the places, and set up WORK_DIRECTORY. */
+int places_list(Job *job, Diag *diag);
+
+/* At the source: find the places, and mount them. Fails if data is missing or stale. */
+int places_expose(Job *job, Diag *diag);
+
+/* The place that contains this one, or NULL. Borrowed. */
+const Place *place_find_outer(const Job *job, const Place *place);
+
+/* Fill in `first`; mount the places again, and fill in `last`; check that nothing has changed since. */
+int places_scan_first(Job *job, Diag *diag);
+int places_scan_last(Job *job, Diag *diag);
+int places_check_unchanged(const Job *job, Diag *diag);
+
+/* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners"}}. */
+int places_describe(const Job *job, const char *path, Diag *diag);
+
+/* A number of a manifest's entry; 0 if it has none. */
+uint64_t manifest_number(const json_t *entry, const char *key);
+
+/* Make and mount the place's staging folder, if the disk has room for that many bytes. */
+int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag);
+
+/* Like place_stage(), for a place that is to be replaced by this entry of a manifest. */
+int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag);
+
+/* The place at the source; its staging folder; the copy in that; the tag for location.h. */
+Path place_source(const Place *place);
+Path place_stage_path(const Place *place);
+Path place_copy(const Place *place);
+Path place_tag(const Job *job, size_t number);
+
+/* Mount a folder or file at `to`, which is created with its parents. */
+int place_mount(const char *from, const char *to, Diag *diag);
+
+/* A RunTick for a Job: fails with -ENOSPC before the disk of a staging folder is full. */
+int places_check_space(void *userdata, Diag *diag);
+
+/* Fail if the transfer would replace the data of another unit. Reads Job.data again. */
+int places_check_vacant(Job *job, Diag *diag);
+
+/* Bring the staged copies onto the disk. */
+int places_sync(const Job *job, Diag *diag);
+
+/* Which run of rsync. */
+typedef enum Pass { PASS_EARLY, PASS_LAST } Pass;
+
+/* Bring the place's copy up to date from `from`. `run` has the words "rsync" and any flags. */
+int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag *diag);
+
+/* services.c: the units of this machine that use the parts' data */
+
+/* Freeze those that run, and get the time by which they must be thawed. Thaw them also after an error.
+ * services_thaw() works in any process, and does nothing unless some are frozen. */
+int services_freeze(const Job *job, uint64_t *ret_deadline_us, Diag *diag);
+void services_thaw(const char *id);
+
+/* Have a child thaw them at this time, even if this process hangs. End it with run_end_child(). */
+pid_t services_thaw_at(const char *id, uint64_t deadline_us);
+
+/* Stop them, and keep them from starting until services_release() or a reboot. */
+int services_stop(Job *job, Diag *diag);
+
+/* Enter JOB_IN_DOUBT. From now on, no unit starts on either copy, not even after a reboot. */
+int services_hold(Job *job, Diag *diag);
+
+/* Let them start again; or never again, since this copy is stale. */
+int services_release(const Job *job, Diag *diag);
+int services_retire(const Job *job, Diag *diag);
+
+/* After a restore in place: start the parts' launched units that had failed. */
+void services_revive(const Job *job);
+
+/* Then wait a while for their starts, since the store may still have their states from before. */
+int services_await_start(const Job *job, Diag *diag);
+
+/* The work of each verb, up to DONE or SWITCHED, after places_list(). */
+int backup_run(Job *job, Diag *diag);
+int snapshots_run(Job *job, Diag *diag);
+int restore_run(Job *job, Diag *diag);
+int move_send(Job *job, Diag *diag);
+int move_receive(Job *job, Diag *diag);
+
+/* conclude.c: complete or undo the job, and report that. `why` is NULL if its work has succeeded. After
+ * an error, call it again. */
+int job_conclude(Job *job, const char *why, Diag *diag);
+
+/* plan.c: start the jobs that this machine owes, and set the timer for its next backup. */
+int plan_run(Diag *diag);

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Finds a folder, and puts another in its place. This runs as root, among folders that a unit's user
+ * may own. So it follows only root's links, and from then on uses descriptors instead of paths. */
+
+#include <limits.h>
+#include <stdbool.h>
+
+#include "lib/base/diag.h"
+
+/* Where a folder or file is, or would be. Zeroed is closed. */
+typedef struct Location {
+        int parent;          /* the folder that contains it; 0 = closed */
+        char path[PATH_MAX]; /* without links */
+        char name[NAME_MAX + 1];
+        bool is_mount_point;
+} Location;
+
+/* Find an absolute path; with `creates`, make its missing parents. Returns -ELOOP for a link that is
+ * not root's, and -EPERM for the operating system's own folders. Call location_close() in any case. */
+int location_open(Location *location, const char *path, bool creates, Diag *diag);
+void location_close(Location *location);
+
+/* Open the staging folder that is named after `tag`, which only root can enter. It is beside the
+ * location, or in it if `is_mount_point`. Returns a descriptor, or -ENOENT if it is missing. */
+int location_open_stage(const Location *location, const char *tag, bool creates, Diag *diag);
+
+/* Remove that folder with its contents, if it exists. */
+int location_remove_stage(const Location *location, const char *tag, Diag *diag);
+
+/* The name of the copy in a staging folder. */
+#define STAGED_NAME "new"
+
+/* Set aside what is at the location, and put the staged copy there, durably. It may be interrupted at
+ * any point, and repeated. `ret_aside` gets the new path of what was there, or "". */
+int location_install(const Location *location, const char *tag, char ret_aside[static PATH_MAX],
+                     Diag *diag);

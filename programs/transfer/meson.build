@@ -1,0 +1,23 @@
+# Backs up, restores and moves the local data of units.
+transfer_parts = static_library('transfer-parts', 'location.c', 'run.c', 'tree.c',
+  dependencies: jansson, link_with: base, include_directories: root)
+executable('fleet-transfer',
+  'backup.c',
+  'checks.c',
+  'conclude.c',
+  'dump.c',
+  'job.c',
+  'main.c',
+  'move.c',
+  'places.c',
+  'plan.c',
+  'restic.c',
+  'restore.c',
+  'services.c',
+  'snapshots.c',
+  'wire.c',
+  include_directories: root,
+  dependencies: jansson,
+  link_with: [transfer_parts, data_parts, health_parts, pki_parts, quadlet_parts, machine, serve, etcd, host, pki, model, unit, loop, base],
+  install: true,
+  install_dir: guard_dir)

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The two sides of a move.
+ *
+ *   source                                  target
+ *                            <- TAKEN       names its key
+ *   listens                  OFFERED ->
+ *                            <- COPIED      checks its space, copies
+ *   stops the units          STOPPED ->
+ *                            <- RECEIVED    copies the rest, holds the new copy
+ *   holds the old copy       SWITCHED ->
+ *                            <- DONE        installs and releases the new copy
+ *
+ * Only the source switches. Until it tries to, it can therefore start the units again without asking
+ * anybody, even if the store is down. */
+
+#include <unistd.h>
+
+#include "programs/transfer/job.h"
+#include "programs/transfer/wire.h"
+
+enum {
+        RUNNING_PATIENCE_US = 600 * US_PER_S, /* for the store, while the units run */
+        LONG_PASS_US = 10 * US_PER_S, /* after such a pass, another one shortens the pause */
+};
+
+/* The source */
+
+/* For each place, a file NUMBER.changed with Tree.changed. */
+static int write_changes(const Job *job, Diag *diag) {
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                const Numbers *changed = &place->last.changed;
+                const int r = file_write(path_of("%s.changed", place_source(place).text).text,
+                                         (const char *)changed->items ?: "",
+                                         changed->n_items * sizeof(uint64_t), 0600);
+
+                if (r < 0)
+                        return diag_set(diag, r, "cannot list the changed files: %s", strerror(-r));
+        }
+        return places_describe(job, SOURCE_DIRECTORY "/" MANIFEST_NAME, diag);
+}
+
+int move_send(Job *job, Diag *diag) {
+        pid_t server = 0;
+        int r = places_expose(job, diag);
+
+        r = r ?: places_scan_first(job, diag);
+        r = r ?: write_changes(job, diag);
+        r = r ?: wire_serve(job->record.key, &server, diag);
+        r = r ?: job_report(job, TRANSFER_OFFERED, diag);
+        r = r ?: job_await(job, TRANSFER_COPIED, RUNNING_PATIENCE_US, diag);
+        r = r ?: places_check_vacant(job, diag);
+
+        r = r ?: services_stop(job, diag);
+        r = r ?: places_scan_last(job, diag);
+        r = r ?: write_changes(job, diag);
+        r = r ?: job_report(job, TRANSFER_STOPPED, diag);
+        r = r ?: job_await(job, TRANSFER_RECEIVED, API_RETRY_US, diag);
+        run_end_child(server);
+
+        r = r ?: places_check_unchanged(job, diag);
+        r = r ?: services_hold(job, diag);
+        return r ?: job_report(job, TRANSFER_SWITCHED, diag);
+}
+
+/* The target */
+
+static Run remote_rsync(Job *job) {
+        Run run = { .tick = job_tick, .userdata = job };
+
+        words_add(&run.words, "rsync", "--timeout=120",
+                  path_of("--rsh=/proc/%d/exe connect %s %s", (int)getpid(),
+                          job->record.address ?: "-", job->record.source_key ?: "-")
+                          .text,
+                  NULL);
+        return run;
+}
+
+/* Copies the manifest and the lists of changes into our own SOURCE_DIRECTORY. */
+static int fetch_manifest(Job *job, json_t **ret_manifest, Diag *diag) {
+        _cleanup_(run_done) Run run = remote_rsync(job);
+        size_t n_known = 0;
+        int r;
+
+        words_add(&run.words, "--dirs", "--ignore-times", "--include=*.*", "--exclude=*",
+                  "source::" WIRE_MODULE "/", SOURCE_DIRECTORY "/", NULL);
+        r = run_program(&run, diag);
+        if (r < 0)
+                return r;
+        *ret_manifest = json_load_file(SOURCE_DIRECTORY "/" MANIFEST_NAME, 0, NULL);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                const json_t *entry = json_object_get(*ret_manifest, place->item.name);
+
+                n_known += entry && manifest_number(entry, "number") == place->number;
+        }
+        if (!*ret_manifest || n_known != json_object_size(*ret_manifest))
+                return diag_set(diag, -EBADMSG,
+                                "the units' folders have changed meanwhile; try again");
+        return 0;
+}
+
+static int invalidate(const Place *place, Diag *diag) {
+        _cleanup_(freep) char *bytes = NULL;
+        size_t n_bytes;
+        const int r = file_read(path_of("%s.changed", place_source(place).text).text, SIZE_MAX / 4,
+                                &bytes, &n_bytes);
+
+        if (r < 0)
+                return diag_set(diag, r, "cannot read the list of changed files: %s", strerror(-r));
+        return tree_invalidate(place_copy(place).text,
+                               &(Numbers){ (void *)bytes, n_bytes / sizeof(uint64_t) }, diag);
+}
+
+static int fetch_places(Job *job, Pass pass, Diag *diag) {
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                _cleanup_(run_done) Run run = remote_rsync(job);
+
+                if (r < 0 || !place->is_staged)
+                        continue;
+                if (pass == PASS_LAST)
+                        r = invalidate(place, diag);
+                r = r
+                            ?: place_rsync(
+                                       place,
+                                       path_of("source::" WIRE_MODULE "/%zu", place->number).text,
+                                       pass, &run, diag);
+        }
+        return r;
+}
+
+static int copy_running(Job *job, Diag *diag) {
+        const uint64_t begin_us = env_system_us();
+        json_auto_t *manifest = NULL;
+        int r = fetch_manifest(job, &manifest, diag);
+
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
+                const json_t *entry = json_object_get(manifest, place->item.name);
+
+                if (r == 0 && entry)
+                        r = place_prepare(job, place, entry, manifest_number(entry, "bytes"), diag);
+        }
+        r = r ?: fetch_places(job, PASS_EARLY, diag) ?: places_sync(job, diag);
+        if (r < 0 || env_system_us() - begin_us < LONG_PASS_US)
+                return r;
+        /* It needs room for a second copy of a file. The last pass does not. */
+        r = fetch_places(job, PASS_EARLY, diag);
+        return r == 0 || r == -ENOSPC ? places_sync(job, diag) : r;
+}
+
+static int copy_stopped(Job *job, Diag *diag) {
+        json_auto_t *manifest = NULL;
+        int r = fetch_manifest(job, &manifest, diag);
+
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
+                const json_t *entry = json_object_get(manifest, place->item.name);
+
+                place->last.has_changed_holes = json_is_true(
+                        json_object_get(entry, "changedHoles"));
+        }
+        r = r ?: fetch_places(job, PASS_LAST, diag);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_staged)
+                        r = tree_map_owners(
+                                place_copy(place).text,
+                                json_object_get(json_object_get(manifest, place->item.name),
+                                                "owners"),
+                                diag);
+        return r ?: places_sync(job, diag);
+}
+
+int move_receive(Job *job, Diag *diag) {
+        int r = places_check_vacant(job, diag);
+
+        r = r ?: job_await(job, TRANSFER_OFFERED, RUNNING_PATIENCE_US, diag);
+        r = r ?: copy_running(job, diag);
+        r = r ?: job_report(job, TRANSFER_COPIED, diag);
+        r = r ?: job_await(job, TRANSFER_STOPPED, API_RETRY_US, diag);
+        r = r ?: copy_stopped(job, diag);
+        r = r ?: places_check_vacant(job, diag);
+        r = r ?: services_hold(job, diag);
+        r = r ?: job_report(job, TRANSFER_RECEIVED, diag);
+        return r ?: job_await(job, TRANSFER_SWITCHED, API_RETRY_US, diag);
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A restore fills staging folders while the units still run. It takes no lock in the repository, which
+ * the lost machine may have left locked. */
+
+#include <unistd.h>
+
+#include "programs/transfer/restic.h"
+
+typedef struct Restore {
+        Job *job;
+        Restic restic;
+        bool keeps_holes; /* restic has --sparse, as from 0.15 on */
+} Restore;
+
+static void restore_done(Restore *restore) {
+        restic_close(&restore->restic);
+}
+
+static int read_manifest(const Restore *restore, const char *snapshot, json_t **ret_manifest,
+                         Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(&restore->restic, "dump");
+        int r;
+
+        words_add(&run.words, "--no-lock", snapshot, "/" MANIFEST_NAME, NULL);
+        r = restic_explain(&restore->restic, &run, run_program(&run, diag), diag);
+        if (r < 0)
+                return r;
+        *ret_manifest = json_loads(run.output, 0, NULL);
+        if (json_object_size(*ret_manifest) == 0)
+                return diag_set(diag, -EBADMSG, "the snapshot %.8s names no folders", snapshot);
+        return 0;
+}
+
+static Place *find_place(const Job *job, const char *name) {
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (streq(place->item.name, name))
+                        return place;
+        return NULL;
+}
+
+static void add_include(StrList *words, const char *name) {
+        _cleanup_(buf_done) Buf flag = buf_make(PATH_MAX);
+
+        need(buf_append_string(&flag, *name == '/' ? "--include=" : "--include=/"));
+        for (const char *c = name; *c; c++)
+                need(buf_printf(&flag, "%s%c", strchr("\\[?*", *c) ? "\\" : "", *c));
+        words_add(words, flag.data, NULL);
+}
+
+static int fetch(const Restore *restore, const char *snapshot, const Place *place,
+                 const json_t *entry, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(&restore->restic, "restore");
+        const Path target = path_of("%s/snapshot", place_stage_path(place).text),
+                   copy = place_copy(place);
+        const bool has_holes = manifest_number(entry, "holeBytes") > 0;
+        int r;
+
+        words_add(&run.words, "--no-lock", "--target", target.text, snapshot, NULL);
+        add_include(&run.words, place->item.name);
+        if (has_holes && restore->keeps_holes)
+                words_add(&run.words, "--sparse", NULL);
+        r = restic_explain(&restore->restic, &run, run_program(&run, diag), diag);
+        if (r == 0 && rename(path_of("%s/%s", target.text, place->item.name).text, copy.text) < 0)
+                return fail_errno(diag, "restore", place->item.name);
+        if (r == 0 && has_holes && !restore->keeps_holes)
+                r = tree_dig_holes(copy.text, diag);
+        return r ?: tree_map_owners(copy.text, json_object_get(entry, "owners"), diag);
+}
+
+/* Removes from the manifest what an earlier part has brought. */
+static int prepare(const Restore *restore, json_t *manifest, Diag *diag) {
+        const char *name;
+        json_t *entry;
+        void *next;
+
+        json_object_foreach_safe (manifest, next, name, entry) {
+                const uint64_t filled_bytes = restore->keeps_holes
+                                                      ? 0
+                                                      : manifest_number(entry, "holeBytes");
+                Place *place = find_place(restore->job, name);
+                int r;
+
+                if (!place)
+                        return diag_set(
+                                diag, -EINVAL,
+                                "the snapshot has %s, which the unit no longer names; name it again, and apply that first",
+                                name);
+                if (place->is_staged) {
+                        (void)json_object_del(manifest, name);
+                        continue;
+                }
+                r = place_prepare(restore->job, place, entry,
+                                  manifest_number(entry, "bytes") + filled_bytes, diag);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int restore_part(const Restore *restore, size_t i_part, Diag *diag) {
+        Job *job = restore->job;
+        const Path snapshot = path_of("%s", job->record.parts[i_part].snapshot);
+        json_auto_t *manifest = NULL;
+        int r = read_manifest(restore, snapshot.text, &manifest, diag)
+                        ?: prepare(restore, manifest, diag);
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                const json_t *entry = json_object_get(manifest, place->item.name);
+
+                if (r == 0 && entry)
+                        r = fetch(restore, snapshot.text, place, entry, diag);
+                else if (r == 0 && place->i_part == i_part && !place_find_outer(job, place))
+                        job_note(job, "The snapshot does not have %s, which stays as it is",
+                                 place->item.name);
+        }
+        return r;
+}
+
+int restore_run(Job *job, Diag *diag) {
+        _cleanup_(restore_done) Restore restore = { job };
+        int r = places_check_vacant(job, diag) ?: restic_open(&restore.restic, job, false, diag);
+
+        restore.keeps_holes = run_words(NULL, NULL, "restic", "restore", "--sparse", "--help",
+                                        NULL) == 0;
+        for (size_t i = 0; r == 0 && i < job->record.n_parts; i++)
+                r = restore_part(&restore, i, diag);
+        r = r ?: places_sync(job, diag);
+        r = r ?: places_check_vacant(job, diag);
+        r = r ?: services_stop(job, diag);
+        r = r ?: services_hold(job, diag);
+        return r ?: job_report(job, TRANSFER_SWITCHED, diag);
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Lists the snapshots of units. Those that were made under a former name count, too. */
+
+#include <time.h>
+
+#include "lib/base/collections/array.h"
+#include "programs/transfer/restic.h"
+
+/* What follows the prefix in one of the snapshot's tags, or NULL. */
+static const char *tag_of(const json_t *snapshot, const char *prefix) {
+        json_t *tag;
+        size_t i;
+
+        json_array_foreach (json_object_get(snapshot, "tags"), i, tag)
+                if (json_is_string(tag) && begins_with(json_string_value(tag), prefix))
+                        return json_string_value(tag) + strlen(prefix);
+        return NULL;
+}
+
+/* The time is like 2026-01-31T12:00:00.123+01:00. Returns 0 if it is not. */
+static uint64_t time_of(const json_t *snapshot) {
+        struct tm parts = { 0 }, zone = { 0 };
+        const char *rest = strptime(json_string_value(json_object_get(snapshot, "time")) ?: "",
+                                    "%Y-%m-%dT%H:%M:%S", &parts);
+        time_t at_s;
+
+        if (!rest || !strptime(rest + strspn(rest, ".0123456789"), "%z", &zone))
+                return 0;
+        at_s = timegm(&parts) - zone.tm_gmtoff;
+        return at_s > 0 ? (uint64_t)at_s : 0;
+}
+
+static void add_snapshots(Job *job, const json_t *all, const char *unit) {
+        const DataRecord *data = data_list_find(&job->data, unit);
+        const char *former = data && data->from ? data->from : unit;
+        _cleanup_(strlist_done) StrList origins = { 0 };
+        json_t *item;
+        size_t i;
+
+        json_array_foreach (all, i, item)
+                if (STREQ_ANY(tag_of(item, "unit="), unit, former) && tag_of(item, "data="))
+                        need(strlist_add_once(&origins, tag_of(item, "data=")));
+        json_array_foreach (all, i, item) {
+                const DataSnapshot snapshot = {
+                        .id = json_string_value(json_object_get(item, "id")),
+                        .unit = unit,
+                        .origin = tag_of(item, "data="),
+                        .hostname = json_string_value(json_object_get(item, "hostname")),
+                        .at_s = time_of(item),
+                        .is_dump = tag_of(item, "dump"),
+                };
+
+                if (snapshot.id && snapshot.origin && strlist_has(&origins, snapshot.origin))
+                        need(transfer_add_snapshot(&job->news, &snapshot));
+        }
+}
+
+static int compare_times(const void *a, const void *b) {
+        const DataSnapshot *x = a, *y = b;
+
+        return (x->at_s > y->at_s) - (x->at_s < y->at_s);
+}
+
+static bool has_successor(const TransferRecord *list, size_t i) {
+        for (size_t k = i + 1; k < list->n_snapshots; k++)
+                if (streq(list->snapshots[k].origin, list->snapshots[i].origin) &&
+                    streq(list->snapshots[k].unit, list->snapshots[i].unit))
+                        return true;
+        return false;
+}
+
+/* The last snapshot of each data stays, so that a restore still sees that there is a choice. */
+static void shorten(Job *job) {
+        TransferRecord *list = &job->news;
+
+        if (list->n_snapshots > TRANSFER_SNAPSHOTS_MAX)
+                job_note(job, "Only %d of %zu snapshots are listed; restic lists all",
+                         TRANSFER_SNAPSHOTS_MAX, list->n_snapshots);
+        for (size_t i = 0; list->n_snapshots > TRANSFER_SNAPSHOTS_MAX;) {
+                if (i < TRANSFER_SNAPSHOTS_MAX / 2 && !has_successor(list, i)) {
+                        i++;
+                        continue;
+                }
+                data_snapshot_done(&list->snapshots[i]);
+                array_remove(list->snapshots, &list->n_snapshots, i, sizeof(DataSnapshot));
+        }
+}
+
+int snapshots_run(Job *job, Diag *diag) {
+        _cleanup_(restic_close) Restic restic = { 0 };
+        int r = restic_open(&restic, job, false, diag);
+        _cleanup_(run_done) Run run = restic_command(&restic, "snapshots");
+        json_auto_t *all = NULL;
+
+        words_add(&run.words, "--no-lock", "--json", "--tag=fleet", NULL);
+        r = r ?: restic_explain(&restic, &run, run_program(&run, diag), diag);
+        if (r < 0)
+                return r;
+        all = json_loads(run.output, JSON_DECODE_ANY, NULL);
+        if (!all)
+                return diag_set(diag, -EBADMSG, "cannot read restic's list of snapshots");
+        FOREACH_IN_ARRAY (const TransferPart, part, job->record.parts, job->record.n_parts)
+                add_snapshots(job, all, part->unit);
+        array_sort(job->news.snapshots, job->news.n_snapshots, sizeof(DataSnapshot), compare_times);
+        shorten(job);
+        return 0;
+}

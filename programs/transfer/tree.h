@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Walks over a folder, or looks at a single file, without following links. rsync and restic copy; this
+ * finds out what they cannot know: which files have changed unnoticed, and who the owners are. */
+
+#include <jansson.h>
+
+#include "lib/base/diag.h"
+#include "lib/base/macro.h"
+
+#include <stdint.h>
+
+/* fleet's own entries at the top of a mount point begin like this. */
+#define TREE_OWN_PREFIX ".fleet-"
+
+/* A set of numbers. Zeroed is empty. */
+typedef struct Numbers {
+        uint64_t *items; /* owned array, sorted */
+        size_t n_items;
+} Numbers;
+
+/* What a walk has found. */
+typedef struct Tree {
+        uint64_t bytes;      /* on the disk */
+        uint64_t hole_bytes; /* in the holes of sparse files */
+        uint64_t digest;     /* changes with any entry */
+        Numbers users, groups;
+        Numbers settled; /* a digest for each file that any later write will change */
+        Numbers changed; /* digests of the paths of the files that may differ from the earlier walk */
+        bool has_changed_holes; /* one of these files is sparse */
+} Tree;
+
+/* Free the members, and zero it. */
+void tree_done(Tree *tree);
+
+/* Is this entry at the top of a folder no part of the data? */
+bool tree_is_foreign(const char *name);
+
+/* Walk before the first copy, and fill in a zeroed tree with `settled`. Syncs the file system. */
+int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag);
+
+/* Walk, and fill in a zeroed tree; with `changed`, unless `first` is NULL. */
+int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag);
+
+/* Make the next `rsync --inplace` into this copy take the changed files, whatever their size and
+ * time. */
+int tree_invalidate(const char *copy, const Numbers *changed, Diag *diag);
+
+/* Turn the zeroes in the copy's large files into holes. */
+int tree_dig_holes(const char *copy, Diag *diag);
+
+/* The names of the tree's owners, as {"users":{"101":"postgres"},"groups":{}}. A new reference. */
+json_t *tree_name_owners(const Tree *tree);
+
+/* Give the copy's files to the users and groups that have those names here. Fails if one is unknown. If
+ * `copy` is NULL, only check that. `owners` may be NULL. */
+int tree_map_owners(const char *copy, const json_t *owners, Diag *diag);

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Connects the target's rsync to a read-only rsync daemon on the source, through lib/pki/relay.h. The
+ * machines learn each other's keys from the record of the move. */
+
+#include <sys/types.h>
+
+#include "lib/base/diag.h"
+
+/* The daemon's only module, which is SOURCE_DIRECTORY. */
+#define WIRE_MODULE "data"
+
+/* Get the digest of this machine's key, which the caller frees. Fails if it has no certificate. */
+int wire_own_key(const char **ret_key, Diag *diag);
+
+/* Listen on TRANSFER_PORT in a child, for the machine with this key. End it with run_end_child(). */
+int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag);
+
+/* Connect standard input and output to the source, until either side ends. */
+int wire_connect(const char *address, const char *peer_key, Diag *diag);

@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Backups, restores and moves of podman's volumes."""
+
+import unittest
+
+from harness import ClusterTest, keep_journals_if_failed
+from joined import JoinedCluster
+from ledger import Ledger
+from podman import podman
+from transfers import back_up, data, restic
+
+POD = {
+    "pair.pod": "[Pod]\nNetwork=none\nVolume=pair:/data\n",
+    # It writes without a break, so a backup that did not freeze it would fail.
+    "member.container": "[Container]\nImage=localhost/ledger:1\nPod=pair.pod\nStopSignal=SIGKILL\nVolume=own:/own\n"
+                        "Exec=/bin/sh -c 'echo mine >>/own/starts; while :; do echo >/data/busy; /usr/bin/locale >/dev/null; done'\n"
+                        "[X-Fleet]\nBackupCommand=/bin/sh -c 'read line </own/starts; echo $$line'\n",
+}
+
+
+class Volumes(unittest.TestCase):
+    def test_postgresql_and_a_pod_keep_their_volumes(self):
+        cluster = JoinedCluster(ClusterTest.install_root, 2, ttl_s=10)
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        ledger = Ledger(cluster, is_container=True)
+        ledger.move()
+        ledger.back_up_and_restore()
+
+        cluster.start(POD)
+        home = cluster.placed_on("member.container")
+        back_up(cluster, "pair.pod")
+        self.assertEqual(restic(home, "dump", back_up(cluster, "member"), "dump").ok(), "mine\n")
+        data(cluster, "move", "member").ok()
+        [other] = [machine for machine in cluster.machines if machine is not home]
+        self.assertIn("mine\nmine\n", podman(other, "volume", "export", "own"))

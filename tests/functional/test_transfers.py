@@ -1,0 +1,296 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Backups, restores and moves of local data, with the real restic and rsync. tests/soak/ledger and tests/soak/rows have the many runs."""
+
+import json
+import shutil
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import rows_transfers
+from harness import ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
+from joined import PKI, JoinedCluster, JoinedTest
+from ledger import Ledger
+from transfers import FILL, PASSWORD, REPOSITORY, Gate, await_idle, back_up, data, describe, restic, set_repository, wrap
+
+WAIT_S = 60
+HANG_IN_LAST_PASS = 'case "$*" in *--inplace*) touch /run/last-pass; while [ -e /run/last-pass ]; do sleep 0.1; done;; esac'
+
+
+class TransferTest(JoinedTest):
+    ttl_s = 10
+
+    def setUp(self):
+        self.addCleanup(self.destroy_units)
+        self.addCleanup(keep_journals_if_failed, self, self.cluster)
+        self.m1, self.m2, self.m3 = self.machines
+        set_repository(self.cluster)
+
+    def destroy_units(self):
+        for machine in self.cluster.running():
+            wrap(machine, "rsync", None)
+        if units := self.cluster.units():
+            self.cluster.fleetctl("destroy", *units).ok()
+        self.cluster.fleetctl("undrain", "m*").ok()
+
+    def start_on_m2(self, units):
+        self.cluster.fleetctl("drain", "m1", "m3").ok()
+        self.cluster.start(units)
+        self.cluster.fleetctl("undrain", "m3").ok()
+
+    def start_db(self, name, *fleet_lines, others=None):
+        """It listens on port 7100, and its folder has the file `rows`."""
+        text = service("sh -c 'touch rows; exec python3 -m http.server 7100'", fleet_lines=fleet_lines or ["Data=local"],
+                       service_lines=["DynamicUser=yes", f"StateDirectory={name}", f"WorkingDirectory=%S/{name}"])
+        self.start_on_m2({f"{name}.service": text, **(others or {})})
+        wait_for(self.rows(self.m2, name).exists, WAIT_S)
+        self.rows(self.m2, name).write_text("first")
+
+    def rows(self, machine, name):
+        return machine.root / f"var/lib/private/{name}/rows"
+
+    def data(self, *arguments):
+        return data(self.cluster, *arguments)
+
+    def assert_fails(self, pattern, *arguments):
+        result = self.data(*arguments)
+        self.assertEqual(result.rc, 1, str(result))
+        self.assertRegex(result.err, pattern)
+        return result.err
+
+    def record(self, name):
+        return next(item for item in json.loads(self.data("list", "--output=json").ok())["data"] if item["unit"] == f"{name}.service")
+
+    def snapshots(self, name):
+        return [item["id"][:8] for item in json.loads(self.data("snapshots", name, "--output=json").ok())["snapshots"]]
+
+    def mount_disk(self, machine, path, size):
+        machine.exec("sh", "-ec", f"mkdir -p {path}; mount -t tmpfs -o size={size},mode=755 disk {path}").ok()
+
+
+class Backups(TransferTest):
+    def test_postgresql_stays_consistent_and_keeps_its_rows(self):
+        ledger = Ledger(self.cluster)
+        ledger.back_up_and_restore()
+        ledger.move()
+
+    def test_a_lost_machine_takes_one_command_and_its_stale_copy_stops(self):
+        self.start_db("lost", others={"side.service": service(fleet_lines=["MachineOf=lost.service"])})
+        snapshot = back_up(self.cluster, "lost")
+        self.assertEqual(restic(self.m1, "dump", snapshot, "/var/lib/lost/rows").ok(), "first")
+        self.m2.cut()
+        self.addCleanup(self.m2.heal)
+        self.cluster.wait_for_machines([self.m1, self.m3], WAIT_S)
+        self.assert_fails("fleetctl data restore lost", "move", "lost")
+        self.data("restore", "lost").ok()
+        self.assertEqual(self.rows(self.m3, "lost").read_text(), "first")
+        self.assertTrue(self.m3.is_active("lost.service") and self.m3.is_active("side.service"))
+        self.m2.heal()
+        wait_for(lambda: not self.m2.is_active("lost.service"), WAIT_S)
+        self.cluster.wait_for_machines(self.machines, WAIT_S)
+        self.assertRegex(self.data("list").ok(), r"lost.service\s+m3\s+current.* ago\nlost.service\s+m2\s+stale")
+        wait_for(lambda: "restore of its data on m3 by" in self.cluster.fleetctl("events", "--since=-1h", "--until=now", "lost").ok(), WAIT_S, pause_s=1)
+        self.assertRegex(self.m1.journal(), "restore-data.*lost.service")
+
+    def test_an_empty_start_costs_no_snapshot_and_demands_a_choice(self):
+        self.start_db("anew", "Backup=2199-01-01", "BackupKeep=last=1")
+        good = back_up(self.cluster, "anew")
+        self.m2.exec("rm", "-r", "/var/lib/private/anew").ok()
+        self.assert_fails("/var/lib/anew is missing", "backup", "anew")
+        self.data("forget", "anew").ok()
+        self.cluster.fleetctl("restart", "--healthy-for=0", "anew").ok()
+        wait_for(self.rows(self.m2, "anew").exists, WAIT_S)
+        back_up(self.cluster, "anew")
+        latest = back_up(self.cluster, "anew")
+        self.assertEqual(self.snapshots("anew"), [good, latest])
+
+        self.assert_fails("different data", "restore", "anew")
+        self.rows(self.m2, "anew").write_text("second")
+        self.assertIn("anew.replaced-", self.data("restore", "anew", good).ok())
+        self.assertEqual(self.m2.exec("sh", "-c", "cat /var/lib/private/anew.replaced-*/rows").ok(), "second")
+        wait_for(lambda: self.m2.exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
+
+    def test_a_restore_starts_a_unit_that_has_failed_or_lacks_its_data(self):
+        self.start_on_m2({"ill.service": service(service_lines=["StateDirectory=ill", "ExecStartPre=test ! -e %S/ill/bad", "ExecStartPre=touch %S/ill/rows"],
+                                                 fleet_lines=["Data=local"])})
+        back_up(self.cluster, "ill")
+        for damage in "touch /var/lib/ill/bad", "rm -r /var/lib/ill":
+            self.m2.exec("sh", "-c", damage).ok()
+            self.assertEqual(self.cluster.fleetctl("restart", "--block-attempts=1", "ill").rc, 1)
+            self.data("restore", "ill").ok()
+            self.assertTrue(self.m2.is_active("ill.service"))
+
+    def test_the_unit_and_the_secret_are_enough_for_a_new_cluster(self):
+        self.start_db("reborn", "Backup=2199-01-01")
+        back_up(self.cluster, "reborn")
+        cluster = JoinedCluster(self.install_root, 1, ttl_s=self.ttl_s)
+        self.addCleanup(cluster.down)
+        shutil.copytree(self.cluster.lab.state / "shared/repository", cluster.lab.state / "shared/repository")
+        set_repository(cluster)
+        cluster.start({"reborn.service": self.cluster.fleetctl("cat", "reborn").ok()})
+        data(cluster, "restore", "reborn").ok()
+        wait_for(lambda: cluster.machines[0].exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
+
+    def test_the_schedule_runs_and_its_failures_are_reported(self):
+        self.start_db("timed", "Backup=*:*:0/5")
+        wait_for(lambda: self.record("timed").get("backupMade"), 2 * WAIT_S, pause_s=1)
+        set_repository(self.cluster, password="mistyped")
+        wait_for(lambda: "wrong password" in self.record("timed")["backupFault"], 2 * WAIT_S, pause_s=1)
+        self.assertRegex(self.cluster.fleetctl("doctor").out, "timed.service.*its backup has failed.*wrong password")
+        self.assertIn("The backup of timed.service has failed", self.cluster.fleetctl("top").ok())
+        self.assertIn("fleet_engine_data_backups_failed 1", str(self.cluster.leader().api("GET", "/metrics").body))
+
+        self.cluster.fleetctl("destroy", "timed").ok()
+        self.start_db("timed", "Backup=dayly")
+        wait_for(lambda: "Backup=dayly names no time" in self.record("timed")["backupFault"], WAIT_S, pause_s=1)
+        running = "systemctl", "list-units", "--no-legend", "fleet-transfer*.service", "fleet-next-backup.*"
+        wait_for(lambda: not self.m2.exec(*running).ok(), WAIT_S, "nothing stays resident", 1)
+
+    def test_a_pause_restarts_nothing_and_ends_with_the_backup(self):
+        self.start_db("paused", "Data=local", "Port=7100", "HealthCheck=http /", "HealthCheckInterval=1s", "HealthCheckTimeout=1s", "HealthCheckFailures=2")
+        process = self.m2.main_pid("paused.service")
+        wrap(self.m2, "rsync", HANG_IN_LAST_PASS)
+        with ThreadPoolExecutor(1) as pool:
+            backup = pool.submit(self.assert_fails, "interrupted", "backup", "paused")
+            wait_for((self.m2.root / "run/last-pass").exists, WAIT_S)
+            self.assertEqual(self.m2.exec("curl", "--max-time", "5", "localhost:7100").rc, 28)
+            self.assert_fails("a backup of paused.service is under way", "move", "paused")
+            self.m2.exec("systemctl", "kill", "--signal=KILL", "fleet-transfer@*").ok()
+            backup.result()
+        self.m2.exec("curl", "--max-time", "30", "localhost:7100").ok()
+        self.assertEqual(self.m2.main_pid("paused.service"), process)
+        self.assertEqual(list(self.m2.root.glob("var/lib/private/.fleet-*")), [])
+
+    def test_a_dump_counts_only_if_its_command_succeeds(self):
+        self.start_db("dumped", "Backup=2199-01-01", "BackupCommand=sh -c 'id -un; env; cat rows'")
+        snapshot = back_up(self.cluster, "dumped")
+        dump = restic(self.m1, "dump", snapshot, "dump").ok()
+        self.assertRegex(dump, r"(?s)^(dumped|\d+)\n.*first$")
+        self.assertNotIn(PASSWORD, dump)
+        self.rows(self.m2, "dumped").unlink()
+        self.assert_fails("BackupCommand= has failed", "backup", "dumped")
+        self.assert_fails(f"restic dump {snapshot} dump", "restore", "dumped")
+
+    def test_troubles_of_the_repository(self):
+        self.start_db("locked")
+        back_up(self.cluster, "locked")
+        # The lock of a restic that was killed. Only on its own machine can restic tell at once that it is stale.
+        self.m3.exec("systemd-run", "--unit=locker", f"--setenv=RESTIC_PASSWORD={PASSWORD}", "sh", "-c",
+                     f"sleep infinity | restic --no-cache --repo {REPOSITORY} backup --stdin").ok()
+        wait_for(lambda: restic(self.m3, "list", "--no-lock", "--quiet", "locks").ok(), WAIT_S)
+        self.m3.exec("systemctl", "kill", "--signal=KILL", "locker").ok()
+        self.assert_fails("the snapshot was made.*the repository is locked", "backup", "locked")
+        self.data("restore", "locked", "--to=m3").ok()
+        back_up(self.cluster, "locked")
+
+        set_repository(self.cluster, f"rest:http://fleet:hidden-word@{self.m1.address}:7999/")
+        self.assertNotIn("hidden-word", self.assert_fails("cannot open the repository", "restore", "locked"))
+        self.assertEqual(self.rows(self.m3, "locked").read_text(), "first")
+
+
+class Moves(TransferTest):
+    def test_a_drain_takes_groups_and_mount_points_along(self):
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/disk", "10m")
+            (machine.root / "srv/disk/file").write_text(machine.name)
+        (self.m2.root / "srv/single").write_text("one file")
+        self.start_db("drained", "Data=local", "MachineOf=head.service", others={
+            "head.service": service(),
+            "files.service": service(fleet_lines=["MachineOf=head.service", "DataPath=/srv/disk", "DataPath=/srv/single"])})
+        folder = "/var/lib/private/drained"
+        self.m2.exec("env", "-C", folder, "sh", "-ec", FILL, "daemon").ok()
+        before = describe(self.m2, folder, owners="")
+
+        self.assertIn("Machine m2 is drained", self.cluster.fleetctl("drain", "--with-data", "m2", timeout_s=300).ok())
+        for unit in "drained", "head", "files":
+            self.assert_active_once(f"{unit}.service", self.m3)
+        self.assertEqual(describe(self.m3, folder, owners=""), before)
+        self.assertEqual(self.m3.exec("sh", "-c", "cat /srv/disk/file /srv/single /srv/disk/.fleet-*/file").ok(), "m2one filem3")
+        self.assertEqual(self.rows(self.m2, "drained").read_text(), "first")
+
+    def test_only_the_target_reads_and_a_failure_starts_the_units_again(self):
+        needs = "[Unit]\nRequires=held.service\nAfter=held.service\n" + service(fleet_lines=["MachineOf=held.service"])
+        self.start_db("held", others={"needs.service": needs})
+        wrap(self.m3, "rsync", HANG_IN_LAST_PASS)
+
+        def greeting(machine):
+            return machine.exec("openssl", "s_client", "-quiet", "-connect", f"{self.m2.address}:4445", "-cert", f"{PKI}/machine.pem",
+                                "-key", f"{PKI}/machine.key", stdin="@RSYNCD: 29\n#list\n").out
+
+        with ThreadPoolExecutor(1) as pool:
+            move = pool.submit(self.assert_fails, "interrupted", "move", "held")
+            try:
+                wait_for((self.m3.root / "run/last-pass").exists, WAIT_S)
+                self.assertIn("@RSYNCD", greeting(self.m3))
+                self.assertEqual(greeting(self.m1), "")
+                self.m2.exec("systemctl", "start", "--no-block", "held").ok()
+                let_pass(1)
+                self.assertFalse(self.m2.is_active("held.service"))
+            finally:
+                self.m3.exec("systemctl", "stop", "fleet-transfer@*")
+            move.result()
+        wait_for(lambda: self.m2.is_active("held.service") and self.m2.is_active("needs.service"), WAIT_S)
+        await_idle(self.cluster)
+        self.assertEqual(greeting(self.m3), "")
+
+    def test_refusals_stop_nothing(self):
+        for machine, size in (self.m2, "10m"), (self.m3, "4m"):
+            self.mount_disk(machine, "/srv/small", size)
+        self.m2.exec("sh", "-ec", """cd /srv; mkdir small/big owned user; head -c 6M /dev/urandom >small/big/file
+            useradd only-here; install -o only-here /dev/null owned/file
+            ln -s /etc/fleet user/link; chown -h daemon user user/link""").ok()
+        lines = {"big": ["DataPath=/srv/small/big"], "owned": ["DataPath=/srv/owned"], "link": ["DataPath=/srv/user/link"],
+                 "pinned": ["DataPath=/srv/pinned", f"MachineID={self.m2.id}"], "picky": ["DataPath=/srv/picky", "MachineMetadata=hostname=m2"], "plain": []}
+        units = {f"{name}.service": service(fleet_lines=fleet_lines) for name, fleet_lines in lines.items()}
+        self.start_on_m2(units)
+        before = self.assert_each_active_once(units)
+
+        self.assert_fails("on machine m3: the disk of /srv/small/big has 3 MB to spare", "move", "big")
+        self.assert_fails("MB to spare.*BackupCommand=", "backup", "big")
+        self.assert_fails("the user only-here", "move", "owned")
+        self.assert_fails("users other than root can change", "move", "link")
+        self.assert_fails("MachineID=.*Remove that line", "move", "pinned")
+        self.assert_fails("MachineID=.*Remove that line", "restore", "pinned", "--to=m3")
+        self.assert_fails("machine m3 does not fit.*hostname", "move", "picky")
+        self.assert_fails("machine m1 takes no units", "move", "big", "--to=m1")
+        self.assert_fails("has no local data", "move", "plain")
+        self.assertEqual(self.assert_each_active_once(units), before)
+
+
+class BootWithoutStore(TransferTest):
+    def test_the_old_copy_does_not_start_after_a_switch_that_its_machine_missed(self):
+        gate = Gate(self.cluster)
+        self.start_db("gone")
+        wait_for(lambda: b"gone.service" in (self.m2.root / "var/lib/fleet/schedule").read_bytes(), WAIT_S)
+        schedule = (self.m2.root / "var/lib/fleet/schedule").read_bytes()
+        with ThreadPoolExecutor(1) as pool, gate.closed("move", "switched", "after"):
+            move = pool.submit(self.data, "move", "gone")
+            self.assertTrue(gate.reached.wait(WAIT_S))
+            self.m2.pause()
+            (self.m2.root / "var/lib/fleet/schedule").write_bytes(schedule)  # as if the power had failed a moment sooner
+            self.m2.power_off()
+        move.result().ok()
+        self.m1.pause()
+        self.addCleanup(self.cluster.wait_for_machines, self.machines, WAIT_S)
+        self.addCleanup(self.m1.resume)
+        self.m2.power_on()
+        wait_for((self.m2.root / "run/fleet/data/gone.service.missing").exists, WAIT_S, "the start from the schedule on disk waits")
+        self.assertEqual([machine.is_active("gone.service") for machine in (self.m2, self.m3)], [False, True])
+
+
+class WithoutCertificates(ClusterTest):
+    n_machines = 2
+    ttl_s = 10
+
+    def test_a_move_is_refused(self):
+        self.cluster.start({"db.service": service(service_lines=["StateDirectory=db"], fleet_lines=["Data=local"])})
+        self.assertIn("it has no certificate", data(self.cluster, "move", "db").err)
+
+
+class Interrupted(unittest.TestCase):
+    def test_power_cuts_at_the_switch_lose_no_row(self):
+        cluster = rows_transfers.make_cluster(ClusterTest.install_root, has_containers=False)
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        for point in ("move", "switched", "before", "m2"), ("move", "switched", "after", "m2"), ("restore", "switched", "after", "m2"):
+            rows_transfers.Story(cluster, rows_transfers.INTERRUPTIONS.index(point), has_containers=False, n_steps=1).run()
+            self.assertEqual(cluster.new_sanitizer_reports(), [])

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The records of backups, restores and moves, as the API keeps them. */
+
+#include <stdio.h>
+
+#include "lib/base/text.h"
+#include "lib/model/level.h"
+#include "tests/unit/api/fixture.h"
+#include "tests/unit/fault.h"
+
+#define FIRST  "/fleet/v1/transfers/00000000000a"
+#define SECOND "/fleet/v1/transfers/00000000000b"
+#define PART   "{\"unit\":\"db.service\",\"id\":7,\"names\":[\"/srv\"]}"
+#define FOUR   PART "," PART "," PART "," PART ","
+#define MOVE   "{\"verb\":\"move\",\"source\":\"m1\",\"machine\":\"m2\",\"parts\":[" PART "]}"
+#define BACKUP "{\"verb\":\"backup\",\"machine\":\"m1\",\"parts\":[" PART "]}"
+
+static void add_machine(Fixture *f, const char *key, unsigned level) {
+        _cleanup_(freep) char *value = text_format("{\"level\":%u}", level);
+
+        put(f, key, value);
+}
+
+static Fixture *cluster_new(void) {
+        Fixture *f = fixture_new(100);
+
+        add_machine(f, "/fleet/machine/m1", LEVEL_2_4);
+        add_machine(f, "/fleet/machine/m2", LEVEL_2_4);
+        put(f, "/fleet/data/db.service", "{\"id\":7,\"machine\":\"m1\",\"names\":[\"/srv\"]}");
+        return f;
+}
+
+START_TEST(test_a_bad_request_for_a_transfer_is_refused) {
+        Fixture *f = cluster_new();
+
+        expect(f, "PUT", "/fleet/v1/transfers/1", MOVE, 400, NULL);
+        expect(f, "PUT", FIRST, "{\"verb\":\"backup\",\"machine\":\"m1\"}", 400, NULL);
+        expect(f, "PUT", FIRST, "{\"verb\":\"move\",\"machine\":\"m2\",\"parts\":[" PART "]}", 400,
+               NULL);
+        expect(f, "PUT", FIRST, "{\"verb\":\"restore\",\"machine\":\"m2\",\"parts\":[" PART "]}",
+               400, NULL);
+        expect(f, "PUT", FIRST,
+               "{\"verb\":\"snapshots\",\"machine\":\"m2\",\"parts\":[" FOUR FOUR FOUR FOUR PART
+               "]}",
+               400, NULL);
+        expect(f, "PUT", FIRST, "{\"verb\":\"backup\",\"machine\":\"m2\",\"parts\":[" PART "]}",
+               409, NULL);
+        add_machine(f, "/fleet/machine/m3", LEVEL_2_3);
+        expect(f, "PUT", FIRST, MOVE, 409, NULL);
+        expect(f, "GET", FIRST, NULL, 410, NULL);
+        expect(f, "PUT", FIRST, BACKUP, 204, "");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_unit_has_one_transfer_at_a_time) {
+        Fixture *f = cluster_new();
+
+        expect(f, "PUT", FIRST, MOVE, 204, "");
+        expect(f, "PUT", FIRST, MOVE, 204, "");
+        expect(f, "PUT", SECOND, BACKUP, 409, NULL);
+        expect(f, "DELETE", FIRST, NULL, 204, "");
+        expect(f, "GET", "/fleet/v1/transfers", NULL, 200, "{\"transfers\":[]}");
+        expect(f, "PUT", SECOND, BACKUP, 204, "");
+
+        /* A request that no machine has taken blocks nothing for long. */
+        fixture_advance(f, NULL, (uint64_t)(TRANSFER_TAKE_S + 1) * US_PER_S);
+        expect(f, "PUT", "/fleet/v1/transfers/00000000000c", MOVE, 204, "");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_switch_cannot_be_cancelled) {
+        Fixture *f = cluster_new();
+
+        put(f, "/fleet/transfer/00000000000a",
+            "{\"verb\":\"move\",\"stage\":\"switched\",\"source\":\"m1\",\"machine\":\"m2\",\"parts\":[" PART
+            "]}");
+        expect(f, "DELETE", FIRST, NULL, 409, NULL);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_old_transfers_make_room) {
+        Fixture *f = cluster_new();
+        _cleanup_(freep) char *ended = NULL;
+
+        expect(f, "PUT", FIRST, BACKUP, 204, "");
+        expect(f, "DELETE", FIRST, NULL, 204, "");
+        ended = get(f, "/fleet/transfer/00000000000a");
+        for (unsigned i = 1; i < TRANSFERS_MAX; i++) {
+                _cleanup_(freep) char *key = text_format("/fleet/transfer/1%011x", i);
+
+                put(f, key, ended);
+        }
+        expect(f, "PUT", SECOND, BACKUP, 409, NULL);
+        fixture_advance(f, NULL, (uint64_t)601 * US_PER_S);
+        expect(f, "PUT", SECOND, BACKUP, 204, "");
+        expect(f, "GET", FIRST, NULL, 410, NULL);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_backup_of_data_is_overdue_after_an_hour) {
+        DataRecord record = { .backup = { "daily", .due_s = 1000, .made_s = 10 } };
+
+        ck_assert_int_eq(data_backup_state(&record, 4600), BACKUP_IN_ORDER);
+        ck_assert_int_eq(data_backup_state(&record, 4601), BACKUP_OVERDUE);
+        record.backup.calendar = NULL;
+        ck_assert_int_eq(data_backup_state(&record, 4601), BACKUP_IN_ORDER);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_a_bad_request_for_a_transfer_is_refused,
+                test_a_unit_has_one_transfer_at_a_time,
+                test_a_switch_cannot_be_cancelled,
+                test_old_transfers_make_room,
+                test_a_backup_of_data_is_overdue_after_an_hour,
+        };
+
+        return tests_run("api transfers", tests, ELEMENTSOF(tests));
+}
