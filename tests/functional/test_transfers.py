@@ -175,8 +175,8 @@ class Backups(TransferTest):
         back_up(self.cluster, "locked")
         # The lock of a restic that was killed. Only on its own machine can restic tell at once that it is stale.
         self.m3.exec("systemd-run", "--unit=locker", f"--setenv=RESTIC_PASSWORD={PASSWORD}", "sh", "-c",
-                     f"sleep infinity | restic --no-cache --repo {REPOSITORY} backup --stdin").ok()
-        wait_for(lambda: restic(self.m3, "list", "--no-lock", "--quiet", "locks").ok(), WAIT_S)
+                     f"mkfifo /run/silent; exec restic --no-cache --repo {REPOSITORY} backup --stdin <>/run/silent").ok()
+        wait_for(lambda: any(self.cluster.lab.state.glob("shared/repository/locks/" + "?" * 64)), WAIT_S)
         self.m3.exec("systemctl", "kill", "--signal=KILL", "locker").ok()
         self.assert_fails("the snapshot was made.*the repository is locked", "backup", "locked")
         self.data("restore", "locked", "--to=m3").ok()
