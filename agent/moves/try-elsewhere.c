@@ -13,7 +13,7 @@
  * is unreadable, or belongs to another request, is overwritten. */
 
 #include "agent/feature-table.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 

@@ -9,7 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/host/data.h"
 #include "lib/unit/active-state.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 enum { HOLDER_POLL_US = US_PER_S };
 

@@ -6,7 +6,7 @@
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 void renames_done(Renames *renames) {
         strlist_done(&renames->wanted);

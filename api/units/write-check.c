@@ -18,7 +18,7 @@
 
 #include "api/units/write.h"
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"

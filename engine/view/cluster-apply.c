@@ -8,7 +8,7 @@
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/memory.h"
 #include "lib/unit/options/secret.h"

@@ -5,7 +5,7 @@
 #include <assert.h>
 
 #include "engine/view/cluster-private.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 /* Gets the unit's ClusterData, creating it if needed. NULL if out of memory. */
 static ClusterData *data_of(Cluster *cluster, ClusterUnit *unit) {

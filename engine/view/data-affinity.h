@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A unit with local data (lib/unit/options/data.h) has a home: the machine with that data. It fits on
+/* A unit with local data (lib/unit/data/data.h) has a home: the machine with that data. It fits on
  * no other machine, unless a person asks for that: by MachineID=, Data=shared or disposable, or
  * `fleetctl data forget`. After `fleetctl destroy`, the home is only a preference.
  *

@@ -5,7 +5,7 @@
 #include "engine/view/data-affinity.h"
 #include "engine/view/data-rename.h"
 #include "lib/base/text.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 void data_change_done(DataChange *change) {
         data_record_done(&change->record);

@@ -2,7 +2,7 @@
 
 #include "engine/view/data-rename.h"
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 /* What speaks for a source; each outweighs all that follow. The number of common names comes last. */
 enum { SCORE_LINKED = 4 * DATA_NAMES_MAX, SCORE_METADATA_FITS = 2 * DATA_NAMES_MAX };

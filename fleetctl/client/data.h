@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The records of data (lib/model/record/data.h). The functions return as client_call(). */
+/* The records of data (lib/model/record/data/data.h). The functions return as client_call(). */
 
 #include "fleetctl/client/client.h"
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 /* List all records. The caller calls data_list_done(). */
 int client_list_data(Client *client, DataList *ret_list, Diag *diag);

@@ -10,7 +10,7 @@
 #include "fleetctl/transfer/transfer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
-#include "lib/model/record/transfer.h"
+#include "lib/model/record/data/transfer.h"
 #include "lib/unit/quadlet.h"
 
 static const Flag flags[] = {

@@ -2,13 +2,13 @@
 
 /* Warns of units that would leave data behind if they moved. */
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/maintenance/maintenance.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/unit/data/undeclared.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/options/undeclared-data.h"
 
 static bool may_move(const Unit *unit) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;

@@ -7,7 +7,7 @@
 #include "fleetctl/rollout/data.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 

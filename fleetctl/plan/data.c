@@ -8,7 +8,7 @@
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 

@@ -5,7 +5,7 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/plan/changes.h"
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 /* A zeroed Intent is empty. */
 typedef struct Intent {

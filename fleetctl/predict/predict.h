@@ -6,7 +6,7 @@
  * a fact was removed from a machine's metadata. */
 
 #include "lib/model/entity/entity.h"
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 /* A unit that is created, changed, started or pruned, or that has no machine yet. */
 typedef struct Prediction {

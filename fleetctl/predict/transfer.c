@@ -6,7 +6,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/simulation.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 static void add_member(StrList *group, const ClusterUnit *unit) {
         if (unit->is_known && !cluster_unit_is_global(unit))

@@ -4,7 +4,7 @@
 /* Predicts, by the engine's own placement, what follows if data changes its machine. Pure. */
 
 #include "lib/model/entity/entity.h"
-#include "lib/model/record/transfer.h"
+#include "lib/model/record/data/transfer.h"
 
 /* The lists of the whole cluster, as for predict_placement(). Borrowed. */
 typedef struct ClusterLists {

@@ -13,7 +13,7 @@
 #include "fleetctl/release/release.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/secret.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include "fleetctl/client/data.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/unit-name.h"
 
 bool change_has_local_data(const Change *change) {

@@ -10,7 +10,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/health.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
 

@@ -7,7 +7,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/predict/transfer.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/quadlet.h"
 
 enum { ID_MIN_DIGITS = 4 };

@@ -5,7 +5,7 @@
 
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/model/machine-name.h"
-#include "lib/model/record/transfer.h"
+#include "lib/model/record/data/transfer.h"
 
 /* The request, and what it was made from. */
 typedef struct Request {

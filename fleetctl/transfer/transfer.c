@@ -8,7 +8,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/transfer/request.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 enum { SNAPSHOT_SHORT = 8 };
 

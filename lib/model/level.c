@@ -4,8 +4,8 @@
 
 #include <assert.h>
 
+#include "lib/unit/data/backup.h"
 #include "lib/unit/options/attached.h"
-#include "lib/unit/options/backup.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"

@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "programs/data/folder.h"
 
 enum {

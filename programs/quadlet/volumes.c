@@ -9,7 +9,7 @@
 #include "lib/base/text.h"
 #include "lib/host/files/data.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/options/undeclared-data.h"
+#include "lib/unit/data/undeclared.h"
 #include "programs/quadlet/task.h"
 
 enum { NAMED_MAX = 3, PATH_SHOWN_BYTES = 80 };

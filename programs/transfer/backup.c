@@ -3,7 +3,7 @@
 /* A backup: copy the folders, freeze the units, copy what has changed, thaw them. Then restic can take
  * its time with a copy that is as a power cut would have left the data. */
 
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 
 #include <inttypes.h>
 #include <sys/xattr.h>

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 #include "programs/transfer/checks.h"
 #include "programs/transfer/restic.h"
 

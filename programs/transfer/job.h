@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* One machine's share of one transfer (lib/model/record/transfer.h).
+/* One machine's share of one transfer (lib/model/record/data/transfer.h).
  *
  * Whatever would have to be undone is first written to a journal on the disk. A process that finds a
  * journal does not take the work up again. It only concludes it, in the same way as after an error:
@@ -11,7 +11,7 @@
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/entity.h"
-#include "lib/model/record/transfer.h"
+#include "lib/model/record/data/transfer.h"
 #include "machine/state/identity.h"
 #include "programs/data/unit.h"
 #include "programs/transfer/location.h"

@@ -12,7 +12,7 @@
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
 #include "lib/host/files/data.h"
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 #include "programs/transfer/job.h"
 
 #define TIMER_NAME "fleet-next-backup"

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "lib/host/files/generated.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "programs/quadlet/task.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -17,7 +17,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"

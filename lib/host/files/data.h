@@ -7,7 +7,7 @@
 #include <limits.h>
 #include <stdint.h>
 
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 /* Written by fleetd: a DataExpectation. Without this file, nothing is checked. */
 static const char data_file_expected[] = ".expected";

@@ -26,7 +26,7 @@
 #include "lib/host/files/generated.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 

@@ -10,7 +10,7 @@
 
 #include "lib/base/retry.h"
 #include "lib/base/system/file.h"
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 #include "programs/transfer/location.h"
 #include "programs/transfer/run.h"
 #include "programs/transfer/tree.h"

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "tests/unit/fault.h"
 

@@ -6,7 +6,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/predict.h"
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 
 static bool is_newly_placed(const Step *step) {
         const Change *change = step->change;

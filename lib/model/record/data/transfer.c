@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/transfer.h"
+#include "lib/model/record/data/transfer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "lib/base/env.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/unit-name.h"
 
 enum { SNAPSHOT_ID_DIGITS = 64 };

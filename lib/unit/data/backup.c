@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 
 #include "lib/base/text.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 enum { KEEP_DIGITS_MAX = 4 };
 

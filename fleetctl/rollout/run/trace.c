@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 
 #include <inttypes.h>
 #include <stdio.h>

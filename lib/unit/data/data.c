@@ -3,11 +3,11 @@
 /* In doubt, data is local: a unit that stays needlessly reports why, but one that moves wrongly starts
  * without its data, silently. */
 
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
-#include "lib/unit/options/backup.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/quadlet.h"
 
 #define VOLUME_PREFIX "volume:"

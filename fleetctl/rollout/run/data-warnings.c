@@ -4,9 +4,9 @@
  * Only a machine has the image and the folders, so none of this is known beforehand. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/unit/options/data.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/quadlet.h"
 
 static bool may_have_warning(const Change *change) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 #include "lib/model/json/fields.h"
 

@@ -11,7 +11,7 @@
  * Any stage before SWITCHED can become FAILED. The write of SWITCHED also changes the records of the
  * data, so it alone decides which copy is the data. */
 
-#include "lib/model/record/data.h"
+#include "lib/model/record/data/data.h"
 
 /* The secret with restic's variables. */
 #define TRANSFER_SECRET "backup-repository"

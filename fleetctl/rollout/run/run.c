@@ -9,7 +9,7 @@
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/data.h"
 #include "fleetctl/rollout/passed.h"
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

@@ -13,7 +13,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/unit/options/update.h"

@@ -11,7 +11,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/plan.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"

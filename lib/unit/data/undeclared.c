@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/options/undeclared-data.h"
+#include "lib/unit/data/undeclared.h"
 
 #include <ctype.h>
 #include <stdio.h>
 
 #include "lib/base/text.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/attached.h"
-#include "lib/unit/options/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 
