@@ -13,39 +13,40 @@
 #include "lib/unit/needs.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/outline.h"
 #include "lib/unit/quadlet.h"
 
 /* One unit of a request. */
 typedef struct UnitWrite {
-        Unit asked; /* owned: the request as decoded; the name is set */
-        Buf text;   /* owned: canonical text of the options; empty without options */
-        char hash[UNIT_HASH_BYTES]; /* of the text */
-        const char *fault;          /* owned: the option rule that is broken, or NULL */
-        UnitScope scope;            /* as the options say */
-        UnitRecord record;          /* owned: the record to write */
-        int64_t mod_revision;       /* of the stored record that was read; 0 = there is none */
-        int64_t create_revision;    /* of the stored record that was read */
-        int status;                 /* the answer on success: 201 or 204 */
-        bool puts_file;             /* the text must be written */
+        Unit asked;              /* owned: the request as decoded; the name is set */
+        Buf text;                /* owned: canonical text of the options; empty without options */
+        const char *fault;       /* owned: the option rule that is broken, or NULL */
+        UnitRecord record;       /* owned: the record to write */
+        int64_t mod_revision;    /* of the stored record that was read; 0 = there is none */
+        int64_t create_revision; /* of the stored record that was read */
+        int status;              /* the answer on success: 201 or 204 */
+        UnitScope scope;         /* as the options say */
+        int sent_status;         /* `status` of the last transaction */
+        bool puts_file;          /* the text must be written */
         /* Of the changes in the request that have this text, this is the first, which writes it. */
         bool carries_file;
         bool changes_content; /* the unit is new, or its record gets another `file` */
         bool was_unconfirmed; /* the stored request still waits for its verdict */
         bool is_no_request;   /* at most its set changes; the unit's record is not written */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
-        VersionsRecord versions;      /* owned: the unit's versions */
-        DomainClaims domains;         /* owned: the Domain= values of its new content */
-        StrList data_names;           /* owned: of its data, if it may be a renamed unit */
+        char hash[UNIT_HASH_BYTES];   /* of the text */
         bool puts_versions;
         bool changes_set;          /* the request puts it into another set, or into none */
-        const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
         bool was_launched;         /* the stored desired state was launched */
+        VersionsRecord versions;   /* owned: the unit's versions */
+        DomainClaims domains;      /* owned: the Domain= values of its new content */
+        StrList data_names;        /* owned: of its data, if it may be a renamed unit */
+        const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
         char *template;            /* owned: see unit_write_find_template() */
         char *origin;              /* owned: a new instance's template, for domain-check.c */
         UnitRecord sent;           /* owned: the record that the last transaction sent */
         int64_t sent_mod_revision; /* mod_revision that this record was to replace */
         const char *sent_action;   /* unit_write_action() of the last transaction */
-        int sent_status;           /* `status` of the last transaction */
         HashNode node;             /* key: hash; used to find changes with the same text */
 } UnitWrite;
 

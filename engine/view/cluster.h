@@ -149,6 +149,7 @@ typedef struct ClusterUnitExtra {
 struct ClusterUnit {
         HashNode node;         /* Cluster.units, by name */
         ClusterRequest record; /* from its unit record; valid while is_known */
+        uint32_t n_awaited;    /* for placement.c: how many peers must be placed before it */
         int64_t revision;      /* the revision at which `record` was last seen in the store */
         ClusterFile *file;     /* the file that its record names, or NULL */
         ListNode file_node;
@@ -163,11 +164,11 @@ struct ClusterUnit {
         ListNode dirty_node;       /* Cluster.dirty */
         ListNode commit_node;      /* Cluster.uncommitted */
         struct LayoutBlock *block; /* scratch of engine/schedule/layout.c; else NULL */
-        uint64_t visit;            /* Cluster.n_visits of the last graph walk that reached it */
-        uint32_t n_awaited;        /* for placement.c: how many peers must be placed before it */
-        uint32_t n_assignments;    /* the length of `assignments` */
-        uint16_t list_number; /* Cluster.list_number when its placement was last listed or put */
-        bool is_pending : 1;  /* for placement.c: still to be placed in this pass */
+        uint64_t visit : 48;       /* Cluster.n_visits of the last graph walk that reached it */
+        unsigned
+                list_number : 16; /* Cluster.list_number when its placement was last listed or put */
+        uint32_t n_assignments : 26; /* the length of `assignments` */
+        bool is_pending : 1;         /* for placement.c: still to be placed in this pass */
         /* It follows the unit that it activates (engine/schedule/activation-pairs.h). */
         bool is_paired : 1;
         bool is_known : 1; /* it has a unit record */
@@ -193,11 +194,11 @@ struct ClusterAssignment {
         ListNode machine_node;
         ListNode family_node;
         ClusterSchedule wanted; /* valid while is_wanted; see cluster_edit_assignment() */
-        /* Points to `wanted` while they are equal. Empty unless is_stored. */
-        const ClusterSchedule *stored;
-        uint16_t list_number; /* Cluster.list_number when it was last listed or written */
+        uint16_t list_number;   /* Cluster.list_number when it was last listed or written */
         bool is_wanted;
         bool is_stored;
+        /* Points to `wanted` while they are equal. Empty unless is_stored. */
+        const ClusterSchedule *stored;
 };
 
 /* The leader's view of the whole cluster. */

@@ -31,6 +31,9 @@ static inline void shared_text_unrefp(const char **shared) {
         shared_text_unref(*shared);
 }
 
+/* Drops the padding at the end of a struct, so that its container can use those four bytes. */
+#define _unpadded_ __attribute__((packed, aligned(4)))
+
 /* The compact form of a UnitRecord. */
 typedef struct ClusterRequest {
         const char *file; /* borrowed from the unit's ClusterFile; "" without one */
@@ -46,7 +49,7 @@ typedef struct ClusterRequest {
         bool checks_domain : 1;
         bool follows_job : 1;
         bool has_run : 1;
-} ClusterRequest;
+} _unpadded_ ClusterRequest;
 
 /* The compact form of a ScheduleRecord. */
 typedef struct ClusterSchedule {
@@ -74,7 +77,7 @@ typedef struct ClusterSchedule {
         bool follows_job : 1;
         bool has_run : 1;
         uint32_t update;
-} ClusterSchedule;
+} _unpadded_ ClusterSchedule;
 
 /* The compact form of a PlacementRecord, without the members that never cause a rewrite. */
 typedef struct ClusterPlacement {

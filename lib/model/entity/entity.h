@@ -27,7 +27,6 @@ typedef struct Unit {
         const char *desired_state;
         const char *current_state; /* or NULL */
         const char *machine_id;    /* or NULL; with `restart`, the only machine to restart it on */
-        bool restart;              /* our addition ("restart"), in requests: restart the unit */
         const char *why; /* our addition ("why"): why it is not in its desired state, or NULL */
 
         /* Our additions, for requests that change content; `set` is in replies, too
@@ -47,20 +46,21 @@ typedef struct Unit {
         /* Our additions for updates (docs/reference/api.md). */
         /* "healthyMs": the healthy period; in replies, only until the update has ended. */
         uint32_t healthy_ms;
+        uint32_t update;    /* in replies, with `generation`: the update that made that request */
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
         bool follows_job;   /* "followsJob", in requests: the start skips jobs that have just run */
         bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */
         bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */
         bool has_failed;    /* "failed", in replies: the last update to this content has failed */
         bool must_run;      /* "mustRun", in waits: it has failed if it ends */
+        bool restart;       /* our addition ("restart"), in requests: restart the unit */
+        bool has_run;       /* "hasRun", in requests: record the job as run, without starting it */
         uint64_t generation; /* in replies, if asked for: that of the last request; 0 = not known */
         /* "replacesGeneration", in requests: the generation that must be stored, or 0 for any. */
         uint64_t replaces_generation;
         /* "seenGeneration", in the requests of a stored update: the unit's generation when the update
          * began, or 1 if it did not exist. 0 = do not check for changes by others. */
         uint64_t seen_generation;
-        uint32_t update;  /* in replies, with `generation`: the update that made that request */
-        bool has_run;     /* "hasRun", in requests: record the job as run, without starting it */
         const char *home; /* in requests that create it: the machine with its local data, or NULL */
         StrList data_of;  /* in requests: the units whose local data it takes over */
 } Unit;
