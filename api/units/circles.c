@@ -141,8 +141,8 @@ int write_check_circles(ApiCall *call) {
                     start_order_add(order, change->asked.name, NULL, true) < 0)
                         return -ENOMEM;
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
-                if (change->status == 201 &&
-                    start_order_add(order, change->asked.name, change->asked.options, true) < 0)
+                if (change->status == 201 && start_order_add(order, change->asked.name,
+                                                             unit_write_content(change), true) < 0)
                         return -ENOMEM;
         return find_circle(call);
 }

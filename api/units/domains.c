@@ -111,9 +111,10 @@ static int read_all_claims(WriteCall *write) {
                 const RegistryRange range = { { RECORD_FILE, .unit = change->record.file } };
 
                 /* A request that undoes a global unit's rollout has no content: read the stored one. */
-                if (change->changes_content && !change->asked.options)
+                if (change->changes_content && !unit_write_content(change))
                         return api_call_read(&write->call, &range, on_content);
-                if (read_claims(write, change->changes_content ? change->asked.options : NULL) < 0)
+                if (read_claims(write,
+                                change->changes_content ? unit_write_content(change) : NULL) < 0)
                         return -ENOMEM;
         }
         return check_claims(write);

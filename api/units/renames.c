@@ -16,8 +16,8 @@ void renames_done(Renames *renames) {
 
 static bool may_be_renamed(const UnitWrite *change) {
         return change->mod_revision == 0 && change->asked.set && *change->asked.set &&
-               change->asked.options && change->asked.data_of.n_items == 0 &&
-               change->scope != UNIT_SCOPE_GLOBAL && unit_data_is_local(change->asked.options);
+               unit_write_content(change) && change->asked.data_of.n_items == 0 &&
+               change->scope != UNIT_SCOPE_GLOBAL && unit_data_is_local(unit_write_content(change));
 }
 
 static bool has_data_of(const UnitWrite *change, const DataRecord *data) {
@@ -146,7 +146,7 @@ int write_find_renames(WriteCall *write, int (*then)(WriteCall *write)) {
                         r = strlist_copy(&change->asked.data_of, &change->record.data_of);
                 } else if (may_be_renamed(change)) {
                         write->renames.set = change->asked.set;
-                        r = unit_data_list(change->asked.options, change->asked.name,
+                        r = unit_data_list(unit_write_content(change), change->asked.name,
                                            &change->data_names);
                 }
                 if (r < 0)

@@ -79,6 +79,31 @@ static int check_text(UnitWrite *change, Diag *diag) {
         return unit_text_normalize(&change->text) ?: r;
 }
 
+/* Is the option certain to be the same after it has been printed and parsed? */
+static bool is_plain(const UnitOption *option) {
+        const size_t n = strlen(option->value);
+
+        return !strpbrk(option->section, "\r\n]") && !strpbrk(option->name, "\r\n\t =#;[\\") &&
+               !strpbrk(option->value, "\r\n") &&
+               (n == 0 ||
+                (!strchr("\t ", option->value[0]) && !strchr("\t \\", option->value[n - 1])));
+}
+
+/* Parses the valid text for unit_write_content(), unless the options will do. Returns 0 or an error. */
+static int keep_outline(UnitWrite *change) {
+        const UnitFile *options = change->asked.options;
+        size_t n_plain = 0;
+
+        while (n_plain < options->n_options && is_plain(&options->options[n_plain]))
+                n_plain++;
+        if (n_plain == options->n_options)
+                return 0;
+        change->outline = calloc(1, sizeof(*change->outline));
+        if (!change->outline)
+                return -ENOMEM;
+        return unit_outline_parse(change->text.data, change->text.n_bytes, change->outline, NULL);
+}
+
 int unit_write_prepare(UnitWrite *change) {
         Diag diag = { 0 };
         int r;
@@ -100,7 +125,7 @@ int unit_write_prepare(UnitWrite *change) {
                 return 0;
 
         unit_text_hash(change->text.data, change->text.n_bytes, change->hash);
-        return r < 0 ? text_copy(diag.message, &change->fault) : 0;
+        return r < 0 ? text_copy(diag.message, &change->fault) : keep_outline(change);
 }
 
 /* Decide the desired state to store: the requested one, or `otherwise`. Returns 0 or an HTTP
@@ -288,7 +313,7 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
                 change->record.is_taken_back = !stored->is_taken_back && change->asked.update > 0 &&
                                                change->asked.update == stored->update &&
                                                change->asked.options &&
-                                               unit_data_is_local(change->asked.options);
+                                               unit_data_is_local(unit_write_content(change));
                 return decide_content(change, otherwise, diag);
         }
 

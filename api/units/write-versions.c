@@ -62,7 +62,8 @@ static int plan_secret(VersionsRead *read, const UnitWrite *change, const UnitOp
 /* Finds the secrets of the new contents, and the files attached to them. Returns 0 or -ENOMEM. */
 static int plan_needed(VersionsRead *read, const UnitWrite *changes, size_t n_changes) {
         for (size_t i = 0; i < n_changes; i++) {
-                const UnitFile *file = changes[i].puts_file ? changes[i].asked.options : NULL;
+                const UnitFile *file = changes[i].puts_file ? unit_write_content(&changes[i])
+                                                            : NULL;
 
                 for (size_t j = 0; file && j < file->n_options; j++) {
                         NeededFile needed = { .change = &changes[i] };
@@ -198,7 +199,7 @@ static int add_content(UnitWrite *change, uint64_t now_s) {
         int r = 0;
 
         memcpy(version.file, change->record.file, sizeof(version.file));
-        FOREACH_OPTION (option, change->asked.options, "X-Fleet", "File")
+        FOREACH_OPTION (option, unit_write_content(change), "X-Fleet", "File")
                 if (r == 0 && attached_read(option, &attached, NULL) == 0)
                         r = strlist_add(&version.files, attached.hash);
         if (r == 0)

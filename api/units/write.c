@@ -29,6 +29,9 @@ static void unit_write_done(UnitWrite *change) {
         strlist_done(&change->data_names);
         free(change->origin);
         buf_done(&change->text);
+        if (change->outline)
+                unit_outline_done(change->outline);
+        free(change->outline);
         free_text(change->fault);
         free(change->template);
         free_text(change->former_set);
@@ -111,8 +114,8 @@ static Feature feature_of_change(const UnitWrite *change) {
                 return FEATURE_UPDATES;
         if (change->asked.starts_first)
                 return FEATURE_DOMAINS;
-        return change->puts_file && change->asked.options
-                       ? feature_of_content(change->asked.options)
+        return change->puts_file && unit_write_content(change)
+                       ? feature_of_content(unit_write_content(change))
                        : FEATURE_NONE;
 }
 

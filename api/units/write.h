@@ -18,11 +18,12 @@
 
 /* One unit of a request. */
 typedef struct UnitWrite {
-        Unit asked;              /* owned: the request as decoded; the name is set */
-        Buf text;                /* owned: canonical text of the options; empty without options */
-        const char *fault;       /* owned: the option rule that is broken, or NULL */
-        UnitRecord record;       /* owned: the record to write */
-        int64_t mod_revision;    /* of the stored record that was read; 0 = there is none */
+        Unit asked;           /* owned: the request as decoded; the name is set */
+        Buf text;             /* owned: canonical text of the options; empty without options */
+        UnitOutline *outline; /* owned: of the text, if that may differ from the options; or NULL */
+        const char *fault;    /* owned: the option rule that is broken, or NULL */
+        UnitRecord record;    /* owned: the record to write */
+        int64_t mod_revision; /* of the stored record that was read; 0 = there is none */
         int64_t create_revision; /* of the stored record that was read */
         int status;              /* the answer on success: 201 or 204 */
         UnitScope scope;         /* as the options say */
@@ -49,6 +50,12 @@ typedef struct UnitWrite {
         const char *sent_action;   /* unit_write_action() of the last transaction */
         HashNode node;             /* key: hash; used to find changes with the same text */
 } UnitWrite;
+
+/* The content as machines will read it, or NULL. Use this, not `asked.options`: a value with a line
+ * break becomes several options. */
+static inline const UnitFile *unit_write_content(const UnitWrite *change) {
+        return change->outline ? &change->outline->file : change->asked.options;
+}
 
 enum {
         /* Most units in a request whose versions are recorded: more do not fit into one transaction. A

@@ -227,8 +227,24 @@ START_TEST(test_a_content_from_before_2_4_keeps_its_check) {
 }
 END_TEST
 
+#define HIDING(line) "{\"options\":[" OPTION("Port", "80\\n" line) "]}"
+
+START_TEST(test_options_after_a_line_break_count) {
+        Fixture *f = set_up();
+
+        expect(f, "PUT", UNITS "a.service", HIDING("Domain=a.test"), 201, NULL);
+        ck_assert(lists(f, "a.test"));
+        expect(f, "PUT", UNITS "b.service",
+               HIDING("File=x 0123456789012345678901234567890123456789"), 409, NULL);
+        expect(f, "PUT", UNITS "c.service", HIDING("WaitFor=d.service"), 201, NULL);
+        expect(f, "PUT", UNITS "d.service", HIDING("WaitFor=c.service"), 409, NULL);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_a_domain_stays_with_the_copy_that_serves_it,
+        const TTest *const tests[] = { test_options_after_a_line_break_count,
+                                       test_a_domain_stays_with_the_copy_that_serves_it,
                                        test_a_content_from_before_2_4_keeps_its_check,
                                        test_a_domain_lasts_as_long_as_its_content,
                                        test_two_services_share_a_domain_only_in_one_set,
