@@ -238,7 +238,7 @@ const Command cmd_import = {
                        "See docs/guides/compose.md.\n",
         .examples = { { "Write the folder wiki", "compose.yaml wiki" },
                       { "Also store the passwords, and serve web with HTTPS",
-                        ". wiki --store-secrets --domain=web=wiki.example.com" } },
+                        "--store-secrets --domain=web=wiki.example.com . wiki" } },
         .flags = FLAG_TABLE(rows),
         TAKES(COMMAND_ARGS_PATHS, 2, COMMAND_ARGS_ANY,
               "Name a Compose file, and the folder to write", EXIT_USAGE),

@@ -158,6 +158,8 @@ FRUITLESS = [
     ("view", "exec none", "No service or container none is running"),
     ("view", "resume-update 99999 1", "the leader has not taken it over"),
     ("none", "fd-forward /run/nothing", "/run/nothing"),
+    ("none", "import /run/nothing imported", "/run/nothing"),
+    ("none", "lock /run/nothing", "/run/nothing"),
     ("view", "secrets-key install --strict-host-key-checking=false", "host keys"),
     ("view", "export --set=none exported", "no units"),
     ("view", "ssh --machine=nowhere true", "machine does not exist"),
