@@ -6,7 +6,6 @@
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/health-check.h"
-#include "lib/unit/outline.h"
 #include "lib/unit/unit-name.h"
 
 static void set_check(UnitWrite *change, bool checks_domain) {
@@ -39,18 +38,13 @@ int write_decide_domain_checks(WriteCall *write, ApiStep then) {
         bool must_read = false;
 
         FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
-                _cleanup_(unit_outline_done) UnitOutline outline = { 0 };
+                const UnitFile *file = unit_write_content(change);
                 const bool has_content = change->text.n_bytes > 0;
 
                 free(TAKE(change->origin));
                 if (!change->changes_content)
                         continue;
-                if (has_content && strstr(change->text.data, "HealthCheck") &&
-                    unit_outline_parse(change->text.data, change->text.n_bytes, &outline, NULL) ==
-                            -ENOMEM)
-                        return -ENOMEM;
-                set_check(change,
-                          domain_is_used(&outline.file) && health_check_is_set(&outline.file));
+                set_check(change, has_content && domain_is_used(file) && health_check_is_set(file));
                 /* A request that undoes a global unit's rollout has no content. */
                 must_read |= change->record.checks_domain || !has_content;
                 if (change->record.checks_domain && change->mod_revision == 0 &&

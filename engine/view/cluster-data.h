@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The records of data (lib/model/record/data/data.h) in the view. Only units that have or had local data
+/* The records of data (DataRecord) in the view. Only units that have or had local data
  * have a ClusterData. It keeps its ClusterUnit in the view after the unit is destroyed.
  *
  * Agents and the API write these records, too. So the view has them as the store has them: a commit
