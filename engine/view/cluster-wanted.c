@@ -682,13 +682,14 @@ int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine
 /* Removes `from` from the new copy's `after`: the old copy waits instead (agent/moves/handover.c). */
 static int successor_skip_origin(Cluster *cluster, ClusterAssignment *successor, const char *from) {
         _cleanup_(strlist_done) StrList origins = { 0 };
-        const char *before = successor->wanted.after;
+        const char *before = successor->wanted.after, *after;
 
         if (cluster_edit_assignment(successor) < 0 || shared_text_split(before, &origins) < 0)
                 return -ENOMEM;
         strlist_remove(&origins, from);
-        if (shared_text_join(&cluster->texts, &origins, &successor->wanted.after) < 0)
+        if (shared_text_join(&cluster->texts, &origins, &after) < 0)
                 return -ENOMEM;
+        successor->wanted.after = after;
         shared_text_unref(before);
         return 0;
 }

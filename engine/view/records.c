@@ -75,7 +75,13 @@ void shared_text_unref(const char *shared) {
 /* Numbers are capped to fit. No leader writes larger ones, so a capped one is still repaired. */
 int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                                  ClusterSchedule *ret_schedule) {
+        const char *file = NULL, *after = NULL;
+        const int r = shared_text_get(texts, record->file, &file)
+                              ?: shared_text_join(texts, &record->after, &after);
+
         *ret_schedule = (ClusterSchedule){
+                .file = file,
+                .after = after,
                 .generation = record->generation,
                 .keeps = record->keeps,
                 .restart = record->restart,
@@ -99,8 +105,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .update = record->update,
                 .has_run = record->has_run,
         };
-        return shared_text_get(texts, record->file, &ret_schedule->file)
-                       ?: shared_text_join(texts, &record->after, &ret_schedule->after);
+        return r;
 }
 
 int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *ret_record) {
