@@ -30,5 +30,7 @@ class UserManager(ClusterTest):
         self.assertEqual(sorted(path.name for path in (machine.root / f"{home.lstrip('/')}/fleet/units").iterdir()), ["mine.service"])
         other.put_unit("named.service", service(fleet_lines=[f"MachineID={machine.id}", "Names=true"]))
         self.assertIn("Names=true needs the system's service manager", other.fleetctl("start", "named.service").err)
-        other.fleetctl("destroy", "mine.service", "named.service").ok()
+        other.put_unit("saved.service", service(fleet_lines=[f"MachineID={machine.id}", "DataPath=/srv/saved", "Backup=daily"]))
+        self.assertIn("Backup= needs the system's service manager", other.fleetctl("start", "saved.service").err)
+        other.fleetctl("destroy", "mine.service", "named.service", "saved.service").ok()
         wait_for(lambda: not list((machine.root / f"{home.lstrip('/')}/fleet/units").iterdir()), what="its file is gone")

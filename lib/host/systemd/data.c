@@ -26,6 +26,7 @@
 #include "lib/host/files/generated.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
@@ -261,6 +262,14 @@ static int needs_check(const HostSystemd *host, const char *name, const char *te
                 return -ENOMEM;
         (void)data_expectation_read(host->data_directory, name, &expected);
         return expected.id != 0 || (unit_data_is_local(file) && !requirements->global);
+}
+
+int systemd_data_admit(const HostSystemd *host, const UnitFile *file, Diag *why) {
+        if (!host->use_user_manager || !file || !backup_calendar(file))
+                return 0;
+        return diag_set(
+                why, HOST_E_LOAD,
+                "Backup= needs the system's service manager, and this machine has systemd_user=true");
 }
 
 static bool has_backups(const HostSystemd *host, const char *name) {

@@ -206,6 +206,9 @@ static const char systemd_resolver[] = "fleet-dns.service";
  * and this machine cannot provide them. */
 int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
 
+/* The same for a file with Backup=, if this machine cannot make backups (data.c). */
+int systemd_data_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
+
 /* Add or remove the drop-in that gives a unit fleet's names. `file` is the parsed `text`; NULL = the
  * unit is gone. Returns 0 or a negative errno. */
 int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,

@@ -389,6 +389,8 @@ void systemd_load_begin(SystemdOp *op) {
                 r = systemd_checks_admit(name, op->base.text, &why);
         if (r == 0)
                 r = systemd_names_admit(systemd_of_op(op), file, &why);
+        if (r == 0)
+                r = systemd_data_admit(systemd_of_op(op), file, &why);
         if (r != 0) {
                 host_op_end(&op->base, r, "%s", why.message);
                 return;
