@@ -152,8 +152,8 @@ static void write_unit(RegistryWrite *txn, UnitWrite *change) {
                 registry_write_put(txn, &(Record){ { RECORD_VERSIONS, .unit = change->asked.name },
                                                    .versions = change->versions });
         change->sent_action = unit_write_action(change);
-        unit_record_done(&change->sent);
-        change->sent = change->record;
+        unit_record_done(change->sent);
+        *change->sent = change->record;
         change->record = (UnitRecord){ 0 };
         change->sent_mod_revision = change->mod_revision;
         change->sent_status = change->status;
@@ -305,8 +305,14 @@ static int on_index(ApiCall *call, const Record *record) {
 int write_commit(WriteCall *write) {
         bool changes_sets = false;
 
-        for (size_t i = 0; i < write->n_changes; i++)
-                changes_sets |= write->changes[i].changes_set;
+        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
+                changes_sets |= change->changes_set;
+                /* Only now, so that a refused batch does not pay for it. */
+                if (!change->sent)
+                        change->sent = calloc(1, sizeof(*change->sent));
+                if (!change->sent)
+                        return -ENOMEM;
+        }
         if (changes_sets && write->call.n_retries > 0)
                 return api_call_get(&write->call, (RecordKey){ RECORD_SET_INDEX }, on_index);
         return write_begin(write);

@@ -23,7 +23,9 @@ enum { BATCH_TIMEOUT_US = 20 * US_PER_S };
 static void unit_write_done(UnitWrite *change) {
         unit_done(&change->asked);
         unit_record_done(&change->record);
-        unit_record_done(&change->sent);
+        if (change->sent)
+                unit_record_done(change->sent);
+        free(change->sent);
         versions_record_done(&change->versions);
         domain_claims_done(&change->domains);
         strlist_done(&change->data_names);
@@ -57,7 +59,8 @@ static void write_compare_with_sent(WriteCall *write, const UnitWrite *change,
                                     const Record *record) {
         if (change->is_no_request)
                 return;
-        if (record && !record->is_bad && unit_record_same_request(&record->unit, &change->sent))
+        if (record && !record->is_bad && change->sent &&
+            unit_record_same_request(&record->unit, change->sent))
                 write->n_as_sent++;
         else
                 write->n_otherwise++;
@@ -87,7 +90,7 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
         /* The earlier transaction may still be applied: send an identical record, so that it does not
          * matter which of the two wins. */
         if (write->maybe_made && change->mod_revision == change->sent_mod_revision)
-                change->record.generation = change->sent.generation;
+                change->record.generation = change->sent->generation;
         if (refusal != 0 && (write->refusal == 0 || i < write->i_refused)) {
                 write->refusal = refusal;
                 write->refusal_diag = diag;

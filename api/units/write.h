@@ -37,15 +37,15 @@ typedef struct UnitWrite {
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
         char hash[UNIT_HASH_BYTES];   /* of the text */
         bool puts_versions;
-        bool changes_set;          /* the request puts it into another set, or into none */
-        bool was_launched;         /* the stored desired state was launched */
-        VersionsRecord versions;   /* owned: the unit's versions */
-        DomainClaims domains;      /* owned: the Domain= values of its new content */
-        StrList data_names;        /* owned: of its data, if it may be a renamed unit */
-        const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
-        char *template;            /* owned: see unit_write_find_template() */
-        char *origin;              /* owned: a new instance's template, for domain-check.c */
-        UnitRecord sent;           /* owned: the record that the last transaction sent */
+        bool changes_set;        /* the request puts it into another set, or into none */
+        bool was_launched;       /* the stored desired state was launched */
+        VersionsRecord versions; /* owned: the unit's versions */
+        DomainClaims domains;    /* owned: the Domain= values of its new content */
+        StrList data_names;      /* owned: of its data, if it may be a renamed unit */
+        const char *former_set;  /* owned: with `changes_set`, the set it leaves, or NULL */
+        char *template;          /* owned: see unit_write_find_template() */
+        char *origin;            /* owned: a new instance's template, for domain-check.c */
+        UnitRecord *sent;        /* owned: what the last transaction sent; NULL before the first */
         int64_t sent_mod_revision; /* mod_revision that this record was to replace */
         const char *sent_action;   /* unit_write_action() of the last transaction */
         HashNode node;             /* key: hash; used to find changes with the same text */

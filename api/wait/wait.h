@@ -63,9 +63,12 @@ typedef struct WaitUnit {
         HashNode node;    /* key: name */
         ListNode dirty;
         bool exists;
-        bool is_bad;       /* its record does not parse */
-        UnitRecord record; /* owned; while it exists */
+        bool is_bad; /* its record does not parse */
         bool has_generation;
+        bool is_hint_present; /* the machine in `hint` is in the cluster */
+        bool must_run;        /* if the unit ends, even cleanly, it has failed */
+        bool is_done;
+        UnitRecord record;        /* owned; while it exists */
         uint64_t generation;      /* of the awaited request */
         uint64_t hint_generation; /* generation of that request on the machine in `hint` */
         enum {
@@ -79,16 +82,13 @@ typedef struct WaitUnit {
         size_t n_states;
         WaitAssignment *assignments; /* owned array; see narrow_start() */
         size_t n_assignments;
-        bool is_hint_present;   /* the machine in `hint` is in the cluster */
         char *reported;         /* the reason last reported */
-        bool must_run;          /* if the unit ends, even cleanly, it has failed */
-        uint32_t healthy_ms;    /* how long it must stay up */
         uint64_t up_since_us;   /* since when it is up; 0 = not up, or not being timed */
         uint64_t up_generation; /* generation of the state that reported it as up */
         /* If that state was provisional: the healthy period that its machine times. Otherwise 0. */
         uint32_t machine_timed_ms;
-        bool is_done;
-        WaitNarrow *narrow; /* owned; NULL in a wide wait */
+        uint32_t healthy_ms; /* how long it must stay up */
+        WaitNarrow *narrow;  /* owned; NULL in a wide wait */
 } WaitUnit;
 
 /* What is known of a machine. */
