@@ -237,7 +237,7 @@ START_TEST(test_options_after_a_line_break_count) {
         expect(f, "PUT", UNITS "b.service",
                HIDING("File=x 0123456789012345678901234567890123456789"), 409, NULL);
         expect(f, "PUT", UNITS "c.service", HIDING("WaitFor=d.service"), 201, NULL);
-        expect(f, "PUT", UNITS "d.service", HIDING("WaitFor=c.service"), 409, NULL);
+        expect(f, "PUT", UNITS "d.service", HIDING("WaitFor=c.service"), 400, NULL);
         fixture_free(f);
 }
 END_TEST
