@@ -17,7 +17,7 @@ static const Row rows[] = {
         { "a.service", "[Unit]\nRequires=b.service c.socket\nWants=d.service\nAfter=e.service\n",
           "b.service c.socket" },
         { "a.service", "[Unit]\nBindsTo=b.service\nBindsTo=c.service\nRequisite=d.target\n",
-          "b.service c.service d.target" },
+          "d.target b.service c.service" },
         { "side@2.service", "[Unit]\nBindsTo=app@%i.service\n", "app@2.service" },
         { "a.service", "[Unit]\nRequires=b.service \\\n\tdev-sd\\x2d1.device\n",
           "b.service dev-sd\\x2d1.device" },
