@@ -9,7 +9,10 @@
  *
  * Requests without an update have only their order. For them, and for units that arrive together after
  * a move or a boot, systemd skips the jobs that have succeeded here while the unit was waiting. Any
- * other job that the unit requires runs as usual. */
+ * other job that the unit requires runs as usual.
+ *
+ * A job that a rollback has given an earlier content here is skipped until its next request. An old
+ * migration may refuse the newer schema, and no unit that requires it could start again. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
@@ -31,6 +34,7 @@ typedef struct Once {
         OnceRun run : 3;
         bool is_starting : 1; /* systemd may have yet to start the units that it requires */
         bool is_followed : 1; /* for a job: a unit of its update is starting */
+        bool is_returned : 1; /* for a job: it got its content here, and only counts as run */
         bool is_skipped : 1;  /* for a job: systemd skips its starts */
 } Once;
 
@@ -67,7 +71,7 @@ static void decide_on_job(const AgentUnit *job) {
                                   once->succeeded > skipping->since;
 
         once->is_followed &= skipping->n_starting > 0;
-        set_skipped(job, is_queued || has_just_run || once->is_followed);
+        set_skipped(job, is_queued || has_just_run || once->is_followed || once->is_returned);
 }
 
 static void decide_on_jobs(const Agent *agent) {
@@ -150,6 +154,8 @@ static void once_request_done(AgentUnit *unit) {
                 once_of(unit)->since = UINT32_MAX;
         if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
                 note_success(unit);
+        else if (once_of(unit)->is_returned)
+                decide_on_job(unit);
 }
 
 /* Notes the run of a job that another unit has pulled in, as after a move or a boot. The job is then
@@ -172,6 +178,7 @@ static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void once_clear(AgentUnit *unit) {
+        once_of(unit)->is_returned = false;
         set_run(unit, ONCE_NONE);
         end_start(unit);
 }
@@ -181,10 +188,13 @@ static void once_clear(AgentUnit *unit) {
 static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const uint32_t now = skipping_of(unit->agent)->n_runs;
         Once *once = once_of(unit);
+        const bool is_untested = once->is_returned || (former->generation > 0 &&
+                                                       !streq(former->file, unit->assignment.file));
 
         if (former->generation == unit->assignment.generation)
                 return;
         once_clear(unit);
+        once->is_returned = is_untested && unit->assignment.has_run;
         once->since = unit->assignment.follows_job && unit->assignment.update == 0 ? once->requested
                                                                                    : now;
         once->requested = now;

@@ -11,6 +11,7 @@
 #include "fleetctl/rollout/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/secret.h"
 
 void deployment_done(Deployment *deployment) {
@@ -170,6 +171,26 @@ static int find_former(const Deployment *deployment, const Unit *unit, UnitFile 
         return r ?: unit_file_copy(file, ret_file);
 }
 
+/* Adds the finished jobs that use no variable, and that the folder's units would pull in. They stay as
+ * they are, but only a job of the update can be kept from running. */
+static void want_required_jobs(Deployment *deployment) {
+        _cleanup_(strlist_done) StrList pulled = { 0 };
+        const Snapshot *cluster = &deployment->intent.cluster;
+        const Folder *folder = &deployment->intent.folder;
+
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
+                must(unit_read_named(unit->file, DIRECTIVE_PULLS, unit->name, &pulled));
+        FOREACH_IN_ARRAY (const Unit, job, cluster->units.units, cluster->units.n_units) {
+                const UnitState *state = states_find(&cluster->states, job->name, NULL);
+
+                if (state && job->options && unit_desired(job) == JOB_STATE_LAUNCHED &&
+                    contents_get_job(&deployment->contents, job->name) &&
+                    unit_is_among(&pulled, job->name) && !is_concerned(deployment, job) &&
+                    unit_state_health(state, EXPECT_FINISH).health == HEALTH_FINISHED)
+                        want(deployment, job, job->options);
+        }
+}
+
 int deployment_find_way_back(Deployment *deployment, Diag *diag) {
         const Page *units = &deployment->intent.cluster.units;
         int r = 0;
@@ -186,6 +207,7 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag) {
                 if (former)
                         want(deployment, unit, former);
         }
+        want_required_jobs(deployment);
         folder_sort(&deployment->intent.folder);
         return r;
 }
@@ -274,6 +296,8 @@ static int want_values(Deployment *deployment, Diag *diag) {
                         diag, -EBUSY,
                         "%s differs from its template, and is in no release. An admin must add it to the set's folder and apply that, or run: fleetctl destroy %s",
                         odd, odd);
+        if (deployment->update->is_rollback)
+                want_required_jobs(deployment);
         folder_sort(&deployment->intent.folder);
         return 0;
 }

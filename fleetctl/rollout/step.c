@@ -299,7 +299,8 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
 
         /* Another command has run the failed job again, and it has succeeded. */
         if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
-            step->change->workload == WORKLOAD_JOB && step->change->current->machine_id)
+            step->change->workload == WORKLOAD_JOB && step->change->current->machine_id &&
+            !step->change->has_run)
                 step->state = STEP_DONE;
         /* A global job that only differs from a restored store is not run again: its machines install
          * the stored content by themselves. */

@@ -120,6 +120,10 @@ static void review_sets(const Update *update, const Intent *intent) {
 static void complete_changes(const ReleasesRecord *releases, bool is_complete, Changes *changes) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 change->has_run = rollback_counts_as_run(change, is_complete);
+                /* So that later starts of the units that require the job skip it, too. */
+                change->has_run |= is_complete && change->workload == WORKLOAD_JOB &&
+                                   change->kind == CHANGE_CONTENT &&
+                                   change->health == HEALTH_FINISHED;
                 if (change->kind == CHANGE_CREATE)
                         change->home = releases_home(releases, change->name);
         }
@@ -147,6 +151,8 @@ int carry_out_rollback(Update *update, Intent *intent) {
         is_complete = destination && destination->outcome >= RELEASE_COMPLETE;
         if (policy.update || cli->options.exact)
                 complete_changes(&log.before, is_complete, &intent->changes);
+        if (policy.update)
+                take_back_spare_jobs(&intent->changes);
 
         policy.runs = RUNS_ARE_LEFT;
         policy.set = intent->set;

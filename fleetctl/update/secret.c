@@ -228,6 +228,91 @@ static int roll(Update *update, Target target) {
         return code;
 }
 
+/* --- after the update that has taken its place --- */
+
+/* Had `earlier` given a unit the secret's current version, and was it still waiting for the verdict? */
+static bool was_trying(const UpdateRecord *earlier, const SecretEntry *secret,
+                       const Changes *later) {
+        const uint64_t before = earlier->progress.secret_before;
+
+        if (earlier->kind != UPDATE_SECRET || before == 0 || before == secret->current.version)
+                return false;
+        FOREACH_IN_ARRAY (const Change, change, later->items, later->n_items)
+                if (change->is_unconfirmed && change->current->update == earlier->number &&
+                    change->current->options &&
+                    secret_pinned(change->current->options, secret->name) ==
+                            secret->current.version)
+                        return true;
+        return false;
+}
+
+static bool is_pinned(const Snapshot *cluster, const Target *target) {
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                if (unit->options && secret_pinned(unit->options, target->name) == target->version)
+                        return true;
+        return false;
+}
+
+/* If no unit is left with the former version, all have passed with the new one, and that stays. */
+static int return_to(Update *update, const SecretEntry *secret, uint64_t version, Diag *diag) {
+        const Target target = { secret->name, .version = version,
+                                .replaces = secret->current.version };
+        _cleanup_(rollout_result_done) RolloutResult result = { 0 };
+        _cleanup_(intent_done) Intent intent = { 0 };
+        RolloutPolicy policy = update_policy(update);
+        const Cli *cli = update->cli;
+        int r;
+
+        update_beat_while_reading(update, true);
+        r = find_changes(cli->client, target, &intent, diag);
+        update_beat_while_reading(update, false);
+        if (r < 0 || !is_pinned(&intent.cluster, &target))
+                return r;
+        r = secrets_revert(cli->client, secret->name, (CurrentRecord){ target.replaces, version },
+                           diag);
+        if (r < 0)
+                return r;
+        (void)printf(
+                "The secret %s has its former value again, since the new one had not passed yet.\n",
+                secret->name);
+        if (!leave_settled(&intent.changes))
+                return 0;
+
+        intent_print(cli, &intent);
+        policy.is_take_back = true;
+        policy.runs = RUNS_ARE_LEFT;
+        policy.n_canaries = 0;
+        policy.on_failure = FAILURE_STOPS_SERVICE;
+        (void)rollout_run(cli, &intent.changes, &intent.cluster, &policy, &result);
+        *diag = result.why;
+        return result.error;
+}
+
+int secret_take_back(Update *update, const Changes *failed, Diag *diag) {
+        _cleanup_(update_list_done) UpdateList updates = { 0 };
+        _cleanup_(secret_list_done) SecretList secrets = { 0 };
+        Client *client = update->cli->client;
+        bool has_secrets = false;
+        int r;
+
+        FOREACH_IN_ARRAY (const Change, change, failed->items, failed->n_items)
+                has_secrets |= change->is_unconfirmed && change->current->options &&
+                               secret_is_used(change->current->options);
+        if (!has_secrets)
+                return 0;
+        r = updates_list(client, &updates, diag) ?: secrets_list(client, &secrets, diag);
+        FOREACH_IN_ARRAY (const SecretEntry, secret, secrets.items, secrets.n_items) {
+                uint64_t before = 0;
+
+                FOREACH_IN_ARRAY (const UpdateRecord, earlier, updates.items, updates.n_items)
+                        if (was_trying(earlier, secret, failed))
+                                before = earlier->progress.secret_before;
+                if (r == 0 && before > 0)
+                        r = return_to(update, secret, before, diag);
+        }
+        return r;
+}
+
 /* --- the whole update --- */
 
 static void forget_failures(UpdateProgress *progress) {

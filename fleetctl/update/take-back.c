@@ -11,6 +11,7 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/secret.h"
 
 void take_back_mark(Client *client, const Changes *changes) {
@@ -25,6 +26,22 @@ void take_back_mark(Client *client, const Changes *changes) {
                 xstrlist_add(&names, change->name);
         }
         (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
+}
+
+void take_back_spare_jobs(const Changes *changes) {
+        _cleanup_(strlist_done) StrList pulled = { 0 };
+
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                if (change->repeated_job && change->kind > CHANGE_LATER)
+                        must(unit_read_named(change->file, DIRECTIVE_PULLS, change->name, &pulled));
+                change->repeated_job = NULL;
+        }
+        FOREACH_IN_ARRAY (Change, job, changes->items, changes->n_items)
+                if (job->kind == CHANGE_NONE && job->workload == WORKLOAD_JOB &&
+                    job->health == HEALTH_FINISHED && unit_is_among(&pulled, job->name)) {
+                        job->kind = CHANGE_STATE;
+                        job->has_run = true;
+                }
 }
 
 static bool has_failed_in(const Update *update, const char *unit) {
@@ -84,6 +101,7 @@ int take_back(Update *update, Intent *intent) {
         if (changes_are_none(&intent->changes))
                 return 0;
 
+        take_back_spare_jobs(&intent->changes);
         (void)puts("Returning to the versions that have passed:");
         intent_print(update->cli, intent);
         policy.is_take_back = policy.is_proven = true;
@@ -237,8 +255,8 @@ void take_back_rest(Update *update, const Intent *intent) {
         r = has_jobs ? read_complete(&rest, &diag) : 0;
         r = r ?: find_rest(&rest, &diag);
         update_beat_while_reading(update, false);
+        if (r == 0 && take_back(update, &rest.back) >= 0 && has_inherited)
+                r = secret_take_back(update, &intent->changes, &diag);
         if (r < 0)
                 (void)fail(update, r, &diag);
-        else
-                (void)take_back(update, &rest.back);
 }

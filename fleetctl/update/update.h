@@ -149,6 +149,11 @@ int carry_out_rollback(Update *update, Intent *intent);
 /* After a takeover: update the units that use the secret, or continue to revert them. */
 int carry_out_secret(Update *update, const char *name);
 
+/* After `failed` has failed: if it has taken the place of a `secret set`, and units are left with the
+ * value before that one, return the secret and its other users to that value. Returns 0, or a negative
+ * errno with a message. */
+int secret_take_back(Update *update, const Changes *failed, Diag *diag);
+
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
 int secret_update(Cli *cli, const char *name, const Buf *value);
 
@@ -162,6 +167,10 @@ int take_back(Update *update, Intent *intent);
  * set's last complete release, and the copies that earlier updates left untried to their last versions
  * that passed. */
 void take_back_rest(Update *update, const Intent *intent);
+
+/* On a way back: give each unchanged job that a starting unit requires a request with `has_run`. That
+ * makes it a job of this update, which the unit's start does not run. */
+void take_back_spare_jobs(const Changes *changes);
 
 /* Mark the contents that the changes replace as failed, so that rollbacks skip them. */
 void take_back_mark(Client *client, const Changes *changes);

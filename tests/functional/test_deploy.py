@@ -143,8 +143,24 @@ class Deployments(UpdateTest):
                                        ("deploy V=5", 0, 5), ("deploy --rollback", 0, 1)]:
             said = self.fleetctl(*command.split(), "--set=site", code=code)
             self.assert_alive([("web", version), ("worker", version)])
+            if command == "rollback":
+                self.fleetctl("restart", "web")
             self.assertEqual(self.runs_of("migrate"), sorted(set(self.runs_of("migrate"))), said)
         self.assertEqual(self.runs_of("migrate"), [1, 2, 3, 4, 5])
+        self.fleetctl("restart", "web")
+        self.assertEqual(self.runs_of("migrate"), [1, 2, 3, 4, 5])
+        self.fleetctl("restart", "migrate")
+        self.assertEqual(self.runs_of("migrate"), [1, 2, 3, 4, 5, 1])
+
+    def test_a_rollback_runs_no_unchanged_job(self):
+        needs = {"unit": ["After=migrate.service", "Requires=migrate.service"], "fleet": ["MachineOf=migrate.service", "HealthyFor=1s"]}
+        self.start({"fleet.set": DEPLOYABLE, "migrate.service": job(1), "web.service": versioned(server(0, **needs))})
+        for n_runs, command in enumerate(["rollback", "deploy --rollback"], 2):
+            self.fleetctl("deploy", "--set=site", "V=2")
+            said = self.fleetctl(*command.split(), "--set=site")
+            self.assert_alive([("web", 1)])
+            self.assertEqual(self.runs_of("migrate"), [1] * n_runs, said)
+            self.assertNotIn("its start runs", said)
 
     def test_a_job_of_another_set_repeats_no_migration(self):
         def after(*names):
