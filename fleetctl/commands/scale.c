@@ -8,6 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
+#include "fleetctl/release/gates.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
@@ -146,6 +147,10 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
         FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
                 if (change->differs && change->kind != CHANGE_PRUNE)
                         change->kind = CHANGE_NONE;
+        for (size_t i = 0; r == 0 && i < scale->templates.n_items; i++)
+                r = gates_follow_releases(
+                        client, snapshot_unit(&intent->cluster, scale->templates.items[i]), intent,
+                        diag);
         return r ?: newer_check(client, &intent->changes, &intent->cluster, diag);
 }
 

@@ -11,6 +11,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/lost.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/model/job-state.h"
@@ -27,6 +28,7 @@ typedef struct TakeDown {
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         bool waits_by_copy; /* the API reports `target` of a global unit only for a named machine */
+        bool checks_losses; /* it reports the copies that may still run on lost machines */
 } TakeDown;
 
 /* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
@@ -156,11 +158,14 @@ static int wait_for_all(const Cli *cli, const Sorted *sorted, const TakeDown *ho
 
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
         _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
+        _cleanup_(strlist_done) StrList machines = { 0 };
         Diag diag = { 0 };
         int r;
 
         for (size_t i = 0; i < found->n_units; i++)
                 sort_one(&found->units[i], found->is_match[i], cli->options.no_block, how, &sorted);
+        if (how->checks_losses && !cli->options.no_block)
+                lost_list_machines(cli->client, found, &machines);
         r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
                 return conclude(&sorted, how, r, &diag);
@@ -171,6 +176,8 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
         r = wait_for_all(cli, &sorted, how, &diag);
+        if (r == 0 && how->checks_losses && lost_warn(cli->client, found, &machines))
+                r = diag_set(&diag, -EHOSTDOWN, "a machine was lost before it confirmed the stop");
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -195,6 +202,7 @@ static int run_stop(Cli *cli) {
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
                 .waits_by_copy = true,
+                .checks_losses = true,
         };
 
         return take_down(cli, &how);

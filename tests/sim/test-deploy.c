@@ -313,6 +313,91 @@ START_TEST(test_a_secret_returns_to_the_value_that_passed) {
 }
 END_TEST
 
+START_TEST(test_a_failed_apply_takes_back_the_secret_that_it_inherits) {
+        static const ShopPart failing[] = { SHOP_MIGRATE, SHOP_WEB };
+
+        FOREACH_IN_ARRAY (const ShopPart, part, failing, ELEMENTSOF(failing)) {
+                set_up();
+                site_write_file(site, "second", "2");
+                begin("secret set --healthy-for=60 key", path_of("second"), SHOP_WEB, 1);
+                ck_assert_int_eq(unlink(path_of("second")), 0);
+                *shop_program(&shop, *part, 2) = crashes;
+                EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+                EXPECT_SAID("The secret key has its former value again");
+                EXPECT_EARLIER(1);
+                expect_secret(1);
+                EXPECT(0, "apply --var=TAG=3 %s", site->folder);
+                expect_secret(1);
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_scale_starts_no_new_service_without_its_migration) {
+        static const char *const orders[] = { "[Unit]\nAfter=migrate.service\n",
+                                              "WaitFor=migrate.service\n" };
+
+        for (size_t i = 0; i < ELEMENTSOF(orders); i++) {
+                set_up();
+                append_to("mailer@.service",
+                          "[Service]\nExecStart=/bin/mailer\n[X-Fleet]\nInstances=1\n");
+                append_to("mailer@.service", orders[i]);
+                *shop_program(&shop, SHOP_MIGRATE, 2) = crashes;
+                EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+                EXPECT(1, "scale mailer@=2");
+                EXPECT_SAID("job migrate.container that has not succeeded");
+                ck_assert_uint_eq(sim_running(&site->sim, "mailer@1.service"), 0);
+
+                *shop_program(&shop, SHOP_WEB, 3) = crashes;
+                EXPECT(1, "apply --var=TAG=3 %s", site->folder);
+                EXPECT(0, "scale mailer@=2");
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_a_late_job_of_a_failed_apply_does_not_hold_up_scale) {
+        set_up();
+        *shop_program(&shop, SHOP_MIGRATE, 2) = hangs;
+        EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+        EXPECT(0, "scale worker@.container=3");
+        EXPECT_TAGS("11 111 1");
+        ck_assert_uint_gt(shop_find(&shop, SHOP_MIGRATE, 2), 0);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_stop_names_copies_on_lost_machines) {
+        static const char *const units[] = { "worker@*", "agent.service" };
+
+        for (size_t i = 0; i < ELEMENTSOF(units); i++) {
+                size_t machine;
+
+                set_up();
+                site->sim.keeps_history = true;
+                for (size_t j = 0; j < SITE_MACHINES; j++)
+                        sim_reload(&site->sim, j);
+                append_to("agent.service", "[Service]\nExecStart=/bin/a\n[X-Fleet]\nGlobal=true\n");
+                rig_run_ms(&site->sim.rig, 5000);
+                EXPECT(0, "apply --var=TAG=2 %s", site->folder);
+                machine = shop_find(&shop, SHOP_WORKER, 2);
+                site_cut(site, machine, true);
+                EXPECT(1, "stop %s", units[i]);
+                EXPECT_SAID("may still run on the lost machine");
+                EXPECT(0, "stop %s", units[1 - i]);
+                EXPECT_SAID("may still run on the lost machine");
+                ck_assert_uint_eq(shop_find(&shop, SHOP_WORKER, 2), machine);
+
+                site_cut(site, machine, false);
+                rig_run_ms(&site->sim.rig, 60 * 1000ULL);
+                EXPECT(0, "stop %s", units[i]);
+                ck_assert_ptr_null(strstr(shop.output, "may still run"));
+                ck_assert_uint_eq(shop_find(&shop, SHOP_WORKER, 2), 0);
+                site_done(site);
+        }
+}
+END_TEST
+
 /* --- the owner --- */
 
 static unsigned n_children, n_writes_left;
@@ -414,6 +499,10 @@ int main(int argc, char **argv) {
                 test_a_failed_apply_returns_its_job,
                 test_a_later_apply_inherits_untried_copies,
                 test_a_secret_returns_to_the_value_that_passed,
+                test_a_failed_apply_takes_back_the_secret_that_it_inherits,
+                test_scale_starts_no_new_service_without_its_migration,
+                test_a_late_job_of_a_failed_apply_does_not_hold_up_scale,
+                test_stop_names_copies_on_lost_machines,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
                 test_a_failing_deployment_loses_its_owner_after_each_write,

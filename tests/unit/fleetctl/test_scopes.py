@@ -2,6 +2,7 @@
 """test_scopes.py FLEETCTL: commands ask only for the part of a list that they need, and get along with servers that send all of it."""
 
 import os
+import re
 import sys
 import unittest
 import urllib.parse
@@ -24,7 +25,7 @@ class Scopes(CommandTest):
         """Return the lists that were asked for since the last call."""
         paths = [urllib.parse.unquote(path).removeprefix("/fleet/v1/") for _, path, _ in self.cluster.requests if "?" in path]
         self.cluster.requests.clear()
-        return paths
+        return [re.sub(r"sinceMs=\d+", "sinceMs=TIME", path) for path in paths]
 
     def test_what_each_command_asks_for(self):
         for command, queries in (
@@ -37,7 +38,8 @@ class Scopes(CommandTest):
             (f"list-unit-files {NAMES} w[e]b*", ["units?pages=large&unitPrefix=w"]),
             ("list-machines 1d", ["machines?pages=large&facts=true", "machines?pages=large&machinePrefix=1d"]),
             ("status -o json db", ["state?unitPrefix=db.service"]),
-            ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@"]),
+            ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@",
+                               f"machines?pages=large&machinePrefix={self.ids[0]}", "history?sinceMs=TIME&event=member&event=gone"]),
         ):
             with self.subTest(command):
                 self.assertEqual(self.run_raw(*command.split()).returncode, 0)
