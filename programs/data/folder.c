@@ -11,6 +11,7 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 
 enum { DEPTH_MAX = 64, NANOSECONDS_PER_S = 1000000000 };
 
@@ -100,6 +101,15 @@ static FolderContent content_of(const char *path, const struct statx *st) {
         return r > 0 ? FOLDER_FILLED : FOLDER_EMPTY;
 }
 
+static FolderIdentity identity_of(const struct statx *st) {
+        FolderIdentity identity = { st->stx_ino };
+
+        if (st->stx_mask & STATX_BTIME)
+                identity.born_ns = (uint64_t)st->stx_btime.tv_sec * NANOSECONDS_PER_S +
+                                   st->stx_btime.tv_nsec;
+        return identity;
+}
+
 Folder folder_examine(const char *path) {
         Folder folder = locate(path);
         struct statx st;
@@ -107,10 +117,7 @@ Folder folder_examine(const char *path) {
         if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
                 return folder;
         folder.content = content_of(path, &st);
-        folder.identity.inode = st.stx_ino;
-        if (st.stx_mask & STATX_BTIME)
-                folder.identity.born_ns = (uint64_t)st.stx_btime.tv_sec * NANOSECONDS_PER_S +
-                                          st.stx_btime.tv_nsec;
+        folder.identity = identity_of(&st);
         return folder;
 }
 
@@ -119,4 +126,78 @@ bool folder_has_changed(const char *path, unsigned span_s) {
         struct stat st;
 
         return stat(path, &st) == 0 && (matches(&search, &st) || find(path, &search) > 0);
+}
+
+static bool writes_below(const char *pid, const char *folder) {
+        _cleanup_(directory_closep) DIR *files = NULL;
+        const struct dirent *item;
+        char path[PATH_MAX];
+
+        (void)path_format(path, "/proc/%s/fd", pid);
+        files = opendir(path);
+        while (files && (item = readdir(files))) {
+                const ssize_t n_bytes = readlinkat(dirfd(files), item->d_name, path,
+                                                   sizeof(path) - 1);
+                struct stat st;
+
+                if (n_bytes < 0)
+                        continue;
+                path[n_bytes] = '\0';
+                /* The mode of the link tells how the file was opened. */
+                if (begins_with(path, folder) && strchr("/", path[strlen(folder)]) &&
+                    fstatat(dirfd(files), item->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                    (st.st_mode & S_IWUSR))
+                        return true;
+        }
+        return false;
+}
+
+int folder_find_writer(const char *path) {
+        _cleanup_(directory_closep) DIR *processes = opendir("/proc");
+        _cleanup_(freep) char *folder = realpath(path, NULL);
+        const struct dirent *item;
+
+        while (processes && folder && (item = readdir(processes))) {
+                const int pid = (int)strtol(item->d_name, NULL, 10);
+
+                if (pid > 0 && writes_below(item->d_name, folder))
+                        return pid;
+        }
+        return 0;
+}
+
+/* Shortens the path to its nearest parent that exists. Returns false at the root, which is always there. */
+static bool go_up(char *path, FolderIdentity *ret_identity) {
+        struct statx st;
+        char *slash;
+
+        while ((slash = strrchr(path, '/'))) {
+                *slash = '\0';
+                if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &st) == 0) {
+                        *ret_identity = identity_of(&st);
+                        return true;
+                }
+        }
+        return false;
+}
+
+Folder folder_above(const char *path) {
+        Folder folder = locate(path);
+        char parent[PATH_MAX];
+
+        if (path_format(parent, "%s", path) == 0 && go_up(parent, &folder.identity))
+                folder.content = FOLDER_EMPTY;
+        return folder;
+}
+
+bool folder_is_below(const char *path, const Folder *above) {
+        FolderIdentity identity;
+        char parent[PATH_MAX];
+
+        (void)path_format(parent, "%s", path);
+        while (go_up(parent, &identity))
+                if (identity.inode == above->identity.inode &&
+                    identity.born_ns == above->identity.born_ns)
+                        return true;
+        return false;
 }

@@ -35,3 +35,12 @@ Folder folder_examine(const char *path);
 
 /* Has anything in the folder changed within the last `span_s` seconds? */
 bool folder_has_changed(const char *path, unsigned span_s);
+
+/* A process that has a file in the folder open for writing, or 0. */
+int folder_find_writer(const char *path);
+
+/* The nearest folder above the path that exists, as FOLDER_EMPTY; missing if that is the root. */
+Folder folder_above(const char *path);
+
+/* Is this folder among those above the path? */
+bool folder_is_below(const char *path, const Folder *above);

@@ -114,13 +114,93 @@ static int run_round(Run *run, Round round) {
         return r;
 }
 
+/* A folder that the unit has yet to create. The power may fail before that is noted, so the folder above
+ * it is noted in its place. That shows whether the disk is the same. */
+
+typedef struct NewFolder {
+        char note[PATH_MAX]; /* the name under which the folder above it is noted */
+        char path[PATH_MAX];
+} NewFolder;
+
+static NewFolder new_folder(const Run *run, const DataItem *item) {
+        NewFolder folder;
+        const char *rest;
+
+        (void)path_format(folder.note, "%s/..", item->name);
+        if (unit_data_kind(item->name, &rest) == DATA_VOLUME)
+                (void)path_format(folder.path, "%s/containers/storage/volumes/%s",
+                                  run->arguments.state_root, rest);
+        else
+                (void)path_format(folder.path, "%s", rest);
+        return folder;
+}
+
+static bool lacks_disk(const Run *run, const DataItem *item) {
+        const NewFolder folder = new_folder(run, item);
+        const Folder *above = notes_find(&run->notes, folder.note);
+
+        return above && !above->is_in_memory && !notes_find(&run->notes, item->name) &&
+               (item->folder.content == FOLDER_MISSING || item->folder.content == FOLDER_EMPTY) &&
+               !folder_is_below(folder.path, above);
+}
+
+static void note_item(Run *run, const DataItem *item) {
+        const NewFolder folder = new_folder(run, item);
+
+        notes_remove(&run->notes, folder.note);
+        notes_add(&run->notes, item->name, &item->folder);
+        if (item->folder.content == FOLDER_MISSING && !notes_find(&run->notes, item->name)) {
+                const Folder above = folder_above(folder.path);
+
+                notes_add(&run->notes, folder.note, &above);
+        }
+}
+
 /* check */
+
+/* Has a unit that shares the folder started on it? Then what changes there is no copy in progress. */
+static bool is_accepted_by_another(const Run *run, const DataItem *item) {
+        _cleanup_(directory_closep) DIR *files = opendir(run->arguments.notes_directory);
+        _cleanup_(freep) Notes *notes = malloc(sizeof(*notes));
+        const struct dirent *file;
+        char path[PATH_MAX];
+
+        while (files && notes && (file = readdir(files)))
+                if (path_format(path, "%s/%s", run->arguments.notes_directory, file->d_name) == 0 &&
+                    notes_read(path, notes) == 0 &&
+                    notes_recognize(notes, item->name, &item->folder))
+                        return true;
+        return false;
+}
+
+/* Somebody may be restoring the data. The unit must not start on the first file that arrives. */
+static bool awaits_copy(const Run *run, const DataItem *item) {
+        int writer;
+
+        if (!run->has_waited || item->folder.content != FOLDER_FILLED ||
+            !notes_find(&run->notes, item->name) ||
+            notes_recognize(&run->notes, item->name, &item->folder) ||
+            is_accepted_by_another(run, item))
+                return false;
+        writer = folder_find_writer(item->path);
+        if (writer > 0)
+                tell(run, data_file_missing,
+                     "waits for its data: %.500s is being filled by process %d; if it is complete, stop and start the unit",
+                     item->name, writer);
+        else if (folder_has_changed(item->path, COPY_QUIET_S))
+                tell(run, data_file_missing,
+                     "waits for its data: %.500s is being filled, and has to stay unchanged for %d s",
+                     item->name, COPY_QUIET_S);
+        else
+                return false;
+        return true;
+}
 
 /* Returns whether the start has to wait for this item, after saying why. */
 static bool awaits_item(Run *run, const DataItem *item) {
         const char *fault = item->folder.content == FOLDER_MISSING ? "missing" : "empty";
 
-        if (notes_miss(&run->notes, item->name, &item->folder)) {
+        if (notes_miss(&run->notes, item->name, &item->folder) || lacks_disk(run, item)) {
                 if (run->expected.use != DATA_OPTIONAL) {
                         tell(run, data_file_missing,
                              "waits for its data: %.500s is %s; mount or restore it, or begin empty with: fleetctl data forget %s",
@@ -132,17 +212,7 @@ static bool awaits_item(Run *run, const DataItem *item) {
                      item->name, fault);
                 notes_remove(&run->notes, item->name);
         }
-        /* Somebody is restoring the data. The unit must not start on the first file that arrives. */
-        if (run->has_waited && item->folder.content == FOLDER_FILLED &&
-            notes_find(&run->notes, item->name) &&
-            !notes_recognize(&run->notes, item->name, &item->folder) &&
-            folder_has_changed(item->path, COPY_QUIET_S)) {
-                tell(run, data_file_missing,
-                     "waits for its data: %.500s is being filled, and has to stay unchanged for %d s",
-                     item->name, COPY_QUIET_S);
-                return true;
-        }
-        return false;
+        return awaits_copy(run, item);
 }
 
 static int check_round(Run *run) {
@@ -159,7 +229,7 @@ static int check_round(Run *run) {
                         return 1;
         }
         for (size_t i = 0; i < unit->n_items; i++)
-                notes_add(&run->notes, unit->items[i].name, &unit->items[i].folder);
+                note_item(run, &unit->items[i]);
         return 0;
 }
 
@@ -209,7 +279,7 @@ static int started_round(Run *run) {
                 if (has_had_data(run, item))
                         continue;
                 data_item_examine(&run->arguments, item);
-                notes_add(&run->notes, item->name, &item->folder);
+                note_item(run, item);
                 is_open |= item->folder.content == FOLDER_MISSING ||
                            item->folder.content == FOLDER_EMPTY;
         }
@@ -221,6 +291,7 @@ static int stopped_round(Run *run) {
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 const DataItem *item = &run->unit.items[i];
 
+                notes_remove(&run->notes, new_folder(run, item).note);
                 if (!has_had_data(run, item) &&
                     notes_recognize(&run->notes, item->name, &item->folder))
                         notes_remove(&run->notes, item->name);

@@ -7,6 +7,7 @@
 
 #include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
+#include "lib/unit/unit-name.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
 
@@ -84,16 +85,55 @@ static const char *origin_of(const char *service, const char *text, QuadletName 
         return service;
 }
 
-/* A disk that the unit mounts itself would be awaited for ever. */
-static bool mounts_at_start(const UnitFile *file) {
-        FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStartPre") {
-                const char *command = option->value + strspn(option->value, "-@:+!");
+/* Does the command call mount(8) with the folder, or with one above it? Overwrites the command. */
+static bool mounts_folder(char *command, const char *state_root, const char *folder) {
+        bool is_mount = false;
+        char *word;
 
-                for (const char *word = command; (word = strstr(word, "mount ")); word++)
-                        if (word == command || strchr("/ \t\"';", word[-1]))
-                                return true;
+        while ((word = strsep(&command, " \t\n\"';"))) {
+                const bool is_state = begins_with(word, "%S/");
+                char target[PATH_MAX];
+
+                if (*word && word[strlen(word) - 1] == '/')
+                        word[strlen(word) - 1] = '\0';
+                (void)path_format(target, "%s%s", is_state ? state_root : "",
+                                  is_state ? word + strlen("%S") : word);
+                if (is_mount && *target && begins_with(folder, target) &&
+                    strchr("/", folder[strlen(target)]))
+                        return true;
+                is_mount |= streq(word, "mount") || streq_optional(strrchr(word, '/'), "/mount");
         }
         return false;
+}
+
+/* A disk that the unit mounts itself would be awaited for ever. If that disk is missing, the failure of
+ * the command keeps the unit from starting, unless "-" ignores it. Returns 1, 0 or -ENOMEM. */
+static int mounts_at_start(const DataArguments *arguments, const UnitFile *file,
+                           const char *folder) {
+        FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStartPre") {
+                const size_t n_flags = strspn(option->value, "-@:+!");
+                _cleanup_(freep) char *command = NULL;
+
+                if (memchr(option->value, '-', n_flags))
+                        continue;
+                if (specifier_expand(option->value + n_flags, arguments->service, &command) < 0)
+                        return -ENOMEM;
+                if (mounts_folder(command, arguments->state_root, folder))
+                        return 1;
+        }
+        return 0;
+}
+
+static int add_unless_mounted(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
+                              const char *name) {
+        const size_t i = unit->n_items;
+        int r = data_unit_add(arguments, unit, file, name);
+
+        if (r == 0 && unit->n_items > i)
+                r = mounts_at_start(arguments, file, unit->items[i].name);
+        if (r > 0)
+                unit->n_items = i;
+        return r < 0 ? r : 0;
 }
 
 int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
@@ -112,10 +152,9 @@ int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
         ret_unit->n_items = 0;
         (void)generated_unseal(text);
         r = unit_file_parse(text, strlen(text), &file, NULL);
-        if (r == 0 && !mounts_at_start(file))
-                r = unit_data_list(file, arguments->service, &names);
+        r = r ?: unit_data_list(file, arguments->service, &names);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = data_unit_add(arguments, ret_unit, file, names.items[i]);
+                r = add_unless_mounted(arguments, ret_unit, file, names.items[i]);
         return r;
 }
 

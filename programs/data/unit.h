@@ -34,7 +34,7 @@ typedef struct DataUnit {
 } DataUnit;
 
 /* Read the unit's file. Leaves out data whose name has a variable, a pattern, or a specifier that only
- * systemd knows, and all data of a unit that runs mount(8) in ExecStartPre=. Returns 0 or a negative
+ * systemd knows, and folders that the unit itself mounts in ExecStartPre=. Returns 0 or a negative
  * errno. */
 int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit);
 

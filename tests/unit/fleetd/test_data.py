@@ -23,8 +23,8 @@ class Check(unittest.TestCase):
     def expect(self, data_id, use):
         (self.top / "db.service.expected").write_text(f"{data_id} {use}\n")
 
-    def begin(self, command):
-        process = subprocess.Popen([PROGRAM, command, "db.service", *[self.top] * 3, self.top / "notes", self.top], stderr=subprocess.PIPE, text=True)
+    def begin(self, command, unit="db.service"):
+        process = subprocess.Popen([PROGRAM, command, unit, *[self.top] * 3, self.top / "notes", self.top], stderr=subprocess.PIPE, text=True)
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
@@ -115,8 +115,38 @@ class Check(unittest.TestCase):
         self.take_away()
         (self.top / "db.service").write_text("[Service]\nStateDirectory=db\nExecStartPre=+/bin/mount /dev/sdb %S/db\n")
         self.passes()
-        (self.top / "db.service").write_text("[Service]\nStateDirectory=db\nExecStartPre=-umount /mnt\n")
-        self.waits("missing")
+        for command in "umount %S/db", "-mount /dev/sdb %S/db", "mount /dev/sdb %S/d":
+            (self.top / "db.service").write_text(f"[Service]\nStateDirectory=db\nExecStartPre={command}\n")
+            process = self.waits("missing")
+            process.terminate()
+            process.wait()
+
+    def test_a_power_cut_before_a_new_folder_is_noted(self):
+        (self.top / "db.service").write_text("[Service]\nStateDirectory=disk/db\n")
+        disk, self.folder = self.top / "disk", self.top / "disk/db"
+        disk.mkdir()
+        self.passes()
+        self.expect(1, USED)
+        self.passes()  # the disk is the same, so the unit has not created the folder
+        self.fill()
+        disk.rename(self.top / "away")
+        disk.mkdir()
+        process = self.waits("missing")
+        (self.top / "away").rename(disk)
+        self.assertEqual(process.wait(30), 0)
+
+    def test_a_writer_is_awaited_unless_another_unit_has_started_on_the_folder(self):
+        self.run_once()
+        self.take_away()
+        process = self.waits("missing")
+        copy = shutil.copytree(self.top / "away", self.top / "copy")
+        with open(copy / "base/rows", "w"):
+            copy.rename(self.folder)
+            self.assertIn("is being filled by process", process.stderr.readline())
+            shutil.copy(self.top / "db.service", self.top / "peer.service")
+            (self.top / "peer.service.expected").write_text(f"2 {USED}\n")
+            self.assertEqual(self.begin("check", "peer.service").wait(30), 0)
+            self.assertEqual(process.wait(30), 0)
 
     def test_without_notes_the_cluster_decides(self):
         self.run_once()
