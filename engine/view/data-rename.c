@@ -45,9 +45,14 @@ static bool has_volume_file(const StrList *names) {
         return false;
 }
 
+/* For units that a rename links. With only Data=local, their data has no names to compare. */
+static bool overlaps(const StrList *a, const StrList *b) {
+        return unit_data_overlaps(a, b) || (a->n_items == 0 && b->n_items == 0);
+}
+
 /* Two .volume files can describe one volume, which only the client that made the request knows. */
 static bool may_overlap(const StrList *a, const StrList *b) {
-        return unit_data_overlaps(a, b) || (has_volume_file(a) && has_volume_file(b));
+        return overlaps(a, b) || (has_volume_file(a) && has_volume_file(b));
 }
 
 /* Has `other` taken this unit's data? Without a home, it may be a new unit with the old one's name. */
@@ -55,7 +60,7 @@ static bool has_taken(const ClusterData *other, const ClusterData *own) {
         if (!streq_optional(other->record.from, own->unit->name))
                 return false;
         return own->unit->stored.home ? may_overlap(&own->names, &other->record.names)
-                                      : unit_data_overlaps(&own->names, &other->record.names);
+                                      : overlaps(&own->names, &other->record.names);
 }
 
 static bool has_left_behind(const ClusterData *other, const ClusterData *own) {
@@ -141,7 +146,7 @@ const ClusterUnit *rename_rival(const ClusterUnit *unit, const ClusterMachine *m
         if (is_rival(own, other, machine))
                 return other->unit;
         other = find_data(own->cluster, own->record.from);
-        if (is_rival(own, other, machine) && unit_data_overlaps(&own->names, &other->names))
+        if (is_rival(own, other, machine) && overlaps(&own->names, &other->names))
                 return other->unit;
         for (size_t i = 0; !is_established(own) && i < own->of.n_items; i++) {
                 other = find_data(own->cluster, own->of.items[i]);

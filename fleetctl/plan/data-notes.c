@@ -125,6 +125,11 @@ static void note_rename(const Intent *intent, Change *change) {
                 const Unit *old = snapshot_unit(&intent->cluster, change->data_of.items[i]);
                 _cleanup_(strlist_done) StrList before = { 0 };
 
+                if (!old) {
+                        NOTE(change, "takes over the data that %s has left",
+                             change->data_of.items[i]);
+                        continue;
+                }
                 if (changes_get(&intent->changes, old->name) || !old->machine_id)
                         NOTE(change, "takes over the data of %s", old->name);
                 else

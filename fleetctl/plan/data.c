@@ -98,6 +98,32 @@ static void guide_peers(const Intent *intent, const Change *change, const char *
         }
 }
 
+static void list_service_lines(const UnitFile *file, StrList *ret_lines) {
+        static const char *const names[] = { "ExecStart", "Environment",      "EnvironmentFile",
+                                             "User",      "WorkingDirectory", "RootDirectory" };
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                FOREACH_OPTION_IN_FORCE (option, file, "Service", names[i])
+                        xstrlist_addf(ret_lines, "%s=%s", names[i], option->value);
+}
+
+/* With only Data=local, the data has no name. But the same command finds the same data. */
+static bool runs_same_command(const UnitFile *a, const UnitFile *b) {
+        _cleanup_(strlist_done) StrList of_a = { 0 }, of_b = { 0 };
+
+        list_service_lines(a, &of_a);
+        list_service_lines(b, &of_b);
+        return unit_file_get_last(a, "Service", "ExecStart") && strlist_equals(&of_a, &of_b);
+}
+
+static bool has_same_data(const Unit *old, const StrList *old_names, const Change *change,
+                          const StrList *names) {
+        if (old_names->n_items > 0 || names->n_items > 0)
+                return unit_data_overlaps(names, old_names);
+        return unit_data_is_local(old->options) && unit_data_is_local(change->file) &&
+               runs_same_command(old->options, change->file);
+}
+
 static void consider_rename(const Intent *intent, const Unit *old, const StrList *old_names,
                             Change *change) {
         const DataRecord *record = data_list_find(&intent->data, old->name);
@@ -111,7 +137,7 @@ static void consider_rename(const Intent *intent, const Unit *old, const StrList
                 return;
         data_names_after(intent, change->file, change->name, &names);
         must(requirements_new(&requirements, change->file, change->name));
-        if (!unit_data_overlaps(&names, old_names) ||
+        if (!has_same_data(old, old_names, change, &names) ||
             !requirements_allow_machine(requirements, machine) ||
             strlist_has(&requirements->machine_of, old->name))
                 return;
@@ -125,6 +151,57 @@ static void consider_rename(const Intent *intent, const Unit *old, const StrList
         if (!record && change->kind == CHANGE_CREATE)
                 change->home = machine;
         guide_peers(intent, change, machine);
+}
+
+/* Does the data have no unit once the folder is applied with --prune? */
+static bool is_left_over(const Intent *intent, const DataRecord *record) {
+        const Unit *old = snapshot_unit(&intent->cluster, record->unit);
+
+        if (record->is_forgotten || (old ? !is_outgoing(intent, old) : record->has_unit))
+                return false;
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
+                /* Its service stays, and may be scaled up again. */
+                if (change->file &&
+                    streq(service_name(change->name).text, service_name(record->unit).text))
+                        return false;
+                if (strlist_has(&change->data_of, record->unit))
+                        return false;
+        }
+        return true;
+}
+
+/* Does the plan have the record's own instance under the name of this unit's service? */
+static bool has_closer_heir(const Intent *intent, const DataRecord *record, const char *unit) {
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
+                if (change->file && unit_data_may_be_renamed(record->unit, change->name) &&
+                    streq(service_name(change->name).text, service_name(unit).text))
+                        return true;
+        return false;
+}
+
+/* As from db@1 to pg@a. Instances that no equal instance matches are paired in the order of their names. */
+static void consider_other_instances(const Intent *intent, Change *change) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const DataRecord *found = NULL;
+
+        must(unit_data_list(change->file, change->name, &names));
+        must(requirements_new(&requirements, change->file, change->name));
+        FOREACH_IN_ARRAY (const DataRecord, record, intent->data.items, intent->data.n_items) {
+                if (!unit_data_overlaps(&names, &record->names) ||
+                    !requirements_allow_machine(requirements, record->machine) ||
+                    strlist_has(&requirements->machine_of, record->unit) ||
+                    !is_left_over(intent, record))
+                        continue;
+                if (unit_data_may_be_renamed(record->unit, change->name))
+                        return; /* the leader finds that by itself */
+                if (!found && !has_closer_heir(intent, record, change->name))
+                        found = record;
+        }
+        if (!found)
+                return;
+        xstrlist_add(&change->data_of, found->unit);
+        guide_peers(intent, change, found->machine);
 }
 
 static bool names_data(const UnitFile *file) {
@@ -160,13 +237,20 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag) {
                     unit_data_is_waived(old->options) || quadlet_kind(old->name) == QUADLET_VOLUME)
                         continue;
                 data_names_before(intent, old->options, old->name, &names);
-                for (size_t i = 0; names.n_items > 0 && i < intent->changes.n_items; i++) {
+                if (names.n_items == 0 && !unit_data_is_local(old->options))
+                        continue;
+                for (size_t i = 0; i < intent->changes.n_items; i++) {
                         Change *change = &intent->changes.items[i];
 
                         if (may_take_data(change) && quadlet_kind(change->name) != QUADLET_VOLUME)
                                 consider_rename(intent, old, &names, change);
                 }
         }
+        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
+                if (may_take_data(change) && unit_name_is_instance(change->name) &&
+                    unit_data_is_local(change->file) && change->data_of.n_items == 0 &&
+                    !data_list_find(&intent->data, change->name))
+                        consider_other_instances(intent, change);
         return r == -EOPNOTSUPP ? 0 : r;
 }
 

@@ -189,6 +189,42 @@ START_TEST(test_a_rename_waits_for_prune_and_can_be_undone) {
 }
 END_TEST
 
+START_TEST(test_a_rename_may_change_the_instance) {
+        for (int is_pruned = 0; is_pruned < 2; is_pruned++) {
+                begin_with(LOCAL);
+                put("a@1.service", GOOD, LOCAL);
+                expect("apply --prune=all", 0, "");
+                put("b@2.service", CRASHES, LOCAL);
+                expect("apply", 1, "add --prune");
+                expect("apply --prune=all", 1, "takes over the data of a@1.service");
+                ck_assert_uint_eq(machine_of('a', 0), HOME);
+                if (is_pruned)
+                        prune();
+                put("b@3.service", GOOD, LOCAL);
+                expect("apply --prune=all", 0, "takes over the data");
+                ck_assert_uint_eq(machine_of('b', 2), HOME);
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_data_without_a_name_follows_its_command) {
+        begin_with(LOCAL);
+        add("a.service", GOOD, "", LOCAL);
+        expect("apply", 0, "");
+        site_write_folder(&site);
+        add("b.service", NEWER, "", LOCAL);
+        expect("plan --prune=all", 0, "starts on empty data");
+        add("b.service", GOOD, "", LOCAL);
+        expect("apply", 1, "add --prune");
+        expect("apply --prune=all", 0, "takes over the data of a.service");
+        ck_assert_uint_eq(machine_of('b', 0), HOME);
+        expect("rollback --set=site --exact --release=2", 0, "");
+        ck_assert_uint_eq(machine_of('a', 0), HOME);
+        end();
+}
+END_TEST
+
 START_TEST(test_a_rename_may_add_or_drop_the_word_local) {
         for (int adds = 0; adds < 2; adds++) {
                 begin_with(adds ? "" : LOCAL);
@@ -419,6 +455,8 @@ int main(int argc, char **argv) {
                 test_a_pruned_unit_returns_to_its_data,
                 test_each_replica_keeps_its_own_data,
                 test_a_rename_waits_for_prune_and_can_be_undone,
+                test_a_rename_may_change_the_instance,
+                test_data_without_a_name_follows_its_command,
                 test_a_rename_may_add_or_drop_the_word_local,
                 test_a_rename_outlives_its_client_and_its_leader,
                 test_the_unit_that_a_database_follows_goes_to_its_data,
