@@ -59,6 +59,82 @@ static void note_names(const DataRecord *record, const StrList *before, const St
                 NOTE(change, "no longer names %s; that data is not copied or deleted", dropped);
 }
 
+/* The mounts of a container that hold data; the lists have the same order. */
+typedef struct Mounts {
+        StrList sources, targets;
+} Mounts;
+
+static void mounts_done(Mounts *mounts) {
+        strlist_done(&mounts->sources);
+        strlist_done(&mounts->targets);
+}
+
+static void add_mount(Mounts *mounts, const char *source, char *target, const char *flags) {
+        if (!source || !target || !unit_source_holds_data(source) || unit_mount_is_read_only(flags))
+                return;
+        for (size_t n = strlen(target); n > 1 && target[n - 1] == '/'; n--)
+                target[n - 1] = '\0';
+        xstrlist_add(&mounts->sources, source);
+        xstrlist_add(&mounts->targets, target);
+}
+
+static void list_mounts(const UnitFile *file, const char *section, Mounts *ret_mounts) {
+        FOREACH_OPTION_IN_FORCE (option, file, section, "Volume") {
+                _cleanup_(freep) char *value = xstrdup(option->value);
+                char *rest = value;
+                const char *source = strsep(&rest, ":");
+                char *target = strsep(&rest, ":");
+
+                add_mount(ret_mounts, source, target, rest ?: "");
+        }
+        FOREACH_OPTION_IN_FORCE (option, file, section, "Mount") {
+                _cleanup_(freep) char *value = xstrdup(option->value);
+                char *rest = value, *source = NULL, *target = NULL, *field;
+
+                while ((field = strsep(&rest, ","))) {
+                        const char *key = strsep(&field, "=");
+
+                        if (STREQ_ANY(key, "source", "src"))
+                                source = field;
+                        else if (STREQ_ANY(key, "destination", "dest", "dst", "target"))
+                                target = field;
+                }
+                add_mount(ret_mounts, source, target, option->value);
+        }
+}
+
+static bool has_mount(const Mounts *mounts, const char *source, const char *target) {
+        for (size_t i = 0; i < mounts->sources.n_items; i++)
+                if (streq(mounts->sources.items[i], source) &&
+                    streq(mounts->targets.items[i], target))
+                        return true;
+        return false;
+}
+
+/* The program finds its data by the path in the container, which is no part of the data's name. */
+static void note_targets(const Unit *old, Change *change) {
+        const char *section = quadlet_section(quadlet_kind(change->name));
+        _cleanup_(mounts_done) Mounts before = { 0 }, after = { 0 };
+
+        if (!old->options || quadlet_kind(old->name) != quadlet_kind(change->name))
+                return;
+        list_mounts(old->options, section, &before);
+        list_mounts(change->file, section, &after);
+        for (size_t i = 0; i < before.sources.n_items; i++) {
+                const char *source = before.sources.items[i], *target = before.targets.items[i];
+
+                if (strlist_has(&after.sources, source) && !has_mount(&after, source, target))
+                        NOTE(change, "may start on empty data: %s is no longer mounted at %s",
+                             source, target);
+        }
+        for (size_t i = 0; old->machine_id && i < after.sources.n_items; i++)
+                if (!strlist_has(&before.sources, after.sources.items[i]) &&
+                    !strlist_has(&before.targets, after.targets.items[i]))
+                        NOTE(change,
+                             "loses what it has written to %s, unless you have copied that to %s",
+                             after.targets.items[i], after.sources.items[i]);
+}
+
 /* Returns whether MachineID= takes the unit from the machine with this data. */
 static bool note_move(const DataRecord *record, Change *change) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
@@ -110,6 +186,7 @@ static void note_content(const Intent *intent, Change *change) {
         data_names_before(intent, change->current->options, change->name, &before);
         data_names_after(intent, change->file, change->name, &after);
         note_names(record, &before, &after, change);
+        note_targets(change->current, change);
         if (record && !unit_data_is_local(change->file) &&
             quadlet_kind(change->name) == QUADLET_NONE)
                 NOTE(change,
@@ -140,6 +217,7 @@ static void note_rename(const Intent *intent, Change *change) {
                                      : "destroy it, since --prune leaves what scale has added");
                 data_names_before(intent, old->options, old->name, &before);
                 note_names(NULL, &before, &after, change);
+                note_targets(old, change);
         }
 }
 

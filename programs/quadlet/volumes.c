@@ -75,7 +75,7 @@ int volumes_describe(const Task *task, char *paths, Buf *out) {
                 return r;
         return buf_printf(
                 out,
-                ", which each restart deletes: add %s to [Container], or Data=disposable to [X-Fleet]",
+                ", which each restart deletes: add %s to [Container], or Data=disposable to [X-Fleet]. That restarts it, so first save what is there with podman cp",
                 lines.data);
 }
 

@@ -402,6 +402,13 @@ START_TEST(test_plan_names_a_renamed_folder_or_volume) {
         site_write_file(&site, "c.volume", "[Volume]\nLabel=a=b\n");
         expect("apply", 0, "starts on older data: state:db");
 
+        site_write_file(&site, "c.container",
+                        "[Container]\nImage=example.org/db:1\nVolume=c.volume:/other\n"
+                        "Mount=type=volume,src=more,dst=/more\n");
+        expect("plan", 0, "c.volume is no longer mounted at /data");
+        expect("plan", 0, "loses what it has written to /more");
+        site_write_file(&site, "c.container", container);
+
         site_write_file(&site, "c.volume", "[Volume]\nVolumeName=other\n");
         expect("plan", 0, "unless you have filled volume:other");
         put("a.service", GOOD, LOCAL);

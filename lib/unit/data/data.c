@@ -103,6 +103,10 @@ static bool any_holds_data(const UnitFile *file, const char *name,
         return is_found;
 }
 
+bool unit_source_holds_data(const char *source) {
+        return source_holds_data(source, "");
+}
+
 bool unit_data_is_waived(const UnitFile *file) {
         const char *data = unit_file_get_last(file, "X-Fleet", "Data");
 

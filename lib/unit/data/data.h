@@ -63,6 +63,9 @@ bool unit_data_is_declared(const UnitFile *file);
 /* Does the file have Data=shared or Data=disposable? */
 bool unit_data_is_waived(const UnitFile *file);
 
+/* Is the source of a mount a volume, or a path that survives a reboot? */
+bool unit_source_holds_data(const char *source);
+
 /* Do the options of a mount, as in "ro,z", keep the container from changing its source? */
 bool unit_mount_is_read_only(const char *flags);
 
