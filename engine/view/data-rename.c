@@ -99,9 +99,20 @@ static void consider(Choice *choice, ClusterData *data, size_t score) {
         }
 }
 
-/* Has the unit been placed with data of its own? */
+/* Has the unit been placed with data of its own? After a failed rename, its record may have only what
+ * the old unit has not taken back. */
 static bool is_established(const ClusterData *own) {
-        return cluster_data_record(own) && own->unit->stored.home;
+        if (!cluster_data_record(own) || !own->unit->stored.home)
+                return false;
+        for (size_t i = 0; i < own->of.n_items; i++) {
+                const ClusterData *old = find_data(own->cluster, own->of.items[i]);
+
+                if (old && has_taken(old, own) &&
+                    streq_optional(old->record.machine, own->record.machine) &&
+                    !overlaps(&own->record.names, &old->record.names))
+                        return false;
+        }
+        return true;
 }
 
 ClusterData *rename_source(const ClusterUnit *unit) {

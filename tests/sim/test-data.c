@@ -225,6 +225,19 @@ START_TEST(test_data_without_a_name_follows_its_command) {
 }
 END_TEST
 
+START_TEST(test_a_repeated_rename_lists_no_live_data_as_unused) {
+        begin_with(LOCAL);
+        site_write_folder(&site);
+        add("b.service", CRASHES, "db more", LOCAL);
+        expect("apply --prune=all", 1, "which is back");
+        add("b.service", GOOD, "db more", LOCAL);
+        expect("apply --prune=all", 0, "");
+        expect("data list", 0, "state:db,state:more");
+        ck_assert_ptr_null(strstr(ctl.output.data, "unused"));
+        end();
+}
+END_TEST
+
 START_TEST(test_a_rename_may_add_or_drop_the_word_local) {
         for (int adds = 0; adds < 2; adds++) {
                 begin_with(adds ? "" : LOCAL);
@@ -464,6 +477,7 @@ int main(int argc, char **argv) {
                 test_a_rename_waits_for_prune_and_can_be_undone,
                 test_a_rename_may_change_the_instance,
                 test_data_without_a_name_follows_its_command,
+                test_a_repeated_rename_lists_no_live_data_as_unused,
                 test_a_rename_may_add_or_drop_the_word_local,
                 test_a_rename_outlives_its_client_and_its_leader,
                 test_the_unit_that_a_database_follows_goes_to_its_data,
