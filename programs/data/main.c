@@ -279,7 +279,9 @@ static int started_round(Run *run) {
                 if (has_had_data(run, item))
                         continue;
                 data_item_examine(&run->arguments, item);
-                note_item(run, item);
+                /* This also runs after a start that was cancelled while it waited. */
+                if (item->folder.content != FOLDER_MISSING || !lacks_disk(run, item))
+                        note_item(run, item);
                 is_open |= item->folder.content == FOLDER_MISSING ||
                            item->folder.content == FOLDER_EMPTY;
         }
@@ -291,7 +293,8 @@ static int stopped_round(Run *run) {
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 const DataItem *item = &run->unit.items[i];
 
-                notes_remove(&run->notes, new_folder(run, item).note);
+                if (!lacks_disk(run, item))
+                        notes_remove(&run->notes, new_folder(run, item).note);
                 if (!has_had_data(run, item) &&
                     notes_recognize(&run->notes, item->name, &item->folder))
                         notes_remove(&run->notes, item->name);

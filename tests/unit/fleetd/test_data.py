@@ -131,6 +131,7 @@ class Check(unittest.TestCase):
         self.fill()
         disk.rename(self.top / "away")
         disk.mkdir()
+        self.passes("stopped")
         process = self.waits("missing")
         (self.top / "away").rename(disk)
         self.assertEqual(process.wait(30), 0)
