@@ -179,7 +179,7 @@ static bool has_closer_heir(const Intent *intent, const DataRecord *record, cons
         return false;
 }
 
-/* As from db@1 to pg@a. Instances that no equal instance matches are paired in the order of their names. */
+/* As from db@1 to pg@a. Instances without an equal one are paired in the order of their names. */
 static void consider_other_instances(const Intent *intent, Change *change) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };

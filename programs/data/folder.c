@@ -166,7 +166,7 @@ int folder_find_writer(const char *path) {
         return 0;
 }
 
-/* Shortens the path to its nearest parent that exists. Returns false at the root, which is always there. */
+/* Shortens the path to its nearest parent that exists. Returns false at the root. */
 static bool go_up(char *path, FolderIdentity *ret_identity) {
         struct statx st;
         char *slash;

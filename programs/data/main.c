@@ -114,8 +114,8 @@ static int run_round(Run *run, Round round) {
         return r;
 }
 
-/* A folder that the unit has yet to create. The power may fail before that is noted, so the folder above
- * it is noted in its place. That shows whether the disk is the same. */
+/* A folder that the unit has yet to create. The power may fail before that is noted, so the folder
+ * above it is noted in its place. That shows whether the disk is the same. */
 
 typedef struct NewFolder {
         char note[PATH_MAX]; /* the name under which the folder above it is noted */
