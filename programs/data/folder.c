@@ -101,8 +101,24 @@ static FolderContent content_of(const char *path, const struct statx *st) {
         return r > 0 ? FOLDER_FILLED : FOLDER_EMPTY;
 }
 
-static FolderIdentity identity_of(const struct statx *st) {
-        FolderIdentity identity = { st->stx_ino };
+/* Some file systems number their folders again at each mount. */
+static bool keeps_inodes(const char *path) {
+        static const uint32_t renumbering[] = { OVERLAYFS_SUPER_MAGIC, FUSE_SUPER_MAGIC,
+                                                MSDOS_SUPER_MAGIC,     EXFAT_SUPER_MAGIC,
+                                                CIFS_SUPER_MAGIC,      SMB2_SUPER_MAGIC };
+        struct statfs fs;
+
+        if (statfs(path, &fs) < 0)
+                return true;
+        for (size_t i = 0; i < ELEMENTSOF(renumbering); i++)
+                if ((uint32_t)fs.f_type == renumbering[i])
+                        return false;
+        return true;
+}
+
+static FolderIdentity identity_of(const char *path, const struct statx *st) {
+        /* 0 would be the identity of a folder that only the cluster knows of. */
+        FolderIdentity identity = { keeps_inodes(path) ? st->stx_ino : UINT64_MAX };
 
         if (st->stx_mask & STATX_BTIME)
                 identity.born_ns = (uint64_t)st->stx_btime.tv_sec * NANOSECONDS_PER_S +
@@ -117,7 +133,7 @@ Folder folder_examine(const char *path) {
         if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
                 return folder;
         folder.content = content_of(path, &st);
-        folder.identity = identity_of(&st);
+        folder.identity = identity_of(path, &st);
         return folder;
 }
 
@@ -174,7 +190,7 @@ static bool go_up(char *path, FolderIdentity *ret_identity) {
         while ((slash = strrchr(path, '/'))) {
                 *slash = '\0';
                 if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &st) == 0) {
-                        *ret_identity = identity_of(&st);
+                        *ret_identity = identity_of(path, &st);
                         return true;
                 }
         }
