@@ -117,9 +117,12 @@ static bool keeps_inodes(const char *path) {
 }
 
 static FolderIdentity identity_of(const char *path, const struct statx *st) {
-        /* 0 would be the identity of a folder that only the cluster knows of. */
-        FolderIdentity identity = { keeps_inodes(path) ? st->stx_ino : UINT64_MAX };
+        FolderIdentity identity = { st->stx_ino };
 
+        /* Birth times are too coarse to tell a mount point from a folder made along with it. */
+        if (!keeps_inodes(path))
+                identity.inode = st->stx_attributes & STATX_ATTR_MOUNT_ROOT ? UINT64_MAX
+                                                                            : UINT64_MAX - 1;
         if (st->stx_mask & STATX_BTIME)
                 identity.born_ns = (uint64_t)st->stx_btime.tv_sec * NANOSECONDS_PER_S +
                                    st->stx_btime.tv_nsec;
