@@ -6,7 +6,6 @@
 #include "lib/unit/data/backup.h"
 
 #include <inttypes.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "lib/base/text.h"
@@ -14,37 +13,12 @@
 
 #define SNAPSHOT_DIRECTORY WORK_DIRECTORY "/snapshot"
 
-/* Marks a folder for as long as it lives. rsync and restic take the mark along, so a folder keeps it
- * through moves and restores, while one that begins empty gets another. */
-static const char mark_name[] = "trusted.fleet.origin";
-
-/* The mark is derived from the folder, so that it also lasts where it cannot be stored. */
-static uint64_t mark_of(const Job *job, const Place *place) {
-        const FolderIdentity *identity = &place->item.folder.identity;
-        uint64_t mark = text_digest(1, job->identity.machine, strlen(job->identity.machine));
-        char text[17] = "";
-
-        if (getxattr(place_source(place).text, mark_name, text, sizeof(text) - 1) > 0)
-                return strtoull(text, NULL, 16);
-        mark = text_digest(mark, identity, sizeof(*identity));
-        mark = text_digest(mark, &job->record.parts[0].id, sizeof(uint32_t));
-        (void)snprintf(text, sizeof(text), "%016" PRIx64, mark);
-        (void)setxattr(place_source(place).text, mark_name, text, strlen(text), 0);
-        return mark;
-}
-
-/* Single files do not count, since programs replace them with each write. */
 static int find_origin(const Job *job, Path *ret_origin, Diag *diag) {
         bool has_data = false;
-        uint64_t sum = 0;
 
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
                 has_data |= place->is_copied;
-                if (place->is_copied && !place->is_file)
-                        sum += mark_of(job, place);
-        }
-        *ret_origin = path_of("%08" PRIx32,
-                              sum ? (uint32_t)(sum ^ sum >> 32) : job->record.parts[0].id);
+        *ret_origin = path_of("%08" PRIx32, origin_mark(job));
         return has_data ? 0
                         : diag_set(diag, -ENODATA, "%s has no data yet", job->record.parts[0].unit);
 }
@@ -145,6 +119,13 @@ static int make_snapshot(Job *job, const Restic *restic, const char *origin, Dia
         return r ?: take_summary(job, run.output, origin, diag);
 }
 
+static bool has_files(const Job *job) {
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (place->item.folder.content == FOLDER_FILLED)
+                        return true;
+        return false;
+}
+
 static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(restic, "forget");
         const size_t n_words = run.words.n_items;
@@ -152,6 +133,11 @@ static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *di
 
         if (r < 0 || run.words.n_items == n_words)
                 return r;
+        if (!has_files(job) && !backup_command(job->units[0].options)) {
+                job_note(job, "The folders of %s are empty, so all older snapshots are kept",
+                         job->record.parts[0].unit);
+                return 0;
+        }
         words_add(&run.words, "--prune", "--group-by=tags", tag_flag(job, origin).text, NULL);
         r = restic_run_locking(restic, &run, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "the snapshot was made, but old ones were not removed")

@@ -33,6 +33,21 @@ static int open_stage(const json_t *stage, Location *ret_location, Diag *diag) {
         return r;
 }
 
+int job_check_installable(const Job *job, Diag *diag) {
+        json_t *stage;
+        size_t i;
+        int r = 0;
+
+        json_array_foreach (job->stages, i, stage) {
+                _cleanup_(location_close) Location location = { 0 };
+                const Path tag = place_tag(job, manifest_number(stage, "number"));
+
+                r = r ?: open_stage(stage, &location, diag);
+                r = r ?: location_check_installable(&location, tag.text, diag);
+        }
+        return r;
+}
+
 /* A copy that is left over costs only space, so it does not hold up the end. */
 static void remove_stages(Job *job) {
         json_t *stage;

@@ -49,6 +49,7 @@ typedef struct Place {
         dev_t device;          /* of its staging folder */
         uint64_t needed_bytes; /* there */
         Tree first, last;      /* at the source: before the first copy, and before the last */
+        Path foreign_mount;    /* at the source: see mounts_check_source() */
 } Place;
 
 /* How far a job has got. */
@@ -132,7 +133,8 @@ int places_scan_first(Job *job, Diag *diag);
 int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
-/* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners"}}. */
+/* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
+ * "mount"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -167,6 +169,25 @@ typedef enum Pass { PASS_EARLY, PASS_LAST } Pass;
 
 /* Bring the place's copy up to date from `from`. `run` has the words "rsync" and any flags. */
 int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag *diag);
+
+/* mounts.c */
+
+/* Fail if the place is only the folder under a mount. If it is on a mount that the machine's own
+ * configuration lacks, as that of a script, `foreign_mount` gets the mount point; else it is empty. */
+int mounts_check_source(const Job *job, Place *place, Diag *diag);
+
+/* Fail if a mount could hide a new copy, or a part of it. `foreign_mount` is the source's, or NULL. */
+int mounts_check_target(const Job *job, const Place *place, const char *foreign_mount, Diag *diag);
+
+/* origin.c: tells the snapshots of different data apart */
+
+/* After places_expose(): mark the folders, and return their origin; or only replace the marks that are
+ * from before a `data forget`. */
+uint32_t origin_mark(const Job *job);
+void origin_drop_former(const Job *job);
+
+/* Let the complete copies keep their marks under the parts' new IDs. */
+void origin_pass_on(const Job *job);
 
 /* services.c: the units of this machine that use the parts' data */
 
@@ -204,6 +225,9 @@ int move_receive(Job *job, Diag *diag);
 /* conclude.c: complete or undo the job, and report that. `why` is NULL if its work has succeeded. After
  * an error, call it again. */
 int job_conclude(Job *job, const char *why, Diag *diag);
+
+/* Just before the switch, after which there is no way back: fail if a copy could not be installed. */
+int job_check_installable(const Job *job, Diag *diag);
 
 /* plan.c: start the jobs that this machine owes, and set the timer for its next backup. */
 int plan_run(Diag *diag);

@@ -177,6 +177,42 @@ int location_remove_stage(const Location *location, const char *tag, Diag *diag)
         return r;
 }
 
+static bool can_rename(int parent, const char *name) {
+        struct statx st;
+
+        return statx(parent, name, AT_SYMLINK_NOFOLLOW, 0, &st) < 0 ||
+               !(st.stx_attributes &
+                 (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND | STATX_ATTR_MOUNT_ROOT));
+}
+
+static bool can_rename_entries(const Location *location) {
+        _cleanup_(directory_closep) DIR *stream = opendir(location->path);
+        const struct dirent *item;
+
+        while (stream && (item = readdir(stream)))
+                if (!STREQ_ANY(item->d_name, ".", "..") && !tree_is_foreign(item->d_name) &&
+                    !can_rename(dirfd(stream), item->d_name))
+                        return false;
+        return true;
+}
+
+int location_check_installable(const Location *location, const char *tag, Diag *diag) {
+        _cleanup_(fd_closep) const int stage = location_open_stage(location, tag, false, diag);
+
+        if (stage < 0)
+                return diag_set(
+                        diag, stage,
+                        "the copy of %s was unmounted or changed meanwhile; its disk must stay mounted while the unit is stopped",
+                        location->path);
+        if (location->is_mount_point ? can_rename_entries(location)
+                                     : can_rename(location->parent, location->name))
+                return 0;
+        return diag_set(
+                diag, -EPERM,
+                "%s cannot be replaced, since it or an entry is immutable, append-only or newly mounted; see lsattr and findmnt",
+                location->path);
+}
+
 /* Installing. These functions return 0, or -1 with errno. */
 
 static int rename_new(int from, const char *name, int to, const char *new_name) {
@@ -207,6 +243,9 @@ static int copy_attributes(int from, int to) {
 
         if (fstat(from, &st) < 0 || fchown(to, st.st_uid, st.st_gid) < 0)
                 return -1;
+        /* These must not give the users of the former data access to the new. */
+        (void)fremovexattr(to, "system.posix_acl_access");
+        (void)fremovexattr(to, "system.posix_acl_default");
         for (ssize_t at = 0; at < n_bytes; at += (ssize_t)strlen(names + at) + 1) {
                 const ssize_t n = fgetxattr(from, names + at, value, sizeof(value));
 

@@ -32,6 +32,9 @@ int location_remove_stage(const Location *location, const char *tag, Diag *diag)
 /* The name of the copy in a staging folder. */
 #define STAGED_NAME "new"
 
+/* Fail if the staging folder is out of reach by now, or if the location cannot be renamed. */
+int location_check_installable(const Location *location, const char *tag, Diag *diag);
+
 /* Set aside what is at the location, and put the staged copy there, durably. It may be interrupted at
  * any point, and repeated. `ret_aside` gets the new path of what was there, or "". */
 int location_install(const Location *location, const char *tag, char ret_aside[static PATH_MAX],

@@ -44,6 +44,8 @@ int move_send(Job *job, Diag *diag) {
         pid_t server = 0;
         int r = places_expose(job, diag);
 
+        if (r == 0)
+                origin_drop_former(job);
         r = r ?: places_scan_first(job, diag);
         r = r ?: write_changes(job, diag);
         r = r ?: wire_serve(job->record.key, &server, diag);
@@ -167,6 +169,8 @@ static int copy_stopped(Job *job, Diag *diag) {
                                 json_object_get(json_object_get(manifest, place->item.name),
                                                 "owners"),
                                 diag);
+        if (r == 0)
+                origin_pass_on(job);
         return r ?: places_sync(job, diag);
 }
 
@@ -178,6 +182,7 @@ int move_receive(Job *job, Diag *diag) {
         r = r ?: job_report(job, TRANSFER_COPIED, diag);
         r = r ?: job_await(job, TRANSFER_STOPPED, API_RETRY_US, diag);
         r = r ?: copy_stopped(job, diag);
+        r = r ?: job_check_installable(job, diag);
         r = r ?: places_check_vacant(job, diag);
         r = r ?: services_hold(job, diag);
         r = r ?: job_report(job, TRANSFER_RECEIVED, diag);

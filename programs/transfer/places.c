@@ -176,6 +176,14 @@ static int check_inner(const Place *place, const Place *outer, Diag *diag) {
                         place->item.name, outer->item.name);
 }
 
+/* rsync opens a file by its path, long after it has listed it. By then, the running unit may have
+ * replaced a folder on that path by a link to root's files. Linux before 5.14 cannot prevent that. */
+static void forbid_links(const char *mount_point) {
+        struct mount_attr attributes = { .attr_set = MOUNT_ATTR_NOSYMFOLLOW };
+
+        (void)mount_setattr(AT_FDCWD, mount_point, AT_RECURSIVE, &attributes, sizeof(attributes));
+}
+
 static int expose(Place *place, Diag *diag) {
         _cleanup_(location_close) Location location = { 0 };
         _cleanup_(fd_closep) int fd = -1;
@@ -190,13 +198,16 @@ static int expose(Place *place, Diag *diag) {
         place->is_file = S_ISREG(st.st_mode);
         place->is_copied = true;
         r = place_mount(path_of("/proc/self/fd/%d", fd).text, place_source(place).text, diag);
-        return r < 0 ? diag_wrap(diag, r, "%s", place->item.name) : 0;
+        if (r < 0)
+                return diag_wrap(diag, r, "%s", place->item.name);
+        forbid_links(place_source(place).text);
+        return 0;
 }
 
 int places_expose(Job *job, Diag *diag) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 const Place *outer = place_find_outer(job, place);
-                int r = check_present(job, place, diag);
+                int r = check_present(job, place, diag) ?: mounts_check_source(job, place, diag);
 
                 if (r == 0 && place->item.folder.content != FOLDER_MISSING)
                         r = outer ? check_inner(place, outer, diag) : expose(place, diag);
@@ -274,12 +285,14 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                 if (place->is_copied)
                         need(json_object_set_new(
                                 manifest, place->item.name,
-                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*}", "number",
+                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*}", "number",
                                           (json_int_t)place->number, "file", place->is_file,
                                           "bytes", (json_int_t)tree->bytes, "holeBytes",
                                           (json_int_t)tree->hole_bytes, "changedHoles",
                                           tree->has_changed_holes, "owners",
-                                          is_service ? tree_name_owners(tree) : NULL)));
+                                          is_service ? tree_name_owners(tree) : NULL, "mount",
+                                          *place->foreign_mount.text ? place->foreign_mount.text
+                                                                     : NULL)));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;
@@ -380,6 +393,10 @@ int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, D
         if (!*item->path || item->folder.content == FOLDER_UNCHECKED)
                 return diag_set(diag, -EINVAL, "%s is no folder or file that root can replace",
                                 item->name);
+        r = mounts_check_target(job, place, json_string_value(json_object_get(entry, "mount")),
+                                diag);
+        if (r < 0)
+                return r;
         place->is_file = json_is_true(json_object_get(entry, "file"));
         FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
                 need(json_object_set_new(job->names, other->item.name,

@@ -125,9 +125,12 @@ int restore_run(Job *job, Diag *diag) {
                                         NULL) == 0;
         for (size_t i = 0; r == 0 && i < job->record.n_parts; i++)
                 r = restore_part(&restore, i, diag);
+        if (r == 0)
+                origin_pass_on(job);
         r = r ?: places_sync(job, diag);
         r = r ?: places_check_vacant(job, diag);
         r = r ?: services_stop(job, diag);
+        r = r ?: job_check_installable(job, diag);
         r = r ?: services_hold(job, diag);
         return r ?: job_report(job, TRANSFER_SWITCHED, diag);
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/address.h"
+#include "lib/base/retry.h"
 #include "lib/base/system/spawn.h"
 #include "lib/base/system/state.h"
 #include "lib/pki/relay.h"
@@ -23,6 +24,8 @@ enum {
         HANDSHAKE_S = 10,
         KEEPALIVE_S = 5,
         KEEPALIVE_PROBES = 4,
+        PORT_WAIT_US = 10 * US_PER_S,
+        PORT_POLL_MS = 100,
 };
 
 static int load_relay(PkiRelay **ret_relay, Diag *diag) {
@@ -117,6 +120,20 @@ static int listen_everywhere(int family) {
         return -1;
 }
 
+/* The job of a move that its target has just refused may still have the port. */
+static int listen_when_free(void) {
+        const Retry retry = retry_for(PORT_WAIT_US, PORT_POLL_MS);
+
+        for (;;) {
+                int fd = listen_everywhere(AF_INET6);
+
+                if (fd < 0 && errno != EADDRINUSE)
+                        fd = listen_everywhere(AF_INET);
+                if (fd >= 0 || errno != EADDRINUSE || !retry_pause(&retry))
+                        return fd;
+        }
+}
+
 /* The chroot keeps a link that the unit makes during the copy from leading anywhere. */
 int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag) {
         static const char config[] = "reverse lookup = no\n"
@@ -128,11 +145,9 @@ int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag) {
                                      "uid = 0\n"
                                      "gid = 0\n";
         _cleanup_(pki_relay_freep) PkiRelay *relay = NULL;
-        _cleanup_(fd_closep) int listener = listen_everywhere(AF_INET6);
+        _cleanup_(fd_closep) int listener = listen_when_free();
         int r;
 
-        if (listener < 0)
-                listener = listen_everywhere(AF_INET);
         if (listener < 0)
                 return fail_errno(diag, "listen on", path_of("port %d", TRANSFER_PORT).text);
         need(file_write(CONFIG_PATH, config, strlen(config), 0600));

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Backups, restores and moves of local data, with the real restic and rsync. tests/soak/ledger and tests/soak/rows have the many runs."""
 
+import fcntl
 import json
+import os
 import shutil
+import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,6 +16,7 @@ from ledger import Ledger
 from transfers import FILL, PASSWORD, REPOSITORY, Gate, await_idle, back_up, data, describe, restic, set_repository, wrap
 
 WAIT_S = 60
+FS_IOC_SETFLAGS, FS_IMMUTABLE_FL = 0x40086602, 0x10
 HANG_IN_LAST_PASS = 'case "$*" in *--inplace*) touch /run/last-pass; while [ -e /run/last-pass ]; do sleep 0.1; done;; esac'
 
 
@@ -108,6 +112,32 @@ class Backups(TransferTest):
         self.assertIn("anew.replaced-", self.data("restore", "anew", good).ok())
         self.assertEqual(self.m2.exec("sh", "-c", "cat /var/lib/private/anew.replaced-*/rows").ok(), "second")
         wait_for(lambda: self.m2.exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
+
+    def test_a_folder_that_outlasts_its_data_costs_no_snapshot(self):
+        self.start_db("wiped", "Backup=2199-01-01", "BackupKeep=last=1")
+        good = back_up(self.cluster, "wiped")
+        self.data("restore", "wiped").ok()
+        self.rows(self.m2, "wiped").unlink()
+        back_up(self.cluster, "wiped")
+        former = self.record("wiped")["id"]
+        self.data("forget", "wiped").ok()
+        self.cluster.fleetctl("restart", "--healthy-for=0", "wiped").ok()
+        wait_for(lambda: self.rows(self.m2, "wiped").exists() and self.record("wiped")["id"] != former, WAIT_S)
+        back_up(self.cluster, "wiped")
+        first, empty, anew = json.loads(self.data("snapshots", "wiped", "--output=json").ok())["snapshots"]
+        self.assertEqual((first["id"][:8], first["origin"]), (good, empty["origin"]))
+        self.assertNotEqual(first["origin"], anew["origin"])
+
+    def test_rsync_cannot_follow_a_link_and_an_unmount_ends_a_restore(self):
+        self.m2.exec("sh", "-ec", """cd /srv; mkdir real shown; echo row >real/rows; echo other >outside; ln -s /srv real/link
+            echo 'mount --bind /srv/real /srv/shown' >attach""").ok()
+        self.start_on_m2({"script.service": service(service_lines=["ExecStartPre=sh /srv/attach", "ExecStopPost=umount /srv/shown"],
+                                                    fleet_lines=["DataPath=/srv/shown"])})
+        wrap(self.m2, "rsync", "cat /run/fleet/transfer/source/0/rows /run/fleet/transfer/source/0/link/outside >/run/read")
+        back_up(self.cluster, "script")
+        self.assertEqual((self.m2.root / "run/read").read_text(), "row\n")
+        self.assert_fails("must stay mounted", "restore", "script")
+        await_idle(self.cluster)
 
     def test_a_restore_starts_a_unit_that_has_failed_or_lacks_its_data(self):
         self.start_on_m2({"ill.service": service(service_lines=["StateDirectory=ill", "ExecStartPre=test ! -e %S/ill/bad", "ExecStartPre=touch %S/ill/rows"],
@@ -231,6 +261,40 @@ class Moves(TransferTest):
         wait_for(lambda: self.m2.is_active("held.service") and self.m2.is_active("needs.service"), WAIT_S)
         await_idle(self.cluster)
         self.assertEqual(greeting(self.m3), "")
+
+    def test_no_mount_may_hide_the_copy(self):
+        self.mount_disk(self.m2, "/srv/manual", "1m")
+        self.mount_disk(self.m3, "/srv/nested/log", "1m")
+        self.m2.exec("sh", "-ec", "cd /srv; mkdir own own-disk nested late; touch own-disk/rows nested/rows late/rows manual/rows").ok()
+        self.m3.exec("sh", "-ec", "echo 'disk /srv/late tmpfs noauto' >/etc/fstab").ok()
+        units = {f"{name}.service": service(service_lines=["ExecStartPre=mount --bind /srv/own-disk /srv/own" if name == "own" else "ExecStartPre=true"],
+                                            fleet_lines=[f"DataPath=/srv/{name}"]) for name in ("own", "manual", "nested", "late")}
+        self.start_on_m2(units)
+        before = self.assert_each_active_once(units)
+
+        self.assert_fails("mounts /srv/own in ExecStartPre=", "move", "own")
+        self.assert_fails("comes from a disk at /srv/manual", "move", "manual")
+        self.assert_fails("contains the mount point /srv/nested/log", "move", "nested")
+        self.assert_fails("the disk of /srv/late is not mounted", "move", "late")
+        (self.m3.root / "etc/fstab").write_text("")
+        (self.m3.root / "etc/systemd/system/srv-late.mount").write_text("[Mount]\nWhat=disk\nWhere=/srv/late\nType=tmpfs\n")
+        self.m3.exec("systemctl", "daemon-reload").ok()
+        self.assert_fails("the disk of /srv/late is not mounted", "move", "late")
+        self.m2.exec("umount", "/srv/own").ok()
+        self.assert_fails("mounts /srv/own in ExecStartPre=", "backup", "own")
+        self.assertEqual(self.assert_each_active_once(units), before)
+        self.mount_disk(self.m3, "/srv/late", "1m")
+        late = self.m3.root / "srv/late"
+        with open(late / "fixed", "w") as fixed:
+            fcntl.ioctl(fixed, FS_IOC_SETFLAGS, struct.pack("l", FS_IMMUTABLE_FL))
+            self.assert_fails("immutable", "move", "late")
+            fcntl.ioctl(fixed, FS_IOC_SETFLAGS, struct.pack("l", 0))
+        open_to_all = struct.pack("<I" + "HHi" * 3, 2, 1, 7, -1, 4, 7, -1, 32, 7, -1)  # version; owner, group and others
+        os.setxattr(late, "system.posix_acl_default", open_to_all)
+        await_idle(self.cluster)
+        self.data("move", "late").ok()
+        self.assertTrue((late / "rows").exists())
+        self.assertNotIn("system.posix_acl_default", os.listxattr(late))
 
     def test_refusals_stop_nothing(self):
         for machine, size in (self.m2, "10m"), (self.m3, "4m"):
