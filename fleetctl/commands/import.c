@@ -16,18 +16,62 @@
 
 enum { PROJECT_NAME_MAX_BYTES = 40 }; /* leaves room in the names of units and secrets */
 
+/* The name in the folder's fleet.set, or NULL. */
+static char *read_set_name(const char *folder) {
+        _cleanup_(freep) char *path = source_join(folder, "fleet.set"), *text = NULL;
+        char *name = NULL;
+
+        if (compose_real_system.read(path, &text, NULL) == 0 &&
+            set_name_read(text, &name, NULL) == 0)
+                return name;
+        return NULL;
+}
+
 /* A folder keeps its set when it is renamed, since the set names the volumes. */
 static char *find_project_name(const Options *options, const char *folder) {
-        _cleanup_(freep) char *set_path = source_join(folder, "fleet.set"), *text = NULL;
         _cleanup_(freep) char *real = realpath(folder, NULL);
-        char *name = NULL;
 
         if (options->set)
                 return xstrdup(options->set);
-        if (compose_real_system.read(set_path, &text, NULL) == 0 &&
-            set_name_read(text, &name, NULL) == 0)
-                return name;
-        return xstrdup(basename(real ?: folder));
+        return read_set_name(folder) ?: xstrdup(basename(real ?: folder));
+}
+
+static void refuse_name(const char *folder, const char *project, const char *owner,
+                        StrList *ret_faults) {
+        faults_add(
+                ret_faults, folder,
+                "%s already has the set %s, whose units, data and secrets this project would take: choose another name with --set, or use --set=%s if it is the same project",
+                owner, project, project);
+}
+
+/* A name that comes only from the folder's must be new. Fails if the cluster cannot be asked. */
+static int check_name_is_free(Cli *cli, const char *folder, const char *project,
+                              StrList *ret_faults) {
+        _cleanup_(freep) char *own = read_set_name(folder), *other = compose_recall_folder(project);
+        _cleanup_(freep) char *other_set = other ? read_set_name(other) : NULL;
+        _cleanup_(page_done) Page page = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (cli->options.set || own)
+                return EXIT_OK;
+        if (other && streq_optional(other_set, project)) {
+                refuse_name(folder, project, other, ret_faults);
+                return EXIT_OK;
+        }
+        if (!cli->options.stores_secrets)
+                return EXIT_OK;
+        if (cli_connect(cli) < 0)
+                return EXIT_FAILED;
+        r = client_list(cli->client, LIST_UNITS_AND_SETS, (ListScope){ 0 }, &page, &diag);
+        if (r < 0)
+                return cli_fail_because("Error reading the units", r, &diag);
+        FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units)
+                if (streq_optional(unit->set, project)) {
+                        refuse_name(folder, project, "the cluster", ret_faults);
+                        break;
+                }
+        return EXIT_OK;
 }
 
 /* Without "_" and ".", which separate it from the names of volumes and secrets. */
@@ -75,8 +119,10 @@ static int store_secrets(Client *client, const ComposeResult *result, const Secr
                 int r;
 
                 if (secret_list_find(present, secret->name)) {
-                        text_print_line(stdout, "Secret %s exists, and keeps its value",
-                                        secret->name);
+                        text_print_line(
+                                stdout,
+                                "Secret %s exists, and keeps its value; if that of %s has changed, run 'fleetctl secret set %s'",
+                                secret->name, secret->origin, secret->name);
                         continue;
                 }
                 r = secrets_set(client, secret->name, &secret->content, NULL, &entry, &diag);
@@ -90,9 +136,16 @@ static int store_secrets(Client *client, const ComposeResult *result, const Secr
 }
 
 static void print_advice(const Cli *cli, const char *folder, const ComposeResult *result) {
+        if (result->copied.n_items > 0) {
+                _cleanup_(freep) char *names = must_have(strlist_join(&result->copied, " "));
+
+                (void)puts(
+                        "\nThese variables went from env files into the folder. If one is a password, repeat with --force --secret=NAME:");
+                text_print_line(stdout, "    %s", names);
+        }
         if (result->n_secrets > 0 && !cli->options.stores_secrets) {
                 (void)puts(
-                        "\nThe passwords are not in the folder. The cluster needs them as secrets:");
+                        "\nThese passwords are not in the folder. The cluster needs them as secrets:");
                 FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
                         text_print_line(stdout, "    %s, from %s", secret->name, secret->origin);
                 (void)puts(
@@ -121,19 +174,25 @@ static void print_advice(const Cli *cli, const char *folder, const ComposeResult
 }
 
 static int import(Cli *cli, const char *folder, const char *project) {
-        _cleanup_(freep) char *placed_with = compose_find_placed_with(folder);
-        const ComposeRequest request = { { cli->args.items, cli->args.n_items - 1 },
-                                         project,
-                                         &cli->options,
-                                         &compose_real_system,
-                                         placed_with };
+        _cleanup_(compose_former_done) ComposeFormer former = { 0 };
+        ComposeRequest request = { { cli->args.items, cli->args.n_items - 1 },
+                                   project,
+                                   &cli->options,
+                                   &compose_real_system };
         _cleanup_(compose_result_done) ComposeResult result = { 0 };
         _cleanup_(secret_list_done) SecretList present = { 0 };
         bool stores_secrets;
 
+        compose_read_former(folder, &former);
+        request.former = former;
         compose_translate(&request, &result);
+        if (result.faults.n_items == 0)
+                compose_check_losses(folder, &result, &result.faults);
         if (result.faults.n_items == 0 && !cli->options.force)
                 check_overwritten(folder, &result);
+        if (result.faults.n_items == 0 &&
+            check_name_is_free(cli, folder, project, &result.faults) != EXIT_OK)
+                return cli_fail("Nothing was written.");
         stores_secrets = cli->options.stores_secrets && result.n_secrets > 0;
         if (result.faults.n_items > 0 ||
             (stores_secrets && read_secrets(cli, &present) != EXIT_OK)) {
@@ -143,6 +202,7 @@ static int import(Cli *cli, const char *folder, const char *project) {
         compose_write(folder, &result, &result.faults);
         if (result.faults.n_items > 0)
                 return report_faults(&result.faults);
+        compose_remember_folder(project, folder);
 
         for (size_t i = 0; i < result.notes.n_items; i++)
                 cli_warn("%s", result.notes.items[i]);

@@ -31,13 +31,21 @@ typedef struct ComposeSystem {
         char *(*variable)(const char *name);               /* as getenv(3) */
 } ComposeSystem;
 
+/* The containers of an earlier import, without their suffix. Zeroed if there was none. */
+typedef struct ComposeFormer {
+        StrList names;
+        const char
+                *placed_with; /* the one of `names` that the others have in MachineOf=, or NULL */
+        StrList mounts;       /* the lines of that one with a writable Volume= */
+} ComposeFormer;
+
 /* What to translate. Everything is borrowed. */
 typedef struct ComposeRequest {
         StrList paths;       /* one or more Compose files, or the folder that has one */
         const char *project; /* the name of the set: lower-case letters, digits and "-" */
         const Options *options;
         const ComposeSystem *system;
-        const char *placed_with; /* from compose_find_placed_with(), or NULL */
+        ComposeFormer former;
 } ComposeRequest;
 
 /* A file of the folder, or a secret. Owns its members. */
@@ -54,6 +62,7 @@ typedef struct ComposeResult {
         StrList faults; /* "FILE:LINE: what cannot work"; if there are any, use nothing else */
         StrList notes;  /* "FILE:LINE: what differs from Compose" */
         StrList data;   /* for each place with data: where Docker has it, and where fleet will */
+        StrList copied; /* the variables whose values go from env files into the folder */
 } ComposeResult;
 
 /* Translate. Pure, apart from `request->system`. The caller calls compose_result_done(). */
@@ -70,12 +79,24 @@ const ComposeItem *compose_item_find(const ComposeItem *items, size_t n_items, c
 /* The real files and environment. */
 extern const ComposeSystem compose_real_system;
 
-/* The container that an earlier import to this folder has named in MachineOf=, without its suffix; or
- * NULL. The caller frees it. */
-char *compose_find_placed_with(const char *folder);
+/* Read the earlier import in this folder into a zeroed struct. Free it with the next function. */
+void compose_read_former(const char *folder, ComposeFormer *ret_former);
+
+/* Free everything and zero the struct. */
+void compose_former_done(ComposeFormer *former);
 
 /* Append the paths within `folder` that compose_write() would change or remove. */
 void compose_find_overwritten(const char *folder, const ComposeResult *result, StrList *ret_paths);
+
+/* Append a fault for each volume, path or secret that the result exchanges for a new one, and for
+ * the folder's domains if the result has none. */
+void compose_check_losses(const char *folder, const ComposeResult *result, StrList *ret_faults);
+
+/* Note in the user's state directory, if that is writable, where this project was imported. */
+void compose_remember_folder(const char *project, const char *folder);
+
+/* The folder last noted for this project, or NULL if it is gone. The caller frees it. */
+char *compose_recall_folder(const char *project);
 
 /* Create the folder if necessary, put the files into it, and remove what is left of an earlier import.
  * The files are first written aside and checked as `verify` does; if that fails, the folder stays as it

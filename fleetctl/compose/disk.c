@@ -56,18 +56,31 @@ static bool is_imported(const char *folder, const char *name) {
         return real_read(path, &text, NULL) == 0 && begins_with(text, COMPOSE_HEADER);
 }
 
-char *compose_find_placed_with(const char *folder) {
+void compose_read_former(const char *folder, ComposeFormer *ret_former) {
         _cleanup_(strlist_done) StrList entries = { 0 };
 
         (void)real_list(folder, &entries);
         FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
                 _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
 
-                if (quadlet_kind(*name) == QUADLET_CONTAINER && real_read(path, &text, NULL) == 0 &&
-                    begins_with(text, COMPOSE_HEADER) && !strstr(text, "\nMachineOf="))
-                        return xstrndup(*name, strlen(*name) - strlen(".container"));
+                if (quadlet_kind(*name) != QUADLET_CONTAINER || real_read(path, &text, NULL) < 0 ||
+                    !begins_with(text, COMPOSE_HEADER))
+                        continue;
+                (*name)[strlen(*name) - strlen(".container")] = '\0';
+                xstrlist_add(&ret_former->names, *name);
+                if (ret_former->placed_with || strstr(text, "\nMachineOf="))
+                        continue;
+                ret_former->placed_with = ret_former->names.items[ret_former->names.n_items - 1];
+                for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
+                        if (begins_with(line, "Volume=") && !strstr(line, ":ro"))
+                                xstrlist_add(&ret_former->mounts, line);
         }
-        return NULL;
+}
+
+void compose_former_done(ComposeFormer *former) {
+        strlist_done(&former->names);
+        strlist_done(&former->mounts);
+        *former = (ComposeFormer){ 0 };
 }
 
 /* Appends `name`, or the files below it, unless the result has them. Follows no link. */
@@ -113,6 +126,130 @@ void compose_find_overwritten(const char *folder, const ComposeResult *result, S
         }
         find_stale(folder, result, ret_paths);
         strlist_sort(ret_paths);
+}
+
+/* --- what a running project would lose --- */
+
+/* An option that gives a container something that is stored: "SOURCE", a separator, and the target. */
+typedef struct StoredOption {
+        const char *start;     /* of its line */
+        const char *separator; /* one character */
+        const char *ends;      /* the characters that end the target */
+        const char *content;   /* for messages */
+} StoredOption;
+
+static const StoredOption stored_options[] = {
+        { "\nVolume=", ":", ":\r\n", "data" },
+        { "\nSecret=", ",", "\r\n", "value" },
+};
+
+/* Appends the option's values in the texts of imported units, each up to the end of its target. */
+static void list_uses(const StoredOption *option, const StrList *units, StrList *ret_uses) {
+        FOREACH_IN_ARRAY (char *, unit, units->items, units->n_items)
+                for (const char *at = *unit; (at = strstr(at, option->start));) {
+                        size_t n_bytes;
+
+                        at += strlen(option->start);
+                        n_bytes = strcspn(at, option->separator);
+                        if (n_bytes >= strcspn(at, "\n"))
+                                continue;
+                        n_bytes += 1 + strcspn(at + n_bytes + 1, option->ends);
+                        xstrlist_addf(ret_uses, "%.*s", (int)n_bytes, at);
+                }
+}
+
+static bool has_source_of(const StoredOption *option, const StrList *uses, const char *use) {
+        const size_t n_bytes = strcspn(use, option->separator) + 1;
+
+        FOREACH_IN_ARRAY (char *, other, uses->items, uses->n_items)
+                if (strncmp(*other, use, n_bytes) == 0)
+                        return true;
+        return false;
+}
+
+static void check_exchanges(const char *folder, const StoredOption *option,
+                            const StrList *old_units, const StrList *new_units,
+                            StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList before = { 0 }, after = { 0 };
+
+        list_uses(option, old_units, &before);
+        list_uses(option, new_units, &after);
+        FOREACH_IN_ARRAY (char *, old, before.items, before.n_items) {
+                if (begins_with(*old, "./") || has_source_of(option, &after, *old))
+                        continue;
+                FOREACH_IN_ARRAY (char *, next, after.items, after.n_items) {
+                        if (!streq(strchrnul(*old, *option->separator),
+                                   strchrnul(*next, *option->separator)) ||
+                            has_source_of(option, &before, *next))
+                                continue;
+                        faults_add(
+                                ret_faults, folder,
+                                "%s%s would become %s, which lacks its %s: keep the former names and flags; or copy the %s, and delete that line from the folder",
+                                option->start + 1, *old, *next, option->content, option->content);
+                        break;
+                }
+        }
+}
+
+void compose_check_losses(const char *folder, const ComposeResult *result, StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList entries = { 0 }, old_units = { 0 }, new_units = { 0 };
+        bool has_domain = false;
+
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files) {
+                if (strchr(file->name, '/'))
+                        continue;
+                xstrlist_add(&new_units, file->content.data);
+                has_domain |= strstr(file->content.data, "\nDomain=") != NULL;
+        }
+        (void)real_list(folder, &entries);
+        FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
+                _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
+
+                if (quadlet_kind(*name) != QUADLET_CONTAINER || real_read(path, &text, NULL) < 0 ||
+                    !begins_with(text, COMPOSE_HEADER))
+                        continue;
+                xstrlist_add(&old_units, text);
+                if (!has_domain && strstr(text, "\nDomain="))
+                        faults_add(
+                                ret_faults, path,
+                                "it would lose its domain: repeat --domain, or delete Domain= from this file");
+        }
+        for (size_t i = 0; i < ELEMENTSOF(stored_options); i++)
+                check_exchanges(folder, &stored_options[i], &old_units, &new_units, ret_faults);
+}
+
+/* --- the names that are taken --- */
+
+/* The path of the symbolic link to a project's folder, or NULL for a user without a home. */
+static char *link_path(const char *project) {
+        const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+
+        if (state && *state == '/')
+                return xformat("%s/fleet/imports/%s", state, project);
+        if (home && *home == '/')
+                return xformat("%s/.local/state/fleet/imports/%s", home, project);
+        return NULL;
+}
+
+void compose_remember_folder(const char *project, const char *folder) {
+        _cleanup_(freep) char *path = link_path(project), *real = realpath(folder, NULL);
+
+        if (!path || !real)
+                return;
+        for (char *slash = path; (slash = strchr(slash + 1, '/'));) {
+                *slash = '\0';
+                (void)mkdir(path, 0700);
+                *slash = '/';
+        }
+        (void)unlink(path);
+        if (symlink(real, path) < 0)
+                check_oom(-errno);
+}
+
+char *compose_recall_folder(const char *project) {
+        _cleanup_(freep) char *path = link_path(project);
+
+        return path ? realpath(path, NULL) : NULL;
 }
 
 /* --- writing --- */

@@ -115,6 +115,7 @@ static const char *make_line(Container *container, const Node *variable) {
                 node_fault(document, variable,
                            "the name of a variable cannot be empty, or have blanks or \"=\"");
         if (!secret) {
+                passwords_review_variable(container, variable);
                 if (!is_utf8(variable->text))
                         node_fault(document, variable,
                                    "the value is not UTF-8: save the file as that");

@@ -106,15 +106,29 @@ void order_translate(Project *project) {
         }
 }
 
-/* The others are placed with a container that starts first, and if possible is no job and has data. An
- * earlier choice stays, since a new unit would not know on which machine the data is. */
-static int rank(const Container *container) {
-        const bool is_first = !memchr(container->follows, true, sizeof(container->follows));
+/* Does it have data that the earlier choice had, as after a change of its name? */
+static bool takes_over_data(const Container *container, const ComposeFormer *former) {
+        FOREACH_IN_ARRAY (char *, line, former->mounts.items, former->mounts.n_items)
+                if (strlist_has(&container->lines[IN_CONTAINER], *line))
+                        return container->has_data;
+        return false;
+}
 
-        if (!container->joined &&
-            streq_optional(container->name, container->document->request->placed_with))
-                return 8;
-        return 4 * is_first + 2 * !container->is_job + container->has_data;
+/* The others are placed with a container that starts first, and if possible is no job and has data. A
+ * new unit would not know on which machine the data is. So an earlier choice stays, also under a new
+ * name; and if it is gone, a container that already has data takes its place. */
+static int rank(const Container *container) {
+        const ComposeFormer *former = &container->document->request->former;
+        const bool is_first = !memchr(container->follows, true, sizeof(container->follows));
+        const int fitness = 4 * is_first + 2 * !container->is_job + container->has_data;
+
+        if (container->joined)
+                return fitness;
+        if (streq_optional(container->name, former->placed_with))
+                return 24;
+        if (strlist_has(&former->names, container->name))
+                return 8 * container->has_data + fitness;
+        return 16 * takes_over_data(container, former) + fitness;
 }
 
 void order_tie(Project *project) {

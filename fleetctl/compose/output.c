@@ -19,6 +19,7 @@ void compose_result_done(ComposeResult *result) {
         strlist_done(&result->faults);
         strlist_done(&result->notes);
         strlist_done(&result->data);
+        strlist_done(&result->copied);
         *result = (ComposeResult){ 0 };
 }
 

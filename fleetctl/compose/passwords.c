@@ -105,6 +105,7 @@ typedef struct Match {
         const char *at;
         size_t n_bytes;
         const char *name;
+        const char *label; /* where its flag, key or user begins; or NULL */
 } Match;
 
 static void offer(Match *best, Match match) {
@@ -123,6 +124,7 @@ static bool is_reference(const char *text) {
 static Match find_in_url(const char *text) {
         const char *end = strstr(text, "@tcp("),
                    *colon = end ? memrchr(text, ':', (size_t)(end - text)) : NULL;
+        const char *user;
 
         for (const char *at = text; !colon && (at = strstr(at, "://"));) {
                 at += strlen("://");
@@ -131,7 +133,11 @@ static Match find_in_url(const char *text) {
                 if (colon && (colon + 1 == end || is_reference(colon + 1)))
                         colon = NULL;
         }
-        return colon ? (Match){ colon + 1, (size_t)(end - colon - 1) } : (Match){ 0 };
+        if (!colon)
+                return (Match){ 0 };
+        for (user = colon; user > text && strchr(ALPHANUMERIC "-_.", user[-1]);)
+                user--;
+        return (Match){ colon + 1, (size_t)(end - colon - 1), .label = user };
 }
 
 /* After a flag, a path names the file with the password, and a dash begins the next flag. */
@@ -171,7 +177,7 @@ static Match find_after_name(const Project *project, const char *text) {
                         n_bytes = is_whole_flag ? strlen(begin) : strcspn(begin, " \t\n&;\"'");
                 }
                 if (n_bytes > 0)
-                        return (Match){ begin, n_bytes };
+                        return (Match){ begin, n_bytes, .label = at - strlen(name) };
         }
         return (Match){ 0 };
 }
@@ -193,12 +199,18 @@ const char *passwords_find(Project *project, const Node *node, const char *previ
         offer(&best, find_after_name(project, text));
         if (previous && *previous == '-' && text_consists_of(previous, ALPHANUMERIC "-_.") &&
             is_argument_password(project, previous, text))
-                offer(&best, (Match){ text, strlen(text) });
+                offer(&best, (Match){ text, strlen(text), .label = previous });
 
         if (!best.at || !document_grow(project->document, node, strlen(text)))
                 return NULL;
         *ret_password = (Password){ best.name, document_keep(project->document,
                                                              xstrndup(best.at, best.n_bytes)) };
+        if (best.label) {
+                const char *label = best.label + strspn(best.label, "-");
+
+                ret_password->label = document_format(
+                        project->document, "%.*s", (int)strspn(label, ALPHANUMERIC "-_."), label);
+        }
         return best.at;
 }
 
@@ -235,4 +247,120 @@ bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_b
                 if (memmem(bytes, n_bytes, password->value, strlen(password->value)))
                         return true;
         return memmem(bytes, n_bytes, key, strlen(key));
+}
+
+/* --- what may be a password. It only gets a warning, since a setting that became a secret would no
+ * longer follow the Compose file. --- */
+
+enum { RANDOM_MIN_BYTES = 10, RANDOM_MIN_CHANGES = 4, REVIEW_MAX_LINES = 10 };
+
+/* Is there a long word that changes often between digits and letters, or to capitals? */
+static bool has_random_word(const char *text) {
+        for (size_t n_bytes; *(text += strcspn(text, ALPHANUMERIC)); text += n_bytes) {
+                size_t n_changes = 0;
+
+                n_bytes = strspn(text, ALPHANUMERIC "+!#&*");
+                for (size_t i = 1; i < n_bytes; i++)
+                        if (!isdigit(text[i]) != !isdigit(text[i - 1]) ||
+                            (isupper(text[i]) && islower(text[i - 1])))
+                                n_changes++;
+                if (n_bytes >= RANDOM_MIN_BYTES && n_changes >= RANDOM_MIN_CHANGES)
+                        return true;
+        }
+        return false;
+}
+
+/* Does a value follow the name of a password? Any syntax counts, such as XML or "requirepass VALUE". */
+static bool has_named_value(const char *text) {
+        while (*(text += strcspn(text, ALPHANUMERIC))) {
+                _cleanup_(freep) char *name = xstrndup(text, strspn(text, ALPHANUMERIC "-_."));
+                _cleanup_(freep) char *value = NULL;
+                const char *word = name;
+
+                text += strlen(name);
+                text += strspn(text, " \t\"'=:>],");
+                value = xstrndup(text, VALUE_START_BYTES);
+                value[strcspn(value, " \t\r\"';,<")] = '\0';
+                if (!*value || *value == '/' || is_reference(value) || boolean_parse(value) >= 0)
+                        continue;
+                for (char *c = name; *c; c++) {
+                        *c = (char)tolower(*c);
+                        if (!isalnum(*c) && c[1])
+                                word = c + 1;
+                }
+                if (STREQ_ANY(name, "proxy_pass", "fastcgi_pass", "uwsgi_pass"))
+                        continue;
+                if (is_password_name(name) ||
+                    text_has_word(
+                            "auth authorization bearer cookie cred credential creds hash identified jwt license login passcode pin psw pswd seed webhook",
+                            word))
+                        return true;
+        }
+        return false;
+}
+
+static void list_copied(Project *project, const char *name) {
+        StrList *copied = &project->document->result->copied;
+
+        if (copied->n_items < DOCUMENT_MAX_ENTRIES && !streq(name, "COMPOSE_PROJECT_NAME") &&
+            !strlist_has(&project->options->plain_names, name))
+                xstrlist_add_once(copied, name);
+}
+
+static void list_substituted(Project *project, const Node *node) {
+        for (const Substitution *use = node->substitutions;
+             use && document_grow(project->document, node, 16); use = use->next)
+                if (*use->value && node_find(project->document->variables, use->name) &&
+                    !is_password(project, use->name, use->value))
+                        list_copied(project, use->name);
+}
+
+void passwords_review_variable(const Container *container, const Node *variable) {
+        _cleanup_(freep) char *line = xformat("%s=%s", variable->key, variable->text);
+        const Node *written = node_find(node_find(container->node, "environment"), variable->key);
+        Project *project = container->project;
+
+        if (!*variable->text || strlist_has(&project->options->plain_names, variable->key))
+                return;
+        if (!written || !written->text)
+                list_copied(project, variable->key);
+        list_substituted(project, variable);
+        if (has_random_word(variable->text) || has_named_value(line))
+                node_note(
+                        project->document, variable,
+                        "this may be a password, and is in the folder: use --secret=%s, or else --plain=%s",
+                        variable->key, variable->key);
+}
+
+void passwords_review_text(Project *project, const Node *node, const char *text) {
+        list_substituted(project, node);
+        if (has_random_word(text))
+                node_note(
+                        project->document, node,
+                        "this may have a password, and is in the folder: if so, make that a variable, and name it with --secret");
+}
+
+void passwords_review_file(Project *project, const Node *place, const char *path, const char *bytes,
+                           size_t n_bytes) {
+        _cleanup_(freep) char *text = xstrndup(bytes, n_bytes);
+        _cleanup_(buf_done) Buf numbers = xbuf_make();
+        unsigned number = 0, n_found = 0;
+
+        if (strlist_has(&project->options->plain_names, path))
+                return;
+        for (char *rest = text, *line;
+             n_found < REVIEW_MAX_LINES && (line = strsep(&rest, "\n"));) {
+                const bool is_comment = line[strspn(line, " \t")] == '#';
+
+                number++;
+                if (has_random_word(line) || find_in_url(line).at ||
+                    (!is_comment && has_named_value(line)))
+                        xbuf_printf(&numbers, "%s%u", n_found++ > 0 ? ", " : " in line ", number);
+        }
+        /* A binary file, such as a key store, cannot be searched. */
+        if (n_found > 0 || memchr(bytes, '\0', n_bytes) || is_password_name(basename(path)))
+                node_note(
+                        project->document, place,
+                        "%s may have a password%s, and is in the folder: use --secret=%s, or else --plain=%s",
+                        path, numbers.data ?: "", path, path);
 }

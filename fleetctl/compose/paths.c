@@ -179,6 +179,7 @@ void paths_attach_content(Container *container, const Mount *mount, const char *
         /* Outside an attached folder, a file such as Avahi's ssh.service would count as a unit. */
         if (entry_kind(basename(name), false) != ENTRY_OTHER)
                 name = document_format(document, "%s.file", name);
+        passwords_review_file(container->project, mount->node, mount->source, bytes, n_bytes);
         add_file(container, mount, name, bytes, n_bytes);
         mount_attached(container, *mount, name);
 }
@@ -223,6 +224,7 @@ static void attach_folder(Container *container, const Mount *mount, const StrLis
                                 document, mount->node,
                                 "%s has a password or key: mount that file by itself, use --data=%s, or let it into the folder with --plain=%s",
                                 *file, mount->source, *file);
+                passwords_review_file(container->project, mount->node, *file, bytes, n_bytes);
                 add_file(container, mount, relocate(document, COMPOSE_ATTACHED, *file), bytes,
                          n_bytes);
         }

@@ -36,6 +36,7 @@ typedef struct Container {
 typedef struct Password {
         const char *name; /* of its secret, without the project's */
         const char *value;
+        const char *label; /* of one without a name: its flag, key or user; or NULL */
 } Password;
 
 /* Owns its arrays and lists. */
@@ -120,6 +121,16 @@ void passwords_check_words(Project *project, Node *command, const StrList *words
 
 /* Does a mounted file have a private key, or a password of the project? */
 bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_bytes);
+
+/* Warn if a variable that goes into the folder may be a password, and list one from an env file. */
+void passwords_review_variable(const Container *container, const Node *variable);
+
+/* Warn if `text`, the part of a command, check or label that goes into the folder, may have one. */
+void passwords_review_text(Project *project, const Node *node, const char *text);
+
+/* Warn of the lines that may have one in the attached file `path`, which `place` mounts. */
+void passwords_review_file(Project *project, const Node *place, const char *path, const char *bytes,
+                           size_t n_bytes);
 
 /* --- secrets.c: keeps passwords out of the folder. */
 

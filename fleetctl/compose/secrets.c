@@ -102,11 +102,16 @@ const char *secrets_quote(Container *container, const Node *node, const char *pr
                         password.name = document_format(container->document, "%s.%s",
                                                         container->node->key,
                                                         node->key ?: node->parent->key);
+                /* Numbers alone would swap the stored values when a command gains a password. */
+                if (password.label && *password.label)
+                        password.name = document_format(container->document, "%s.%.30s",
+                                                        password.name, password.label);
                 if (quoting == QUOTE_JSON)
                         password = escape_for_json(container->document, password);
                 xbuf_printf(&out, "${%s}", add_service_variable(container, node, password));
         }
         quote_append(&out, text, strlen(text), quoting);
+        passwords_review_text(container->project, node, out.data ?: "");
         return quote_finish(container->document, out.data ?: "", quoting);
 }
 

@@ -6,6 +6,7 @@ tests/containers/test_compose.py compares the running containers with those of C
 
 import os
 import re
+import shutil
 import sys
 import unittest
 from pathlib import Path
@@ -20,7 +21,7 @@ DIGEST = "sha256:" + "ab" * 32
 
 class ImportTest(CommandTest):
     def say(self, line, code=0, **environment):
-        done = self.run_raw(*line.split(), **environment)
+        done = self.run_raw(*line.split(), **{"XDG_STATE_HOME": f"{self.directory}/.state", **environment})
         self.assertEqual(done.returncode, code, done)
         return done.stdout + done.stderr
 
@@ -113,6 +114,16 @@ class Translating(ImportTest):
         self.say("import compose.yaml new")
         self.assertIn("Data=local", self.written("new")["new-cache.container"])
 
+    def test_a_replaced_service_goes_to_the_data(self):
+        for cache in "redis", "valkey":
+            self.translate("volumes: [/data]", f"depends_on: [{cache}]", rest=f"  {cache}: {{image: a}}\n")
+        self.assertEqual(self.values("MachineOf", "app-valkey.container"), ["app-web.container"])
+
+    def test_a_renamed_service_still_chooses_the_machine(self):
+        for db in "db", "pg":
+            self.translate("volumes: [/data]", f"depends_on: [{db}]", rest=f"  {db}: {{image: a, volumes: ['./rows:/rows']}}\n")
+        self.assertEqual(self.values("MachineOf"), ["app-pg.container"])
+
     def test_limits_and_restart_policy_of_deploy(self):
         self.translate("deploy: {resources: {limits: {cpus: '0.5', memory: 1G, pids: 9}}, restart_policy: {condition: on-failure, delay: 1m}}")
         self.assertEqual(self.values("(?:PodmanArgs|PidsLimit|Restart|RestartSec)"), ["--cpus=0.5", "--memory=1G", "9", "on-failure", "60"])
@@ -123,6 +134,7 @@ class Translating(ImportTest):
         self.translate("volumes: ['./db:/a', './db:/b:ro', '../new:/c']", flags="--data=./db/")
         self.assertEqual(self.values("Volume"), ["/srv/app/db:/a", "/srv/app/db:/b:ro", "/srv/app/__/new:/c"])
         self.assertEqual(self.values("ExecStartPre"), ["-mkdir -p /srv/app/__/new"])
+        shutil.rmtree(Path(self.directory, "app"))
         self.translate("volumes: ['./db:/a']", flags="--attach=db")
         self.assertEqual((self.values("Volume"), self.written()["attached/db/rows"]), (["./attached/db:/a:ro"], "1\n"))
 
@@ -135,8 +147,62 @@ class Translating(ImportTest):
             "volumes: [./app.conf:/app.conf]", flags="--secret=E --plain=SORT_KEY --store-secrets")
         self.assertNotIn("hunter2", output + str(self.written()))
         self.assertEqual(self.values("Environment"), ["PASS_FILE=/f", "SORT_KEY=a"])
-        self.assertEqual([self.secrets()["app." + name] for name in ("db-pass", "web.c", "web.command")],
+        self.assertEqual([self.secrets()["app." + name] for name in ("db-pass", "web.c", "web.command.requirepass")],
                          [["hunter2a"], ["amqp://u:hunter2b@mq"], ["hunter2f"]])
+
+    def test_what_may_be_a_password_gets_a_warning(self):
+        files = {"a.conf": "requirepass swordfish", "d/b.xml": "<password>swordfish</password>", "d/c": "url: pg://u:swordfish@db"}
+        for name, text in {**files, "d/fine": "proxy_pass http://web;", ".env": "KENNWORT=swordfish"}.items():
+            self.file(name, f"# the password is below\n{text}\n")
+        lines = ("environment: [A=x7Kq2mZ9pL4w, SMTP_AUTH=swordfish, B=$KENNWORT, TZ=Europe/Berlin]", "command: run -x 9f3a7c1e5b2d",
+                 "volumes: ['./a.conf:/a:ro', './d:/d:ro']")
+        output = self.translate(*lines)
+        self.assertCountEqual(re.findall(r"use --secret=(\S+),", output), ["A", "SMTP_AUTH", *files])
+        for text in "a.conf may have a password in line 2,", "command: this may have a password", "\n    KENNWORT\n":
+            self.assertIn(text, output)
+        self.assertNotIn("swordfish", output)
+        flags = "--plain=A --secret=SMTP_AUTH --secret=KENNWORT --secret=a.conf --data=d"
+        self.assertNotIn("--secret=", self.translate(*lines, flags=flags))
+        self.assertNotIn("swordfish", str(self.written()))
+
+    def test_two_folders_of_one_name_do_not_become_one_set(self):
+        for name in "ab":
+            self.file(name + "/compose.yaml", WEB)
+        self.say("import a a/units")
+        self.assertIn("a/units already has the set units", self.say("import --force b b/units", 1))
+        self.say("apply a/units")
+        shutil.rmtree(Path(self.directory, "a/units"))
+        self.assertIn("the cluster already has", self.say("import --store-secrets b b/units", 1))
+        self.assertEqual(self.written("b/units"), {})
+        self.say("import --store-secrets --set=units a a/units")
+
+    def test_a_second_import_leaves_no_data_behind(self):
+        text = WEB + "    volumes: ['rows:/a', /b, '${DIR:-./c}:/c']\nvolumes: {rows: {name: fixed}}\n"
+        self.file("compose.yaml", text)
+        self.say("import compose.yaml app")
+        before = self.written()
+        for old, new, flags in ("rows", "data", ""), ("web", "site", ""), ("", "", "--var=DIR=/mnt"), ("", "", "--set=other"):
+            self.file("compose.yaml", text.replace(old, new))
+            self.assertIn("lacks its data", self.say("import --force compose.yaml app " + flags, 1))
+            self.assertEqual(self.written(), before)
+        self.file("app/app-web.container", before["app-web.container"].replace("Volume=/srv/app/c:/c\n", ""))
+        self.say("import --force compose.yaml app --var=DIR=/mnt")
+
+    def test_a_second_import_does_not_forget_the_domain(self):
+        self.translate(flags="--domain=web:80=a.org")
+        self.assertIn("repeat --domain", self.translate(code=1))
+        self.translate(flags="--domain=web:80=b.org")
+
+    def test_a_renamed_service_does_not_return_to_the_example_password(self):
+        self.translate("environment: [PASSWORD=example]")
+        self.file("compose.yaml", "services: {site: {image: a, environment: [PASSWORD=example]}}")
+        self.assertIn("lacks its value", self.say("import --force --store-secrets compose.yaml app", 1))
+        self.assertEqual(self.secrets(), {})
+
+    def test_a_new_password_in_a_command_does_not_take_the_secret_of_another(self):
+        self.translate("command: run --password one", flags="--store-secrets")
+        self.translate("command: run --token=two pg://anna:three@db --password one", flags="--store-secrets")
+        self.assertEqual([self.secrets()[line.partition(",")[0]] for line in self.values("Secret")], [["two"], ["three"], ["one"]])
 
     def test_an_import_never_replaces_a_secret(self):
         self.assertIn("--store-secrets", self.translate("environment: [TOKEN=zero]"))
