@@ -43,8 +43,8 @@ class Flags(unittest.TestCase):
 
 
 def command_of(page, beginning):
-    """Return the page's first command that begins so."""
-    return next(line for path, line in command_lines() if path == f"docs/guides/{page}.md" and line.startswith(beginning))
+    """Return the first command that begins so, of the guide or else of its reference."""
+    return next(line for path, line in command_lines() if path.endswith(f"/{page}.md") and line.startswith(beginning))
 
 
 def block_of(page, part):
