@@ -11,6 +11,7 @@ The word after the fence gives the kind of the block:
     c         C code that compiles against the tree
     ini-unit  a unit file
     fleetctl  command lines of fleetctl (in its manual page)
+    haproxy   recipes for the entry, which test_entry.py runs
     text      a drawing or an excerpt, which cannot be run
 """
 
@@ -19,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent.parent
-KINDS = {"console", "sh", "ini", "ini-unit", "json", "c", "text", "fleetctl"}
+KINDS = {"console", "sh", "ini", "ini-unit", "json", "c", "text", "fleetctl", "haproxy"}
 PAGES = ["README.md", "docs/README.md", "docs/*/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 MANUALS = {"fleet.conf.5.in": "ini", "fleet.unit.5.in": "ini-unit", "fleetctl.1.in": "fleetctl"}
 
