@@ -129,7 +129,7 @@ static int run(Cli *cli) {
         _cleanup_(strlist_done) StrList faults = { 0 }, images = { 0 }, former = { 0 },
                                         lock = { 0 }, damage = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
-        /* A damaged lock, as after a merge conflict, is simply written anew. */
+        /* A damaged lock, as after a merge conflict, is simply written again. */
         const bool has_lock = lock_read(path, &former, &damage);
         int r = folder_read_with(path, &cli->options.var_files, &cli->options.vars, &folder,
                                  &faults);

@@ -351,7 +351,7 @@ int update_adopt_description(Update *update, Intent *intent) {
         Diag diag = { 0 };
         int r;
 
-        /* A command that joins an update has planned anew, and may bring back what was destroyed. */
+        /* A command that joins an update has planned again, and may bring back what was destroyed. */
         if (update->record.number == 0 || update->was_joined)
                 return EXIT_OK;
         intent->cluster = (Snapshot){ 0 };

@@ -88,7 +88,7 @@ bool notes_miss(const Notes *notes, const char *name, const Folder *now) {
 
         if (!noted || now->content == FOLDER_FILLED || now->content == FOLDER_UNCHECKED)
                 return false;
-        /* Like /run, a tmpfs is meant to be empty when it is mounted anew. */
+        /* Like /run, a tmpfs is meant to be empty when it is mounted again. */
         if (noted->is_in_memory && now->is_in_memory &&
             (now->tmpfs_id == 0 || now->tmpfs_id != noted->tmpfs_id))
                 return false;

@@ -181,7 +181,7 @@ static uint64_t count_staged_bytes(const Job *job) {
         return MIN(bytes, job->news.total_bytes);
 }
 
-/* A copy goes on without the store. */
+/* A copy continues without the store. */
 int job_tick(void *userdata, Diag *diag) {
         const uint64_t now_us = env_system_us();
         Job *job = userdata;
