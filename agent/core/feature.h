@@ -112,12 +112,30 @@ void *agent_state(const Agent *agent, const AgentFeature *feature);
                 return agent_state(agent, &feature); \
         }
 
-/* For state that few units need, and that is allocated on demand: define `name_of(unit)`, which returns
- * the object or NULL, and `name_slot(unit)`, where the pointer to it is. */
-#define DEFINE_UNIT_OBJECT(name, Type, feature)         \
-        DEFINE_UNIT_STATE(name##_slot, Type *, feature) \
-        static Type *name##_of(const AgentUnit *unit) { \
-                return *name##_slot(unit);              \
+/* State that few units need is allocated on demand, and costs the other units nothing. The feature
+ * owns it. */
+struct AgentObject {
+        AgentObject *next; /* in AgentUnit.objects */
+        const AgentFeature *feature;
+};
+
+/* A unit has at most one object of each feature. Without one, find and detach return NULL. */
+AgentObject *agent_object_find(const AgentUnit *unit, const AgentFeature *feature);
+void agent_object_attach(AgentUnit *unit, const AgentFeature *feature, AgentObject *object);
+AgentObject *agent_object_detach(AgentUnit *unit, const AgentFeature *feature);
+
+/* Define those as `name_of`, `name_attach` and `name_detach` for a Type with a member `object`. */
+#define DEFINE_UNIT_OBJECT(name, Type, feature)                          \
+        static Type *name##_of(const AgentUnit *unit) {                  \
+                AgentObject *link = agent_object_find(unit, &feature);   \
+                return link ? container_of(link, Type, object) : NULL;   \
+        }                                                                \
+        static void name##_attach(AgentUnit *unit, Type *value) {        \
+                agent_object_attach(unit, &feature, &value->object);     \
+        }                                                                \
+        static Type *name##_detach(AgentUnit *unit) {                    \
+                AgentObject *link = agent_object_detach(unit, &feature); \
+                return link ? container_of(link, Type, object) : NULL;   \
         }
 
 /* Call the `ended` hooks until one returns true. Returns whether one did. */

@@ -87,9 +87,8 @@ static unsigned unit_uses(const AgentUnit *unit) {
 
         FOREACH_FEATURE (feature, unit->agent, uses)
                 uses |= (*feature)->uses(unit);
-        FOREACH_FEATURE (feature, unit->agent, object_uses)
-                if (*(void **)agent_unit_state(unit, *feature))
-                        uses |= (*feature)->object_uses;
+        for (const AgentObject *object = unit->objects; object; object = object->next)
+                uses |= object->feature->object_uses;
         return uses;
 }
 

@@ -241,6 +241,33 @@ static size_t feature_index(const Agent *agent, const AgentFeature *feature) {
         return i;
 }
 
+AgentObject *agent_object_find(const AgentUnit *unit, const AgentFeature *feature) {
+        AgentObject *object = unit->objects;
+
+        while (object && object->feature != feature)
+                object = object->next;
+        return object;
+}
+
+void agent_object_attach(AgentUnit *unit, const AgentFeature *feature, AgentObject *object) {
+        assert(!agent_object_find(unit, feature));
+
+        *object = (AgentObject){ .next = unit->objects, .feature = feature };
+        unit->objects = object;
+}
+
+AgentObject *agent_object_detach(AgentUnit *unit, const AgentFeature *feature) {
+        for (AgentObject **link = &unit->objects; *link; link = &(*link)->next) {
+                AgentObject *object = *link;
+
+                if (object->feature == feature) {
+                        *link = object->next;
+                        return object;
+                }
+        }
+        return NULL;
+}
+
 void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature) {
         assert(feature->unit_bytes > 0);
 

@@ -17,6 +17,7 @@
 #include "lib/store/scope.h"
 
 typedef struct AgentUnit AgentUnit;
+typedef struct AgentObject AgentObject;
 typedef struct AgentOp AgentOp;
 typedef struct AgentFeature AgentFeature;
 
@@ -81,6 +82,7 @@ struct AgentUnit {
         HashNode node; /* Agent.units, by name */
         Agent *agent;  /* back pointer */
         char *name;
+        AgentObject *objects; /* of the features (feature.h) */
 
         /* What the schedule asks for */
         ScheduleRecord assignment;   /* the last readable assignment; all zero if there is none */

@@ -18,6 +18,7 @@ typedef struct CheckWait {
         LoopTimer timer;
         char *text;          /* owned; NULL until the timer has fired */
         uint64_t generation; /* of the request that the text is about */
+        AgentObject object;
 } CheckWait;
 
 DEFINE_UNIT_OBJECT(wait, CheckWait, check_wait_feature)
@@ -40,18 +41,26 @@ static void check_wait_free(AgentUnit *unit) {
                 return;
         timer_clear(&wait_of(unit)->timer);
         free(wait_of(unit)->text);
-        free(TAKE(*wait_slot(unit)));
+        free(wait_detach(unit));
 }
 
 /* If memory runs out, the report only lacks the reason for the wait. */
+static void check_wait_begin(AgentUnit *unit) {
+        CheckWait *wait = malloc(sizeof(*wait));
+
+        if (!wait)
+                return;
+        *wait = (CheckWait){ .unit = unit, .timer.fn = on_timer };
+        wait_attach(unit, wait);
+        timer_set_in(unit->agent->loop, &wait->timer, CHECK_WAIT_FIRST_US);
+}
+
 static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         if (host_unit->check != HOST_CHECK_UNKNOWN ||
             (!active_state_is_up(host_unit->active) && !streq(host_unit->sub, "start-post")))
                 check_wait_free(unit);
-        else if (!wait_of(unit) && (*wait_slot(unit) = malloc(sizeof(CheckWait)))) {
-                *wait_of(unit) = (CheckWait){ .unit = unit, .timer.fn = on_timer };
-                timer_set_in(unit->agent->loop, &wait_of(unit)->timer, CHECK_WAIT_FIRST_US);
-        }
+        else if (!wait_of(unit))
+                check_wait_begin(unit);
 }
 
 /* Report the wait only while the unit is starting or in its healthy period. */
@@ -62,7 +71,6 @@ static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature check_wait_feature = {
-        .unit_bytes = sizeof(CheckWait *),
         .on_host_unit = check_wait_on_host_unit,
         .report = check_wait_report,
         .close = check_wait_free,

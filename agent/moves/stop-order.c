@@ -15,13 +15,14 @@ typedef struct Leaving {
         AgentUnit *unit;
         const struct Leaving *later; /* the unit that must stop before this one, or NULL */
         bool is_taken_along;         /* must_precede(): systemd would stop it with `stopped` */
+        AgentObject object;
 } Leaving;
 
 DEFINE_AGENT_STATE(leaving_units_of, List, stop_order_feature)
 DEFINE_UNIT_OBJECT(leaving, Leaving, stop_order_feature)
 
 static void leaving_free(AgentUnit *unit) {
-        Leaving *leaving = TAKE(*leaving_slot(unit));
+        Leaving *leaving = leaving_detach(unit);
 
         if (!leaving)
                 return;
@@ -42,7 +43,7 @@ static void leaving_new(AgentUnit *unit) {
                 return;
         leaving->unit = unit;
         list_append(leaving_units_of(unit->agent), &leaving->node);
-        *leaving_slot(unit) = leaving;
+        leaving_attach(unit, leaving);
 }
 
 static bool is_related(const Leaving *leaving, HostRelation relation, const Leaving *other) {
@@ -110,7 +111,6 @@ static void stop_order_planned(AgentUnit *unit, AgentStep step) {
 }
 
 const AgentFeature stop_order_feature = {
-        .unit_bytes = sizeof(Leaving *),
         .agent_bytes = sizeof(List),
         .planned = stop_order_planned,
         .free = leaving_free,

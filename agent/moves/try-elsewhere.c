@@ -31,12 +31,13 @@ typedef struct AgentTries {
         RegistryRead read;
         RegistryWrite write;
         int64_t assignment_revision; /* the unit's assignment_revision when it failed */
+        AgentObject object;
 } AgentTries;
 
 DEFINE_UNIT_OBJECT(tries, AgentTries, tries_feature)
 
 static void tries_free(AgentUnit *unit) {
-        AgentTries *tries = TAKE(*tries_slot(unit));
+        AgentTries *tries = tries_detach(unit);
 
         if (!tries)
                 return;
@@ -223,7 +224,7 @@ static bool tries_update(AgentUnit *unit) {
                                .timer.fn = on_timer,
                                .assignment_revision = unit->assignment_revision };
         store_scope_bind(&unit->agent->scope, &tries->read.request);
-        *tries_slot(unit) = tries;
+        tries_attach(unit, tries);
         timer_set_in(unit->agent->loop, &tries->timer, TRIES_FAILED_US);
         return true;
 }
@@ -234,7 +235,6 @@ static void tries_close(AgentUnit *unit) {
 }
 
 const AgentFeature tries_feature = {
-        .unit_bytes = sizeof(AgentTries *),
         .object_uses = AGENT_USES_OBJECT,
         .update = tries_update,
         .close = tries_close,

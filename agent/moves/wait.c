@@ -14,7 +14,7 @@
 
 enum { COPY_ABSENT_US = US_PER_S /* longer than an agent takes to report a unit it works on */ };
 
-DEFINE_UNIT_STATE(wait_slot, AgentWait *, wait_feature)
+DEFINE_UNIT_OBJECT(wait, AgentWait, wait_feature)
 
 void copy_watch_note(CopyWatch *watch, size_t machine, const Record *record) {
         assert(machine < SCHEDULE_AFTER_MAX);
@@ -42,7 +42,7 @@ bool copy_watch_is_gone(CopyWatch *watch, size_t n_machines, Loop *loop, LoopTim
 }
 
 AgentWait *agent_wait(const AgentUnit *unit) {
-        return *wait_slot(unit);
+        return wait_of(unit);
 }
 
 bool agent_must_wait(const AgentUnit *unit) {
@@ -53,7 +53,7 @@ bool agent_must_wait(const AgentUnit *unit) {
 void agent_wait_begin(AgentWait *wait) {
         assert(!agent_wait(wait->unit));
 
-        *wait_slot(wait->unit) = wait;
+        wait_attach(wait->unit, wait);
 }
 
 void agent_wait_say(AgentWait *wait, const char *format, ...) {
@@ -71,7 +71,7 @@ void agent_wait_say(AgentWait *wait, const char *format, ...) {
 }
 
 void agent_wait_end(AgentUnit *unit) {
-        AgentWait *wait = TAKE(*wait_slot(unit));
+        AgentWait *wait = wait_detach(unit);
 
         if (!wait)
                 return;
@@ -118,7 +118,6 @@ static void wait_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature wait_feature = {
-        .unit_bytes = sizeof(AgentWait *),
         .object_uses = AGENT_USES_TIME,
         .on_assignment = wait_on_assignment,
         .adopt = wait_adopt,

@@ -4,7 +4,7 @@
 /* Waiting for other machines before a unit starts here (await-predecessor.c), or stops here
  * (handover.c). */
 
-#include "agent/core/unit.h"
+#include "agent/core/feature.h"
 
 /* Decides when other machines no longer have a copy of a unit: when none of them has a state of it. A
  * state that was seen and then deleted is enough. One that is missing from the start may be about to be
@@ -35,6 +35,7 @@ typedef struct AgentWait {
         bool is_relieved; /* handover.c: the unit runs on only because other units need it */
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];
+        AgentObject object;
 } AgentWait;
 
 /* Must the unit wait until other machines have stopped and unloaded it? */

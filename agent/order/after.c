@@ -23,6 +23,7 @@ typedef struct After {
         LoopTimer limit;          /* time limit of the wait; if not set, the unit must not wait */
         StrList later;            /* the names in its Before=, read when it begins to wait */
         char text[AGENT_WAIT_TEXT_BYTES];
+        AgentObject object;
 } After;
 
 DEFINE_AGENT_STATE(waiting_of, List, after_feature)
@@ -82,10 +83,12 @@ static void on_limit(LoopTimer *timer) {
 }
 
 static After *after_new(AgentUnit *unit) {
-        After *after = *after_slot(unit) = malloc(sizeof(*after));
+        After *after = malloc(sizeof(*after));
 
-        if (after)
-                *after = (After){ .unit = unit, .limit.fn = on_limit };
+        if (!after)
+                return NULL;
+        *after = (After){ .unit = unit, .limit.fn = on_limit };
+        after_attach(unit, after);
         return after;
 }
 
@@ -95,7 +98,7 @@ static void after_clear(AgentUnit *unit) {
         list_remove(&after_of(unit)->node);
         timer_clear(&after_of(unit)->limit);
         strlist_done(&after_of(unit)->later);
-        free(TAKE(*after_slot(unit)));
+        free(after_detach(unit));
 }
 
 static void after_planned(AgentUnit *unit, AgentStep step) {
@@ -179,7 +182,6 @@ static void after_free(AgentUnit *unit) {
 }
 
 const AgentFeature after_feature = {
-        .unit_bytes = sizeof(After *),
         .agent_bytes = sizeof(List),
         .on_assignment = after_on_assignment,
         .on_host_unit = after_on_host_unit,

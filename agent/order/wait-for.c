@@ -77,6 +77,7 @@ typedef struct Gate {
         LoopTimer timer;
         Started started;
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
+        AgentObject object;
 } Gate;
 
 typedef struct Gates {
@@ -200,9 +201,13 @@ static void on_timer(LoopTimer *timer) {
 }
 
 static Gate *gate_get(AgentUnit *unit) {
-        if (!gate_of(unit) && (*gate_slot(unit) = malloc(sizeof(Gate))))
-                *gate_of(unit) = (Gate){ .unit = unit, .timer.fn = on_timer };
-        return gate_of(unit);
+        Gate *gate = gate_of(unit);
+
+        if (!gate && (gate = malloc(sizeof(*gate)))) {
+                *gate = (Gate){ .unit = unit, .timer.fn = on_timer };
+                gate_attach(unit, gate);
+        }
+        return gate;
 }
 
 static void gate_say(Gate *gate, const char *text) {
@@ -248,7 +253,7 @@ static void gate_free(AgentUnit *unit) {
         gate_close(unit);
         registry_write_clear(&gate_of(unit)->started.write);
         strlist_done(&gate_of(unit)->started.files);
-        free(TAKE(*gate_slot(unit)));
+        free(gate_detach(unit));
 }
 
 /* The names */
@@ -627,7 +632,6 @@ static unsigned wait_for_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature wait_for_feature = {
-        .unit_bytes = sizeof(Gate *),
         .agent_bytes = sizeof(Gates),
         .on_assignment = wait_for_on_assignment,
         .turn = wait_for_turn,

@@ -47,6 +47,7 @@ typedef struct Found {
         uint64_t request;    /* the record's last generation that changed more than the content */
         bool is_wanted;      /* the record's desired state is loaded or launched */
         bool was_destroyed;
+        AgentObject object;
 } Found;
 
 /* The found units that this machine reports to the leader, in MachineRecord.found. */
@@ -149,7 +150,7 @@ static void found_close(AgentUnit *unit) {
                 return;
         registry_follow_stop(&found_of(unit)->follow);
         timer_clear(&found_of(unit)->timer);
-        free(TAKE(*found_slot(unit)));
+        free(found_detach(unit));
         refusals_done(&list_of(unit->agent)->units);
         list_of(unit->agent)->is_outdated = true;
 }
@@ -165,7 +166,7 @@ static void found_begin(AgentUnit *unit) {
         if (registry_follow_start(unit->agent->registry, &found->follow, &key, 1, &fns) < 0)
                 free(found);
         else
-                *found_slot(unit) = found;
+                found_attach(unit, found);
 }
 
 static bool is_found(AgentUnit *unit) {
@@ -257,7 +258,6 @@ static void found_turn(Agent *agent) {
 }
 
 const AgentFeature found_feature = {
-        .unit_bytes = sizeof(Found *),
         .agent_bytes = sizeof(FoundList),
         .object_uses = AGENT_USES_OBJECT,
         .turn = found_turn,

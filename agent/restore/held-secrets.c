@@ -9,12 +9,17 @@
 #include "agent/units/units.h"
 #include "lib/unit/options/secret.h"
 
-DEFINE_UNIT_OBJECT(held, HeldSecrets, held_secrets_feature)
+typedef struct Held {
+        HeldSecrets secrets;
+        AgentObject object;
+} Held;
+
+DEFINE_UNIT_OBJECT(held, Held, held_secrets_feature)
 
 static void held_free(AgentUnit *unit) {
         if (held_of(unit))
-                strlist_done(&held_of(unit)->pins);
-        free(TAKE(*held_slot(unit)));
+                strlist_done(&held_of(unit)->secrets.pins);
+        free(held_detach(unit));
 }
 
 static int held_read(AgentUnit *unit) {
@@ -23,17 +28,19 @@ static int held_read(AgentUnit *unit) {
         const Registry *registry = unit->agent->registry;
         const bool is_of_backup = unit->assignment.generation <
                                   (uint64_t)registry_epoch_base(registry);
-        HeldSecrets *held = *held_slot(unit) = calloc(1, sizeof(*held));
+        Held *held = calloc(1, sizeof(*held));
         int r = held ? agent_unit_read(unit, &file) : -ENOMEM;
 
+        if (held)
+                held_attach(unit, held);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 if (secret_is_pin(&file->options[i]))
-                        r = strlist_add(&held->pins, file->options[i].value);
-        if (r < 0 || held->pins.n_items == 0)
+                        r = strlist_add(&held->secrets.pins, file->options[i].value);
+        if (r < 0 || held->secrets.pins.n_items == 0)
                 return r;
 
         /* Cap the time at the restore: a machine that boots later got the content before that. */
-        held->at_s = is_of_backup ? MIN(written_s, registry_epoch(registry)) : written_s;
+        held->secrets.at_s = is_of_backup ? MIN(written_s, registry_epoch(registry)) : written_s;
         return 0;
 }
 
@@ -55,11 +62,10 @@ static bool held_update(AgentUnit *unit) {
 
 static void held_report(const AgentUnit *unit, StateRecord *state) {
         if (held_of(unit) && state->is_differing)
-                state->secrets = *held_of(unit);
+                state->secrets = held_of(unit)->secrets;
 }
 
 const AgentFeature held_secrets_feature = {
-        .unit_bytes = sizeof(HeldSecrets *),
         .update = held_update,
         .report = held_report,
         .free = held_free,

@@ -79,6 +79,7 @@ typedef struct Announcement {
         Reach reach;
         unsigned n_polls; /* polls since the unit last changed */
         char *reason;     /* owned: why some port is unreachable, or NULL */
+        AgentObject object;
 } Announcement;
 
 typedef struct Announcer {
@@ -316,7 +317,8 @@ static Announcement *announcement_new(AgentUnit *unit) {
         *announcement = (Announcement){ .unit = unit, .reread.fn = on_reread };
         store_scope_bind(&unit->agent->scope, &announcement->read.request);
         announcer_of(unit->agent)->n_units++;
-        return *announcement_slot(unit) = announcement;
+        announcement_attach(unit, announcement);
+        return announcement;
 }
 
 /* `file` is NULL if the unit has no ports. */
@@ -616,11 +618,10 @@ static void announce_free(AgentUnit *unit) {
         announcer_of(unit->agent)->n_units--;
         free(announcement_of(unit)->reason);
         domain_claims_done(&announcement_of(unit)->routes);
-        free(TAKE(*announcement_slot(unit)));
+        free(announcement_detach(unit));
 }
 
 const AgentFeature announce_feature = {
-        .unit_bytes = sizeof(Announcement *),
         .agent_bytes = sizeof(Announcer),
         .on_assignment = announce_on_assignment,
         .on_host_unit = announce_on_host_unit,

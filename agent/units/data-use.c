@@ -19,6 +19,7 @@ typedef struct AgentDataUse {
         RegistryWrite write;
         uint32_t id;                 /* of the data that was used */
         int64_t assignment_revision; /* the unit's at that time */
+        AgentObject object;
 } AgentDataUse;
 
 DEFINE_UNIT_OBJECT(use, AgentDataUse, data_use_feature)
@@ -33,7 +34,7 @@ static void use_free(AgentUnit *unit) {
                 return;
         use_close(unit);
         registry_write_clear(&use_of(unit)->write);
-        free(TAKE(*use_slot(unit)));
+        free(use_detach(unit));
 }
 
 static bool is_busy(const AgentDataUse *use) {
@@ -106,7 +107,7 @@ static bool use_update(AgentUnit *unit) {
             assignment->data_use == DATA_USED || !has_been_active(unit))
                 return true;
 
-        use = *use_slot(unit) = malloc(sizeof(*use));
+        use = malloc(sizeof(*use));
         if (!use) {
                 agent_retry_later(unit);
                 return false;
@@ -115,13 +116,13 @@ static bool use_update(AgentUnit *unit) {
                                .timer.fn = on_timer,
                                .id = assignment->data_id,
                                .assignment_revision = unit->assignment_revision };
+        use_attach(unit, use);
         store_scope_bind(&unit->agent->scope, &use->read.request);
         timer_set_in(unit->agent->loop, &use->timer, 0);
         return true;
 }
 
 const AgentFeature data_use_feature = {
-        .unit_bytes = sizeof(AgentDataUse *),
         .object_uses = AGENT_USES_OBJECT,
         .update = use_update,
         .close = use_close,

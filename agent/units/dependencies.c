@@ -42,6 +42,7 @@ typedef struct AgentNeeds {
         bool lacks_alias;    /* its start waits for the units that are being loaded */
         bool is_visited;     /* scratch of a search */
         char text[AGENT_WAIT_TEXT_BYTES];
+        AgentObject object;
 } AgentNeeds;
 
 typedef struct Dependencies {
@@ -53,7 +54,7 @@ DEFINE_AGENT_STATE(dependencies_of, Dependencies, dependencies_feature)
 DEFINE_UNIT_OBJECT(needs, AgentNeeds, dependencies_feature)
 
 static void needs_free(AgentUnit *unit) {
-        AgentNeeds *needs = TAKE(*needs_slot(unit));
+        AgentNeeds *needs = needs_detach(unit);
 
         if (!needs)
                 return;
@@ -116,7 +117,7 @@ bool agent_needs_read(AgentUnit *unit) {
         resolve_aliases(unit->agent->host, &names.part_of);
         *needs = (AgentNeeds){ .unit = unit, .names = names, .lacks_alias = lacks_alias };
         list_append(&dependencies_of(unit->agent)->needing, &needs->node);
-        *needs_slot(unit) = needs;
+        needs_attach(unit, needs);
         return true;
 }
 
@@ -451,7 +452,6 @@ static unsigned dependencies_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature dependencies_feature = {
-        .unit_bytes = sizeof(AgentNeeds *),
         .agent_bytes = sizeof(Dependencies),
         .on_assignment = dependencies_on_assignment,
         .adopt = dependencies_adopt,

@@ -78,6 +78,7 @@ typedef struct AgentLock {
         bool is_others;       /* another machine has it */
         bool owes_resume;     /* call agent_socket_resume() once the unit can be started */
         char text[AGENT_WAIT_TEXT_BYTES]; /* what the unit waits for */
+        AgentObject object;
 } AgentLock;
 
 /* Until when Exclusive units may run here. Times are those of env_now_us(). */
@@ -228,7 +229,7 @@ static void lock_free(AgentUnit *unit) {
         lock_close(unit);
         registry_write_clear(&lock_of(unit)->write);
         unit->agent->stats.n_locks--;
-        free(TAKE(*lock_slot(unit)));
+        free(lock_detach(unit));
         agent_mark_state(unit);
 }
 
@@ -622,7 +623,7 @@ static AgentLock *lock_get(AgentUnit *unit) {
                 return NULL;
         lock->unit = unit;
         lock->retry.fn = on_retry;
-        *lock_slot(unit) = lock;
+        lock_attach(unit, lock);
         agent->stats.n_locks++;
         agent_watch_deadline(agent);
         if (agent_may_run_exclusive(agent))
@@ -719,7 +720,6 @@ static void lock_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature lock_feature = {
-        .unit_bytes = sizeof(AgentLock *),
         .object_uses = AGENT_USES_OBJECT,
         .update = lock_update,
         .describe = lock_describe,

@@ -65,6 +65,7 @@ typedef struct AgentJob {
         uint64_t generation; /* of the request that the run is for */
         JobPhase phase;
         JobEnd end; /* ENDING: how it ended */
+        AgentObject object;
 } AgentJob;
 
 DEFINE_UNIT_OBJECT(job, AgentJob, job_feature)
@@ -73,7 +74,7 @@ static void job_free(AgentUnit *unit) {
         if (!job_of(unit))
                 return;
         job_runs_done(&job_of(unit)->runs);
-        free(TAKE(*job_slot(unit)));
+        free(job_detach(unit));
         agent_mark_state(unit);
 }
 
@@ -339,11 +340,11 @@ static void job_begin(AgentJob *job, uint64_t generation) {
 static void unit_begin_job(AgentUnit *unit, uint64_t generation) {
         AgentJob *job = calloc(1, sizeof(*job));
 
-        *job_slot(unit) = job;
         if (!job) {
                 timer_set_in(unit->agent->loop, &unit->retry, JOB_RETRY_US);
                 return;
         }
+        job_attach(unit, job);
         job->unit = unit;
         job_runs_init(&job->runs, unit, job_on_record, job_written);
         job_begin(job, generation);
@@ -458,7 +459,6 @@ static void job_close(AgentUnit *unit) {
 }
 
 const AgentFeature job_feature = {
-        .unit_bytes = sizeof(AgentJob *),
         .agent_bytes = sizeof(bool), /* job-runs.c: job_file_adopt() was called */
         .object_uses = AGENT_USES_OBJECT | AGENT_USES_TIME,
         .on_host_unit = job_on_host_unit,

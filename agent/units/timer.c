@@ -70,6 +70,7 @@ typedef struct AgentTimer {
         bool has_just_come; /* this fleetd has loaded it, but not yet written the record */
         bool was_found;     /* an earlier fleetd loaded it; cleared by the first timer_update() */
         bool was_up;        /* it ran at the last timer_update(), and was not told to stop since */
+        AgentObject object;
 } AgentTimer;
 
 DEFINE_AGENT_STATE(timers_of, List, timer_feature)
@@ -330,7 +331,7 @@ static void record_check(AgentTimer *timer) {
 /* The unit */
 
 static void timer_forget(AgentUnit *unit) {
-        AgentTimer *timer = TAKE(*timer_slot(unit));
+        AgentTimer *timer = timer_detach(unit);
 
         if (!timer)
                 return;
@@ -387,7 +388,7 @@ static int unit_read_timer(AgentUnit *unit) {
                 timer->runs.is_timer = true;
                 job_runs_init(&timer->runs, unit, on_record, on_written);
                 list_append(timers_of(unit->agent), &timer->node);
-                *timer_slot(unit) = timer;
+                timer_attach(unit, timer);
         }
         free(timer->service);
         timer->service = TAKE(service);
@@ -578,7 +579,6 @@ static void timer_close(AgentUnit *unit) {
 }
 
 const AgentFeature timer_feature = {
-        .unit_bytes = sizeof(AgentTimer *),
         .agent_bytes = sizeof(List),
         .object_uses = AGENT_USES_OBJECT,
         .on_host_unit = timer_on_host_unit,

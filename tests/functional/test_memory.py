@@ -10,7 +10,7 @@ from harness import Cluster, ClusterTest, keep_journals_if_failed, needs_etcd, s
 # What a daemon on etcd has if it does not lead, and what each unit adds. The test fails at 10 % more. Raise a figure only for a good
 # reason, together with docs/reference/performance.md; `tests/bench/run --only memory --only memory-units` measures both.
 IDLE_KB = 396
-UNIT_KB = 0.93  # with N_UNITS
+UNIT_KB = 0.84  # with N_UNITS
 RECORDED_ON = ("x86_64", 4096, "bookworm")  # libraries and the size of a page change the figures
 
 TOLERANCE = 1.1
