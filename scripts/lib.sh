@@ -13,9 +13,9 @@ deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
-smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble restic rsync rclone)
+smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
 test_packages=("${smoke_packages[@]}" redis-server clang clang-tidy libclang-rt-14-dev chromium musl-tools prometheus keepalived tmux
-        postgresql python3-psycopg2 openapi-specification python3-jsonschema python3-django gunicorn nginx-light)
+        postgresql openapi-specification python3-django gunicorn nginx-light)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }

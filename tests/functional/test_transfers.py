@@ -10,6 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import rows_transfers
+import tiers
 from harness import ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
@@ -77,6 +78,7 @@ class Backups(TransferTest):
         ledger.back_up_and_restore()
         ledger.move()
 
+    @tiers.smoke
     def test_a_lost_machine_takes_one_command_and_its_stale_copy_stops(self):
         self.start_db("lost", others={"side.service": service(fleet_lines=["MachineOf=lost.service"])})
         snapshot = back_up(self.cluster, "lost")
