@@ -80,6 +80,8 @@ ROUTE("/members/", "{machine}", HTTP_DELETE, ROLE_ADMIN, api_member_delete, API_
       "Have a member of a replicated store taken out", "204")
 ROUTE("/memory", "", HTTP_GET, ROLE_VIEW, api_memory, API_CLASS_DOCTOR, 0, "getMemory",
       "Show reserved and used memory, in MiB", "200", .reply = { &usages_schema })
+ROUTE("/new-secrets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_secret_create, API_CLASS_SECRETS, 0, "createSecret",
+      "Store a value, unless the secret has another one", "200", "by", .request = BYTES, .reply = { &secret_entry_schema })
 ROUTE("/openapi", "", HTTP_GET, ROLE_VIEW, api_openapi, API_CLASS_DISCOVERY, ROUTE_LOCAL, "getOpenAPI",
       "Fetch this document", "200", .reply = DOCUMENT)
 ROUTE("/rebalance/", "{what}", HTTP_GET, ROLE_VIEW, api_rebalance, API_CLASS_OPERATIONS, 0, "getRebalance",

@@ -155,6 +155,8 @@ static int get_start(ApiCall *call) {
 const ApiHandler api_secret_get = { get_start };
 
 /* PUT secrets/NAME gives a secret a value; PATCH makes another stored version the current one.
+ * PUT new-secrets/NAME never replaces a value. It has a path of its own, because an older daemon would
+ * ignore a parameter or a header, and replace the value.
  *
  * A PUT first has the cipher compare the value with the current one, so that repeating it makes no new
  * version. Only admins learn the result, and they can obtain every secret anyway. Versions are random:
@@ -171,6 +173,7 @@ typedef struct ValueCall {
         const char *by;    /* owned, or NULL */
         uint8_t *value;    /* PUT: the clear text; owned */
         size_t n_bytes;
+        bool only_creates;
 } ValueCall;
 
 static ValueCall *value_of(ApiCall *call) {
@@ -246,6 +249,11 @@ static int put_on_encrypted(ApiCall *call, const CipherResult *result) {
 }
 
 static int encrypt_value(ValueCall *set) {
+        if (set->only_creates && set->mod_revision > 0)
+                return api_call_error(
+                        &set->secret.call, 412,
+                        "the secret %s exists, and its value differs or cannot be decrypted",
+                        set->secret.call.name);
         return secret_call_cipher(&set->secret,
                                   (CipherJob){ CIPHER_ENCRYPT, .version = set->wanted.version,
                                                .input = set->value, .n_input_bytes = set->n_bytes },
@@ -328,6 +336,14 @@ static int put_start(ApiCall *call) {
 
 const ApiHandler api_secret_put = { put_start, sizeof(ValueCall), .attempt = put_read,
                                     .cancel = secret_call_cancel, .done = value_done };
+
+static int create_start(ApiCall *call) {
+        value_of(call)->only_creates = true;
+        return put_start(call);
+}
+
+const ApiHandler api_secret_create = { create_start, sizeof(ValueCall), .attempt = put_read,
+                                       .cancel = secret_call_cancel, .done = value_done };
 
 static int revert_on_version(ApiCall *call, const Record *record) {
         if (!record || record->is_bad)

@@ -38,20 +38,36 @@ int secrets_check_endpoint(const char *endpoint, Diag *diag) {
                 "A secret is not sent over plain HTTP: use the socket, on a machine or with --tunnel, or an https:// endpoint");
 }
 
-int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
-                SecretEntry *ret_entry, Diag *diag) {
-        ClientCall call = { "PUT",
-                            "secrets",
-                            name,
-                            .is_slow = true,
-                            .body = value->data,
-                            .n_body_bytes = value->n_bytes,
-                            .reads = { &secret_entry_schema, ret_entry } };
+static int put_value(Client *client, ClientCall *call, const Buf *value, const char *by,
+                     Diag *diag) {
         _cleanup_(buf_done) Buf query = xbuf_make();
 
         api_append_parameter(&query, "?by=", by ?: client->author);
-        call.query = query.data;
-        return call_run(client, &call, diag);
+        call->query = query.data;
+        call->is_slow = true;
+        call->body = value->data;
+        call->n_body_bytes = value->n_bytes;
+        return call_run(client, call, diag);
+}
+
+int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
+                SecretEntry *ret_entry, Diag *diag) {
+        ClientCall call = { "PUT", "secrets", name, .reads = { &secret_entry_schema, ret_entry } };
+
+        return put_value(client, &call, value, by, diag);
+}
+
+int secrets_create(Client *client, const char *name, const Buf *value, SecretEntry *ret_entry,
+                   Diag *diag) {
+        ClientCall call = { "PUT", "new-secrets", name,
+                            .reads = { &secret_entry_schema, ret_entry } };
+        const int r = put_value(client, &call, value, NULL, diag);
+
+        if (call.status == 404)
+                return diag_set(
+                        diag, -EOPNOTSUPP,
+                        "the cluster is older than 2.4.0, and might replace an existing value: upgrade it");
+        return call.status == 412 ? -EEXIST : r;
 }
 
 int secrets_revert(Client *client, const char *name, CurrentRecord current, Diag *diag) {

@@ -19,6 +19,10 @@ int secrets_check_endpoint(const char *endpoint, Diag *diag);
 int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
                 SecretEntry *ret_entry, Diag *diag);
 
+/* As secrets_set(), but returns -EEXIST instead of replacing another value. */
+int secrets_create(Client *client, const char *name, const Buf *value, SecretEntry *ret_entry,
+                   Diag *diag);
+
 /* Make the former version the current one again, unless somebody else has set the secret since. */
 int secrets_revert(Client *client, const char *name, CurrentRecord current, Diag *diag);
 

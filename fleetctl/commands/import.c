@@ -9,6 +9,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/compose/compose.h"
 #include "fleetctl/folder/folder.h"
+#include "fleetctl/folder/project-id.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
@@ -36,41 +37,20 @@ static char *find_project_name(const Options *options, const char *folder) {
         return read_set_name(folder) ?: xstrdup(basename(real ?: folder));
 }
 
-static void refuse_name(const char *folder, const char *project, const char *owner,
-                        StrList *ret_faults) {
-        faults_add(
-                ret_faults, folder,
-                "%s already has the set %s, whose units, data and secrets this project would take: choose another name with --set, or use --set=%s if it is the same project",
-                owner, project, project);
-}
-
-/* A name that comes only from the folder's must be new. Fails if the cluster cannot be asked. */
-static int check_name_is_free(Cli *cli, const char *folder, const char *project,
-                              StrList *ret_faults) {
-        _cleanup_(freep) char *own = read_set_name(folder), *other = compose_recall_folder(project);
-        _cleanup_(freep) char *other_set = other ? read_set_name(other) : NULL;
+/* Adds a fault if the secrets would go to another project. Fails if the cluster cannot be asked. */
+static int check_cluster(Cli *cli, const char *project, ComposeResult *result) {
         _cleanup_(page_done) Page page = { 0 };
         Diag diag = { 0 };
         int r;
 
-        if (cli->options.set || own)
-                return EXIT_OK;
-        if (other && streq_optional(other_set, project)) {
-                refuse_name(folder, project, other, ret_faults);
-                return EXIT_OK;
-        }
-        if (!cli->options.stores_secrets)
-                return EXIT_OK;
+        if (result->n_secrets > 0 && secrets_check_endpoint(cli->options.endpoint, &diag) < 0)
+                return cli_fail("%s", diag.message);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = client_list(cli->client, LIST_UNITS_AND_SETS, (ListScope){ 0 }, &page, &diag);
         if (r < 0)
                 return cli_fail_because("Error reading the units", r, &diag);
-        FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units)
-                if (streq_optional(unit->set, project)) {
-                        refuse_name(folder, project, "the cluster", ret_faults);
-                        break;
-                }
+        project_id_check(result->id, project, cli->options.take_from, &page, &result->faults);
         return EXIT_OK;
 }
 
@@ -100,59 +80,82 @@ static void check_overwritten(const char *folder, ComposeResult *result) {
         }
 }
 
-static int read_secrets(Cli *cli, SecretList *ret_list) {
-        Diag diag = { 0 };
-        int r = secrets_check_endpoint(cli->options.endpoint, &diag);
-
-        if (r == 0 && cli_connect(cli) < 0)
-                return EXIT_FAILED;
-        if (r == 0)
-                r = secrets_list(cli->client, ret_list, &diag);
-        return r < 0 ? cli_fail_because("Error reading the secrets", r, &diag) : EXIT_OK;
-}
-
 /* A database keeps the password that it was created with, so an existing secret is never replaced. */
-static int store_secrets(Client *client, const ComposeResult *result, const SecretList *present) {
+static int store_secrets(const Cli *cli, const ComposeResult *result) {
+        int code = EXIT_OK;
+
         FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
                 _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
                 Diag diag = { 0 };
-                int r;
+                const int r = secrets_create(cli->client, secret->name, &secret->content, &entry,
+                                             &diag);
 
-                if (secret_list_find(present, secret->name)) {
-                        text_print_line(
-                                stdout,
-                                "Secret %s exists, and keeps its value; if that of %s has changed, run 'fleetctl secret set %s'",
-                                secret->name, secret->origin, secret->name);
-                        continue;
-                }
-                r = secrets_set(client, secret->name, &secret->content, NULL, &entry, &diag);
-                if (r < 0)
+                if (r == 0)
+                        text_print_line(stdout, "Secret %s %s, from %s", secret->name,
+                                        entry.is_unchanged ? "unchanged" : "stored",
+                                        secret->origin);
+                else if (r != -EEXIST)
                         return cli_fail(
                                 "Error storing the secret %s: %s\nThe same command stores those that are missing.",
                                 secret->name, diag_cause(&diag, r));
-                text_print_line(stdout, "Secret %s stored, from %s", secret->name, secret->origin);
+                else
+                        text_print_line(
+                                stderr,
+                                "Secret %s keeps its value in the cluster, which is not that of %s",
+                                secret->name, secret->origin);
+                if (r == -EEXIST && !cli->options.keeps_secrets)
+                        code = EXIT_FAILED;
         }
+        if (code == EXIT_OK)
+                return EXIT_OK;
+        return cli_fail(
+                "An import replaces no secret. Change each with 'fleetctl secret set NAME', or repeat with --keep-secrets if the cluster's values are right.\nIf they are another project's, import into a folder of another name.");
+}
+
+/* The folder does not show when the value of a secret changes, and apply would use the old one. */
+static int report_unchecked_secrets(const ComposeFormer *former, const ComposeResult *result) {
+        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
+                if (strlist_has(&former->secrets, secret->name))
+                        return cli_fail(
+                                "The folder is written, but the cluster may have older values of its secrets, such as %s: repeat with --store-secrets to compare them, or with --keep-secrets to leave them as they are.",
+                                secret->name);
         return EXIT_OK;
 }
 
-static void print_advice(const Cli *cli, const char *folder, const ComposeResult *result) {
-        if (result->copied.n_items > 0) {
-                _cleanup_(freep) char *names = must_have(strlist_join(&result->copied, " "));
+static void print_names(const char *label, const StrList *names) {
+        _cleanup_(freep) char *all = must_have(strlist_join(names, " "));
 
-                (void)puts(
-                        "\nThese variables went from env files into the folder. If one is a password, repeat with --force --secret=NAME:");
-                text_print_line(stdout, "    %s", names);
-        }
+        if (names->n_items > 0)
+                text_print_line(stdout, "    %s: %s", label, all);
+}
+
+static void print_clear_text(const ComposeResult *result) {
+        _cleanup_(strlist_done) StrList attached = { 0 };
+
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files)
+                if (begins_with(file->name, COMPOSE_ATTACHED "/"))
+                        xstrlist_add(&attached, file->name + strlen(COMPOSE_ATTACHED "/"));
+        if (result->copied.n_items + result->literal.n_items + attached.n_items == 0)
+                return;
+        (void)puts(
+                "\nBesides commands and labels, these are in the folder as clear text. If one has a password, repeat with --force --secret=NAME:");
+        print_names("from env files", &result->copied);
+        print_names("from the Compose file", &result->literal);
+        print_names("attached", &attached);
+}
+
+static void print_advice(const Cli *cli, const char *folder, const ComposeResult *result) {
         if (result->n_secrets > 0 && !cli->options.stores_secrets) {
                 (void)puts(
-                        "\nThese passwords are not in the folder. The cluster needs them as secrets:");
+                        "\nThese values are not in the folder. The cluster needs them as secrets:");
                 FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
                         text_print_line(stdout, "    %s, from %s", secret->name, secret->origin);
                 (void)puts(
                         "Repeat this command with --store-secrets, or run 'fleetctl secret set NAME' for each.");
         }
         if (result->data.n_items == 0) {
-                (void)puts("\nThe project runs on one machine, and moves as a whole.");
+                (void)puts(
+                        "\nThe project runs on one machine, and moves as a whole unless an image has a VOLUME.");
         } else {
                 (void)puts(
                         "\nThe project stays on one machine, without failover, because its data is there:");
@@ -169,6 +172,10 @@ static void print_advice(const Cli *cli, const char *folder, const ComposeResult
                         "    tar -C /var/lib/docker/volumes/OLD/_data --numeric-owner -c . | ssh root@MACHINE 'podman volume create NEW && podman volume import NEW -'");
         }
         (void)putchar('\n');
+        text_print_line(
+                stdout,
+                "If an image has a VOLUME that the project does not mount, first run: fleetctl lock %s",
+                folder);
         text_print_line(stdout, "To start it: fleetctl apply %s%s",
                         cli->options.force ? "--prune " : "", folder);
 }
@@ -180,8 +187,7 @@ static int import(Cli *cli, const char *folder, const char *project) {
                                    &cli->options,
                                    &compose_real_system };
         _cleanup_(compose_result_done) ComposeResult result = { 0 };
-        _cleanup_(secret_list_done) SecretList present = { 0 };
-        bool stores_secrets;
+        int code = EXIT_OK;
 
         compose_read_former(folder, &former);
         request.former = former;
@@ -190,28 +196,29 @@ static int import(Cli *cli, const char *folder, const char *project) {
                 compose_check_losses(folder, &result, &result.faults);
         if (result.faults.n_items == 0 && !cli->options.force)
                 check_overwritten(folder, &result);
-        if (result.faults.n_items == 0 &&
-            check_name_is_free(cli, folder, project, &result.faults) != EXIT_OK)
+        if (result.faults.n_items == 0 && cli->options.stores_secrets &&
+            check_cluster(cli, project, &result) != EXIT_OK)
                 return cli_fail("Nothing was written.");
-        stores_secrets = cli->options.stores_secrets && result.n_secrets > 0;
-        if (result.faults.n_items > 0 ||
-            (stores_secrets && read_secrets(cli, &present) != EXIT_OK)) {
+        if (result.faults.n_items > 0) {
                 (void)report_faults(&result.faults);
                 return cli_fail("Nothing was written.");
         }
         compose_write(folder, &result, &result.faults);
         if (result.faults.n_items > 0)
                 return report_faults(&result.faults);
-        compose_remember_folder(project, folder);
 
         for (size_t i = 0; i < result.notes.n_items; i++)
                 cli_warn("%s", result.notes.items[i]);
         text_print_line(stdout, "Wrote %zu files to %s, as the set %s.", result.n_files,
                         label_folder(folder), project);
-        if (stores_secrets && store_secrets(cli->client, &result, &present) != EXIT_OK)
-                return EXIT_FAILED;
-        print_advice(cli, folder, &result);
-        return EXIT_OK;
+        print_clear_text(&result);
+        if (cli->options.stores_secrets)
+                code = store_secrets(cli, &result);
+        else if (!cli->options.keeps_secrets)
+                code = report_unchecked_secrets(&former, &result);
+        if (code == EXIT_OK)
+                print_advice(cli, folder, &result);
+        return code;
 }
 
 static int run(Cli *cli) {
@@ -246,8 +253,15 @@ static const Flag rows[] = {
           .help = "Let the entry serve this service; SERVICE:PORT chooses its port",
           FLAG_SETS(domains) },
         { .name = "store-secrets",
-          .help = "Store the passwords in the cluster, except those that it has",
+          .help = "Store the passwords in the cluster, and compare those that it has",
           FLAG_SETS(stores_secrets) },
+        { .name = "keep-secrets",
+          .help = "Succeed even if the cluster's secrets may have other values",
+          FLAG_SETS(keeps_secrets) },
+        { .name = "take-from",
+          .metavar = "SET",
+          .help = "Store the secrets although another project has this set",
+          FLAG_SETS(take_from) },
         { .name = "without",
           .metavar = "SERVICE",
           .help = "Leave this service out",

@@ -12,6 +12,7 @@
 /* The subfolder for the files that containers mount. */
 #define COMPOSE_ATTACHED "attached"
 
+enum { COMPOSE_ID_DIGITS = 12 };               /* see fleetctl/folder/project-id.h */
 enum { COMPOSE_FILE_MAX_BYTES = 1024 * 1024 }; /* of each file that is read */
 
 /* What is at a path, after following links. */
@@ -37,6 +38,8 @@ typedef struct ComposeFormer {
         const char
                 *placed_with; /* the one of `names` that the others have in MachineOf=, or NULL */
         StrList mounts;       /* the lines of that one with a writable Volume= */
+        StrList secrets;      /* the names in Secret= */
+        char id[COMPOSE_ID_DIGITS + 1];
 } ComposeFormer;
 
 /* What to translate. Everything is borrowed. */
@@ -59,10 +62,12 @@ typedef struct ComposeItem {
 typedef struct ComposeResult {
         ComposeItem *files, *secrets; /* owned arrays; names are unique */
         size_t n_files, n_secrets;
-        StrList faults; /* "FILE:LINE: what cannot work"; if there are any, use nothing else */
-        StrList notes;  /* "FILE:LINE: what differs from Compose" */
-        StrList data;   /* for each place with data: where Docker has it, and where fleet will */
-        StrList copied; /* the variables whose values go from env files into the folder */
+        StrList faults;  /* "FILE:LINE: what cannot work"; if there are any, use nothing else */
+        StrList notes;   /* "FILE:LINE: what differs from Compose" */
+        StrList data;    /* for each place with data: where Docker has it, and where fleet will */
+        StrList copied;  /* the variables whose values go from env files into the folder */
+        StrList literal; /* those whose values go there from the Compose file */
+        char id[COMPOSE_ID_DIGITS + 1];
 } ComposeResult;
 
 /* Translate. Pure, apart from `request->system`. The caller calls compose_result_done(). */
@@ -91,12 +96,6 @@ void compose_find_overwritten(const char *folder, const ComposeResult *result, S
 /* Append a fault for each volume, path or secret that the result exchanges for a new one, and for
  * the folder's domains if the result has none. */
 void compose_check_losses(const char *folder, const ComposeResult *result, StrList *ret_faults);
-
-/* Note in the user's state directory, if that is writable, where this project was imported. */
-void compose_remember_folder(const char *project, const char *folder);
-
-/* The folder last noted for this project, or NULL if it is gone. The caller frees it. */
-char *compose_recall_folder(const char *project);
 
 /* Create the folder if necessary, put the files into it, and remove what is left of an earlier import.
  * The files are first written aside and checked as `verify` does; if that fails, the folder stays as it

@@ -53,7 +53,8 @@ static bool is_secret_config(Project *project, const Node *declaration) {
 
         return node_find(declaration, "environment") ||
                (content && content->text &&
-                passwords_find(project, content, NULL, content->text, &(Password){ 0 }));
+                passwords_find(project, content, NULL, content->text, PASSWORD_POSSIBLE,
+                               &(Password){ 0 }));
 }
 
 static void translate_entry(Container *container, const char *section, Node *entry) {

@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/compose/compose.h"
 #include "fleetctl/export/disk.h"
+#include "fleetctl/folder/project-id.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
@@ -56,6 +57,18 @@ static bool is_imported(const char *folder, const char *name) {
         return real_read(path, &text, NULL) == 0 && begins_with(text, COMPOSE_HEADER);
 }
 
+static void read_id_and_secrets(const char *text, ComposeFormer *former) {
+        static const char id_start[] = "\n" PROJECT_ID_OPTION "=", secret_start[] = "\nSecret=";
+        const char *id = strstr(text, id_start);
+
+        if (id && strspn(id + strlen(id_start), "0123456789abcdef") == COMPOSE_ID_DIGITS)
+                memcpy(former->id, id + strlen(id_start), COMPOSE_ID_DIGITS);
+        for (const char *at = text; (at = strstr(at, secret_start));) {
+                at += strlen(secret_start);
+                xstrlist_addf(&former->secrets, "%.*s", (int)strcspn(at, ",\r\n"), at);
+        }
+}
+
 void compose_read_former(const char *folder, ComposeFormer *ret_former) {
         _cleanup_(strlist_done) StrList entries = { 0 };
 
@@ -68,6 +81,7 @@ void compose_read_former(const char *folder, ComposeFormer *ret_former) {
                         continue;
                 (*name)[strlen(*name) - strlen(".container")] = '\0';
                 xstrlist_add(&ret_former->names, *name);
+                read_id_and_secrets(text, ret_former);
                 if (ret_former->placed_with || strstr(text, "\nMachineOf="))
                         continue;
                 ret_former->placed_with = ret_former->names.items[ret_former->names.n_items - 1];
@@ -80,6 +94,7 @@ void compose_read_former(const char *folder, ComposeFormer *ret_former) {
 void compose_former_done(ComposeFormer *former) {
         strlist_done(&former->names);
         strlist_done(&former->mounts);
+        strlist_done(&former->secrets);
         *former = (ComposeFormer){ 0 };
 }
 
@@ -216,40 +231,6 @@ void compose_check_losses(const char *folder, const ComposeResult *result, StrLi
         }
         for (size_t i = 0; i < ELEMENTSOF(stored_options); i++)
                 check_exchanges(folder, &stored_options[i], &old_units, &new_units, ret_faults);
-}
-
-/* --- the names that are taken --- */
-
-/* The path of the symbolic link to a project's folder, or NULL for a user without a home. */
-static char *link_path(const char *project) {
-        const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-
-        if (state && *state == '/')
-                return xformat("%s/fleet/imports/%s", state, project);
-        if (home && *home == '/')
-                return xformat("%s/.local/state/fleet/imports/%s", home, project);
-        return NULL;
-}
-
-void compose_remember_folder(const char *project, const char *folder) {
-        _cleanup_(freep) char *path = link_path(project), *real = realpath(folder, NULL);
-
-        if (!path || !real)
-                return;
-        for (char *slash = path; (slash = strchr(slash + 1, '/'));) {
-                *slash = '\0';
-                (void)mkdir(path, 0700);
-                *slash = '/';
-        }
-        (void)unlink(path);
-        if (symlink(real, path) < 0)
-                check_oom(-errno);
-}
-
-char *compose_recall_folder(const char *project) {
-        _cleanup_(freep) char *path = link_path(project);
-
-        return path ? realpath(path, NULL) : NULL;
 }
 
 /* --- writing --- */

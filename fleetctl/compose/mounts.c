@@ -3,6 +3,7 @@
 /* Reads a service's volumes, and writes those that podman manages. paths.c has the bind mounts. */
 
 #include "fleetctl/compose/project.h"
+#include "lib/unit/data/image-volumes.h"
 
 static void add_option(Document *document, Mount *mount, const char *option) {
         /* The last three tune Docker Desktop's file sharing. */
@@ -176,12 +177,10 @@ static const char *add_volume_file(Project *project, const char *key, const Node
 static const char *name_anonymous(const Container *container, const Mount *mount) {
         Document *document = container->document;
         const Node *declared = node_find(document->root, "volumes");
-        char *key = document_format(document, "%s%s", container->node->key, mount->target);
+        const char *key = document_keep(
+                document, must_have(image_volume_name(container->node->key, mount->target)));
         const char *file;
 
-        for (char *c = key; *c; c++)
-                if (!strchr(ALPHANUMERIC "-_.", *c))
-                        *c = *c == '/' ? '.' : '_';
         file = document_format(document, "%s-%s.volume", container->project->name, key);
         if (strlen(key) > 100 || node_find(declared, key) ||
             compose_item_find(document->result->files, document->result->n_files, file))
@@ -243,4 +242,7 @@ void mounts_translate(Container *container) {
                 else
                         translate_tmpfs(container, mount);
         }
+        /* These get the names of anonymous volumes, so listing one later keeps its data. */
+        container_add(container, IN_FLEET, "ImageVolumes=%s_%s", container->project->name,
+                      container->node->key);
 }

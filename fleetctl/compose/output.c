@@ -20,6 +20,7 @@ void compose_result_done(ComposeResult *result) {
         strlist_done(&result->notes);
         strlist_done(&result->data);
         strlist_done(&result->copied);
+        strlist_done(&result->literal);
         *result = (ComposeResult){ 0 };
 }
 

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A Compose file does not mark its passwords. They are recognised by the name of their variable or
- * flag, by their place in a URL, and by being equal to one that was recognised elsewhere. --secret and
- * --plain correct that. */
+ * flag, by their place in a URL, and by being equal to one that was recognised elsewhere. No rule
+ * finds all, so a value that was kept out of the Compose file counts as one unless it is plainly a
+ * setting. --secret and --plain correct that. */
 
 #include <ctype.h>
 
 #include "fleetctl/compose/project.h"
 
 enum { VALUE_START_BYTES = 32 }; /* enough to tell a password from a path or a boolean */
+enum { RANDOM_MIN_BYTES = 10, RANDOM_MIN_CHANGES = 4, REVIEW_MAX_LINES = 10 };
+enum { NUMBER_MAX_DIGITS = 5 }; /* of a setting, such as a port */
 
 static bool ends_with(const char *text, const char *end) {
         return strlen(text) >= strlen(end) && streq(text + strlen(text) - strlen(end), end);
@@ -57,6 +60,102 @@ static bool is_password(const Project *project, const char *name, const char *va
                is_password_name(name);
 }
 
+/* A shell in the container expands $NAME, ${NAME} and $(COMMAND), so these hold no password. */
+static bool is_reference(const char *text) {
+        return *text == '$' && strspn(text + 1, UPPER_CASE "{(") > 0;
+}
+
+/* Is there a long word that changes often between digits and letters, or to capitals? */
+static bool has_random_word(const char *text) {
+        for (size_t n_bytes; *(text += strcspn(text, ALPHANUMERIC)); text += n_bytes) {
+                size_t n_changes = 0;
+
+                n_bytes = strspn(text, ALPHANUMERIC "+!#&*");
+                for (size_t i = 1; i < n_bytes; i++)
+                        if (!isdigit(text[i]) != !isdigit(text[i - 1]) ||
+                            (isupper(text[i]) && islower(text[i - 1])))
+                                n_changes++;
+                if (n_bytes >= RANDOM_MIN_BYTES && n_changes >= RANDOM_MIN_CHANGES)
+                        return true;
+        }
+        return false;
+}
+
+/* Does a value follow the name of a password? Any syntax counts, such as XML or "requirepass VALUE". */
+static bool has_named_value(const char *text) {
+        while (*(text += strcspn(text, ALPHANUMERIC))) {
+                _cleanup_(freep) char *name = xstrndup(text, strspn(text, ALPHANUMERIC "-_."));
+                _cleanup_(freep) char *value = NULL;
+                const char *word = name;
+
+                text += strlen(name);
+                text += strspn(text, " \t\"'=:>],");
+                value = xstrndup(text, VALUE_START_BYTES);
+                value[strcspn(value, " \t\r\"';,<")] = '\0';
+                if (!*value || *value == '/' || is_reference(value) || boolean_parse(value) >= 0)
+                        continue;
+                for (char *c = name; *c; c++) {
+                        *c = (char)tolower(*c);
+                        if (!isalnum(*c) && c[1])
+                                word = c + 1;
+                }
+                if (STREQ_ANY(name, "proxy_pass", "fastcgi_pass", "uwsgi_pass"))
+                        continue;
+                if (is_password_name(name) ||
+                    text_has_word(
+                            "auth authorization bearer cookie cred credential creds hash identified jwt license login passcode pin psw pswd seed webhook",
+                            word))
+                        return true;
+        }
+        return false;
+}
+
+/* Does the name or the value look like that of a password, although no rule says so? */
+static bool is_suspect(const char *name, const char *value) {
+        _cleanup_(freep) char *line = xformat("%s=%s", name, value);
+
+        return has_random_word(value) || has_named_value(line);
+}
+
+/* Without a path or a query, which may be a token. */
+static bool is_site(const char *value) {
+        const char *host = strstr(value, "://");
+
+        return begins_with(value, "http") && host &&
+               text_consists_of(host + strlen("://"), ALPHANUMERIC "-.:");
+}
+
+static bool is_setting(const char *name, const char *value) {
+        _cleanup_(freep) char *word = xstrdup(strrchr(name, '_') ? strrchr(name, '_') + 1 : name);
+
+        for (char *c = word; *c; c++)
+                *c = (char)tolower((unsigned char)*c);
+        if (is_suspect(name, value))
+                return false;
+        return boolean_parse(value) >= 0 || is_site(value) || begins_with(value, "/run/secrets/") ||
+               (text_consists_of(value, DIGITS) && strlen(value) <= NUMBER_MAX_DIGITS) ||
+               text_has_word(
+                       "backend database db dir directory domain driver email env file folder format from home host hostname hosts interval lang language level limit locale location loglevel mode name path port protocol region scheme size tag timeout timezone title type tz user username version",
+                       word);
+}
+
+/* For a value from an env file, the shell or --var, where people keep what must stay out of git. */
+static bool is_private(const Project *project, const char *name, const char *value) {
+        return *value && !strlist_has(&project->options->plain_names, name) &&
+               !is_setting(name, value);
+}
+
+/* Is it the variable's own value, and not a default in the Compose file? */
+static bool is_supplied(const Project *project, const Substitution *use) {
+        return streq_optional(document_variable(project->document, use->name, NULL), use->value);
+}
+
+static bool is_in_compose_file(const Container *container, const Node *variable) {
+        const Node *written = node_find(node_find(container->node, "environment"), variable->key);
+
+        return written && written->text;
+}
+
 /* A password such as "postgres" is also the name of a user and of a host, so it is not searched for. */
 static bool is_distinctive(const char *value) {
         return strlen(value) >= 20 ||
@@ -64,7 +163,11 @@ static bool is_distinctive(const char *value) {
 }
 
 static void collect(Project *project, const char *name, const Node *variable) {
-        if (!is_password(project, variable->key, variable->text) || !is_distinctive(variable->text))
+        const bool is_random = !strchr(variable->text, '.') && has_random_word(variable->text) &&
+                               is_private(project, variable->key, variable->text);
+
+        if (!(is_random || is_password(project, variable->key, variable->text)) ||
+            !is_distinctive(variable->text))
                 return;
         FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
                 if (streq(password->value, variable->text))
@@ -113,11 +216,6 @@ static void offer(Match *best, Match match) {
             (!best->at || match.at < best->at ||
              (match.at == best->at && match.n_bytes > best->n_bytes)))
                 *best = match;
-}
-
-/* A shell in the container expands $NAME, ${NAME} and $(COMMAND), so these hold no password. */
-static bool is_reference(const char *text) {
-        return *text == '$' && strspn(text + 1, UPPER_CASE "{(") > 0;
 }
 
 /* In SCHEME://USER:PASSWORD@HOST, and in USER:PASSWORD@tcp(HOST) of Go's programs. */
@@ -183,13 +281,15 @@ static Match find_after_name(const Project *project, const char *text) {
 }
 
 const char *passwords_find(Project *project, const Node *node, const char *previous,
-                           const char *text, Password *ret_password) {
+                           const char *text, Certainty certainty, Password *ret_password) {
         Match best = { 0 };
 
         /* Each search counts, so that a long text with many variables cannot take minutes. */
         for (const Substitution *use = node->substitutions; use; use = use->next)
                 if (document_grow(project->document, node, 1 + strlen(text) / 64) &&
-                    is_password(project, use->name, use->value))
+                    (is_password(project, use->name, use->value) ||
+                     (certainty == PASSWORD_POSSIBLE && is_supplied(project, use) &&
+                      is_private(project, use->name, use->value))))
                         offer(&best,
                               (Match){ strstr(text, use->value), strlen(use->value), use->name });
         FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
@@ -221,7 +321,11 @@ const char *passwords_name_variable(const Container *container, const Node *vari
                 return NULL;
         if (is_password(project, variable->key, variable->text) ||
             strstr(variable->text, "PRIVATE KEY-----") ||
-            passwords_find(project, variable, NULL, variable->text, &(Password){ 0 }))
+            is_suspect(variable->key, variable->text) ||
+            (!is_in_compose_file(container, variable) &&
+             is_private(project, variable->key, variable->text)) ||
+            passwords_find(project, variable, NULL, variable->text, PASSWORD_POSSIBLE,
+                           &(Password){ 0 }))
                 return name_secret(container, variable);
         return NULL;
 }
@@ -249,105 +353,48 @@ bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_b
         return memmem(bytes, n_bytes, key, strlen(key));
 }
 
-/* --- what may be a password. It only gets a warning, since a setting that became a secret would no
- * longer follow the Compose file. --- */
+/* --- what goes into the folder --- */
 
-enum { RANDOM_MIN_BYTES = 10, RANDOM_MIN_CHANGES = 4, REVIEW_MAX_LINES = 10 };
-
-/* Is there a long word that changes often between digits and letters, or to capitals? */
-static bool has_random_word(const char *text) {
-        for (size_t n_bytes; *(text += strcspn(text, ALPHANUMERIC)); text += n_bytes) {
-                size_t n_changes = 0;
-
-                n_bytes = strspn(text, ALPHANUMERIC "+!#&*");
-                for (size_t i = 1; i < n_bytes; i++)
-                        if (!isdigit(text[i]) != !isdigit(text[i - 1]) ||
-                            (isupper(text[i]) && islower(text[i - 1])))
-                                n_changes++;
-                if (n_bytes >= RANDOM_MIN_BYTES && n_changes >= RANDOM_MIN_CHANGES)
-                        return true;
-        }
-        return false;
+static void list_name(StrList *names, const char *name) {
+        if (names->n_items < DOCUMENT_MAX_ENTRIES && !streq(name, "COMPOSE_PROJECT_NAME"))
+                xstrlist_add_once(names, name);
 }
 
-/* Does a value follow the name of a password? Any syntax counts, such as XML or "requirepass VALUE". */
-static bool has_named_value(const char *text) {
-        while (*(text += strcspn(text, ALPHANUMERIC))) {
-                _cleanup_(freep) char *name = xstrndup(text, strspn(text, ALPHANUMERIC "-_."));
-                _cleanup_(freep) char *value = NULL;
-                const char *word = name;
-
-                text += strlen(name);
-                text += strspn(text, " \t\"'=:>],");
-                value = xstrndup(text, VALUE_START_BYTES);
-                value[strcspn(value, " \t\r\"';,<")] = '\0';
-                if (!*value || *value == '/' || is_reference(value) || boolean_parse(value) >= 0)
-                        continue;
-                for (char *c = name; *c; c++) {
-                        *c = (char)tolower(*c);
-                        if (!isalnum(*c) && c[1])
-                                word = c + 1;
-                }
-                if (STREQ_ANY(name, "proxy_pass", "fastcgi_pass", "uwsgi_pass"))
-                        continue;
-                if (is_password_name(name) ||
-                    text_has_word(
-                            "auth authorization bearer cookie cred credential creds hash identified jwt license login passcode pin psw pswd seed webhook",
-                            word))
-                        return true;
-        }
-        return false;
-}
-
-static void list_copied(Project *project, const char *name) {
-        StrList *copied = &project->document->result->copied;
-
-        if (copied->n_items < DOCUMENT_MAX_ENTRIES && !streq(name, "COMPOSE_PROJECT_NAME") &&
-            !strlist_has(&project->options->plain_names, name))
-                xstrlist_add_once(copied, name);
-}
-
-static void list_substituted(Project *project, const Node *node) {
+/* Lists the supplied values that may be in the text: a command splits one that has blanks. */
+static void list_substituted(Project *project, const Node *node, const char *text) {
         for (const Substitution *use = node->substitutions;
-             use && document_grow(project->document, node, 16); use = use->next)
-                if (*use->value && node_find(project->document->variables, use->name) &&
-                    !is_password(project, use->name, use->value))
-                        list_copied(project, use->name);
+             use && document_grow(project->document, node, 16 + strlen(text) / 64); use = use->next)
+                if (*use->value && is_supplied(project, use) &&
+                    !is_password(project, use->name, use->value) &&
+                    (strstr(text, use->value) || strpbrk(use->value, " \t\"'\\")))
+                        list_name(&project->document->result->copied, use->name);
 }
 
 void passwords_review_variable(const Container *container, const Node *variable) {
-        _cleanup_(freep) char *line = xformat("%s=%s", variable->key, variable->text);
-        const Node *written = node_find(node_find(container->node, "environment"), variable->key);
-        Project *project = container->project;
+        ComposeResult *result = container->document->result;
 
-        if (!*variable->text || strlist_has(&project->options->plain_names, variable->key))
+        if (!*variable->text)
                 return;
-        if (!written || !written->text)
-                list_copied(project, variable->key);
-        list_substituted(project, variable);
-        if (has_random_word(variable->text) || has_named_value(line))
-                node_note(
-                        project->document, variable,
-                        "this may be a password, and is in the folder: use --secret=%s, or else --plain=%s",
-                        variable->key, variable->key);
+        list_name(is_in_compose_file(container, variable) ? &result->literal : &result->copied,
+                  variable->key);
+        list_substituted(container->project, variable, variable->text);
 }
 
 void passwords_review_text(Project *project, const Node *node, const char *text) {
-        list_substituted(project, node);
+        list_substituted(project, node, text);
         if (has_random_word(text))
                 node_note(
                         project->document, node,
                         "this may have a password, and is in the folder: if so, make that a variable, and name it with --secret");
 }
 
-void passwords_review_file(Project *project, const Node *place, const char *path, const char *bytes,
-                           size_t n_bytes) {
+/* Appends " in line 2, 7" if it finds such lines. A binary file may be a key store. */
+static bool is_file_suspect(const char *path, const char *bytes, size_t n_bytes, Buf *ret_lines) {
         _cleanup_(freep) char *text = xstrndup(bytes, n_bytes);
-        _cleanup_(buf_done) Buf numbers = xbuf_make();
         unsigned number = 0, n_found = 0;
 
-        if (strlist_has(&project->options->plain_names, path))
-                return;
+        if (n_bytes == 0)
+                return false;
         for (char *rest = text, *line;
              n_found < REVIEW_MAX_LINES && (line = strsep(&rest, "\n"));) {
                 const bool is_comment = line[strspn(line, " \t")] == '#';
@@ -355,12 +402,17 @@ void passwords_review_file(Project *project, const Node *place, const char *path
                 number++;
                 if (has_random_word(line) || find_in_url(line).at ||
                     (!is_comment && has_named_value(line)))
-                        xbuf_printf(&numbers, "%s%u", n_found++ > 0 ? ", " : " in line ", number);
+                        xbuf_printf(ret_lines, "%s%u", n_found++ > 0 ? ", " : " in line ", number);
         }
-        /* A binary file, such as a key store, cannot be searched. */
-        if (n_found > 0 || memchr(bytes, '\0', n_bytes) || is_password_name(basename(path)))
-                node_note(
-                        project->document, place,
-                        "%s may have a password%s, and is in the folder: use --secret=%s, or else --plain=%s",
-                        path, numbers.data ?: "", path, path);
+        return n_found > 0 || memchr(bytes, '\0', n_bytes) || is_password_name(basename(path));
+}
+
+const char *passwords_review_file(Project *project, const char *path, const char *bytes,
+                                  size_t n_bytes) {
+        _cleanup_(buf_done) Buf lines = xbuf_make();
+
+        if (!is_file_suspect(path, bytes, n_bytes, &lines))
+                return NULL;
+        return document_format(project->document, "%s may have a password%s", path,
+                               lines.data ?: "");
 }

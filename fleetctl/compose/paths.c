@@ -132,12 +132,21 @@ static void translate_absolute(Container *container, const Mount *mount) {
 
 /* --- attached files --- */
 
-static bool has_password(Project *project, const char *path, const char *bytes, size_t n_bytes) {
-        if (strlist_has(&project->options->plain_names, path))
-                return false;
-        return strlist_has(&project->options->secret_names, path) ||
-               (n_bytes > 0 && streq(basename(path), ".env")) ||
-               passwords_are_in_file(project, bytes, n_bytes);
+/* Returns a clause that says why a mounted file must stay out of the folder, or NULL. */
+static const char *find_password(Project *project, const Mount *mount, const char *path,
+                                 const char *bytes, size_t n_bytes) {
+        const Options *options = project->options;
+
+        if (strlist_has(&options->plain_names, path))
+                return NULL;
+        if (strlist_has(&options->secret_names, path) ||
+            (n_bytes > 0 && streq_optional(strrchr(path, '.'), ".env")) ||
+            passwords_are_in_file(project, bytes, n_bytes))
+                return document_format(project->document, "%s has a password or key", path);
+        /* --plain for a whole folder overrides only a suspicion. */
+        if (strlist_has(&options->plain_names, mount->source))
+                return NULL;
+        return passwords_review_file(project, path, bytes, n_bytes);
 }
 
 static void add_file(Container *container, const Mount *mount, const char *name, const char *bytes,
@@ -165,11 +174,14 @@ void paths_attach_content(Container *container, const Mount *mount, const char *
                           size_t n_bytes) {
         Document *document = container->document;
         const char *name = relocate(document, COMPOSE_ATTACHED, mount->source);
+        const char *finding = find_password(container->project, mount, mount->source, bytes,
+                                            n_bytes);
 
-        if (has_password(container->project, mount->source, bytes, n_bytes)) {
-                node_note(document, mount->node,
-                          "%s has a password or key, so it becomes a secret, and is read-only",
-                          mount->source);
+        if (finding) {
+                node_note(
+                        document, mount->node,
+                        "%s, so it becomes a secret, and is read-only; --plain=%s attaches it instead",
+                        finding, mount->source);
                 container_add(container, IN_CONTAINER, "Secret=%s,target=%s%s",
                               secrets_add(container, mount->node, mount->source, bytes, n_bytes),
                               secrets_target(document, mount->node, mount->target),
@@ -179,7 +191,6 @@ void paths_attach_content(Container *container, const Mount *mount, const char *
         /* Outside an attached folder, a file such as Avahi's ssh.service would count as a unit. */
         if (entry_kind(basename(name), false) != ENTRY_OTHER)
                 name = document_format(document, "%s.file", name);
-        passwords_review_file(container->project, mount->node, mount->source, bytes, n_bytes);
         add_file(container, mount, name, bytes, n_bytes);
         mount_attached(container, *mount, name);
 }
@@ -210,6 +221,7 @@ static void attach_folder(Container *container, const Mount *mount, const StrLis
         FOREACH_IN_ARRAY (char *, file, files->items, files->n_items) {
                 const char *bytes = document_read(document, mount->node,
                                                   document_path(document, *file), &n_bytes);
+                const char *finding;
 
                 if (!bytes || files->n_items > ATTACHED_MAX ||
                     (n_total += n_bytes) > ATTACHED_MAX_BYTES) {
@@ -219,12 +231,12 @@ static void attach_folder(Container *container, const Mount *mount, const StrLis
                                 ATTACHED_MAX, mount->source);
                         return;
                 }
-                if (has_password(container->project, *file, bytes, n_bytes))
+                finding = find_password(container->project, mount, *file, bytes, n_bytes);
+                if (finding)
                         node_fault(
                                 document, mount->node,
-                                "%s has a password or key: mount that file by itself, use --data=%s, or let it into the folder with --plain=%s",
-                                *file, mount->source, *file);
-                passwords_review_file(container->project, mount->node, *file, bytes, n_bytes);
+                                "%s: mount that file by itself, use --data=%s, or let it into the folder with --plain=%s",
+                                finding, mount->source, *file);
                 add_file(container, mount, relocate(document, COMPOSE_ATTACHED, *file), bytes,
                          n_bytes);
         }

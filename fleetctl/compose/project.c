@@ -3,6 +3,8 @@
 /* Chooses the services of a project, and takes them through the steps of the translation. */
 
 #include "fleetctl/compose/project.h"
+#include "fleetctl/folder/images.h"
+#include "fleetctl/folder/project-id.h"
 
 static const char flatten_advice[] =
         "fleet does not follow this: run 'docker compose config --no-path-resolution >flat.yaml', and import that file";
@@ -119,6 +121,44 @@ static void read_top_level(Document *document) {
                         node->is_skipped = true;
 }
 
+/* Hashes what goes into the folder, and so no password. Tags are left out: they change most often. */
+static void make_id(const Project *project, char ret_id[COMPOSE_ID_DIGITS + 1]) {
+        const ComposeResult *result = project->document->result;
+        _cleanup_(strlist_done) StrList parts = { 0 };
+        _cleanup_(freep) char *all = NULL;
+        char hash[UNIT_HASH_BYTES];
+
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files) {
+                unit_text_hash(file->content.data ?: "", file->content.n_bytes, hash);
+                xstrlist_add(&parts, hash);
+        }
+        FOREACH_IN_ARRAY (const Container, container, project->containers, project->n_containers)
+                FOREACH_IN_ARRAY (const StrList, lines, container->lines, _SECTION_MAX)
+                        FOREACH_IN_ARRAY (char *, line, lines->items, lines->n_items) {
+                                unit_text_hash(*line,
+                                               begins_with(*line, "Image=")
+                                                       ? image_repository_bytes(*line)
+                                                       : strlen(*line),
+                                               hash);
+                                xstrlist_add(&parts, hash);
+                        }
+        strlist_sort(&parts);
+        all = must_have(strlist_join(&parts, ""));
+        unit_text_hash(all, strlen(all), hash);
+        memcpy(ret_id, hash, COMPOSE_ID_DIGITS);
+}
+
+/* A folder keeps the ID of its first import. */
+static void add_id(Project *project) {
+        char *id = project->document->result->id;
+
+        memcpy(id, project->document->request->former.id, COMPOSE_ID_DIGITS + 1);
+        if (!*id)
+                make_id(project, id);
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)
+                container_add(container, IN_UNIT, PROJECT_ID_OPTION "=%s", id);
+}
+
 static void add_files(Project *project) {
         static const char *const headings[_SECTION_MAX] = { "Unit", "Container", "Service",
                                                             "X-Fleet" };
@@ -173,6 +213,7 @@ void compose_translate(const ComposeRequest *request, ComposeResult *ret_result)
                 process_translate_supervision(container);
         }
         order_tie(&project);
+        add_id(&project);
         add_files(&project);
 
         ports_check_domains(&project);

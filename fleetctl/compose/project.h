@@ -105,6 +105,9 @@ void quote_split(Document *document, const Node *command, StrList *ret_words);
 
 /* --- passwords.c: decides what is a password. */
 
+/* What a search counts: only what the rules recognise, or also other values from env files. */
+typedef enum Certainty { PASSWORD_RECOGNISED, PASSWORD_POSSIBLE } Certainty;
+
 /* Note the passwords in .env and in the environments of all containers. */
 void passwords_collect(Project *project);
 
@@ -114,7 +117,7 @@ const char *passwords_name_variable(const Container *container, const Node *vari
 /* Find the first password in `text`, which is part of the node's. `previous` is the word before it in
  * a command, or NULL. Returns its place in the text, or NULL. Without a variable, it has no name. */
 const char *passwords_find(Project *project, const Node *node, const char *previous,
-                           const char *text, Password *ret_password);
+                           const char *text, Certainty certainty, Password *ret_password);
 
 /* Refuse a command in which splitting has changed a password, so that it would not be found. */
 void passwords_check_words(Project *project, Node *command, const StrList *words);
@@ -122,15 +125,15 @@ void passwords_check_words(Project *project, Node *command, const StrList *words
 /* Does a mounted file have a private key, or a password of the project? */
 bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_bytes);
 
-/* Warn if a variable that goes into the folder may be a password, and list one from an env file. */
+/* List a variable that goes into the folder. */
 void passwords_review_variable(const Container *container, const Node *variable);
 
 /* Warn if `text`, the part of a command, check or label that goes into the folder, may have one. */
 void passwords_review_text(Project *project, const Node *node, const char *text);
 
-/* Warn of the lines that may have one in the attached file `path`, which `place` mounts. */
-void passwords_review_file(Project *project, const Node *place, const char *path, const char *bytes,
-                           size_t n_bytes);
+/* If the mounted file `path` may have one, return a clause that says where; else NULL. */
+const char *passwords_review_file(Project *project, const char *path, const char *bytes,
+                                  size_t n_bytes);
 
 /* --- secrets.c: keeps passwords out of the folder. */
 

@@ -32,8 +32,10 @@ const char *secrets_add(Container *container, const Node *place, const char *nam
         Buf value = xbuf_make();
 
         if (n_bytes == 0 || n_bytes > SECRET_VALUE_MAX_BYTES) {
-                node_fault(document, place, "this would be a secret, which must have 1 to %d bytes",
-                           SECRET_VALUE_MAX_BYTES);
+                node_fault(
+                        document, place,
+                        "this would be a secret, which must have 1 to %d bytes: use --plain if it has no password",
+                        SECRET_VALUE_MAX_BYTES);
                 return full;
         }
         if (result->n_secrets == PROJECT_MAX_SECRETS) {
@@ -94,8 +96,8 @@ const char *secrets_quote(Container *container, const Node *node, const char *pr
         _cleanup_(buf_done) Buf out = xbuf_make();
         Password password;
 
-        for (const char *at;
-             (at = passwords_find(container->project, node, TAKE(previous), text, &password));) {
+        for (const char *at; (at = passwords_find(container->project, node, TAKE(previous), text,
+                                                  PASSWORD_POSSIBLE, &password));) {
                 quote_append(&out, text, (size_t)(at - text), quoting);
                 text = at + strlen(password.value);
                 if (!password.name)
@@ -120,10 +122,11 @@ const char *secrets_bare_text(Project *project, Node *node) {
 
         if (!text || !*text)
                 return NULL;
-        if (passwords_find(project, node, NULL, text, &(Password){ 0 }))
+        if (passwords_find(project, node, NULL, text, PASSWORD_RECOGNISED, &(Password){ 0 }))
                 node_fault(
                         project->document, node,
                         "this has a password, which cannot be a secret here: keep it in a file on the machine, or let it into the folder with --plain=NAME");
+        passwords_review_text(project, node, text);
         return quote_bare(project->document, node, text);
 }
 

@@ -22,8 +22,9 @@ bool image_digest_is_valid(const char *digest);
 /* The Image= of a Quadlet file, if podman pulls it from a registry; else NULL. The caller frees it. */
 char *image_of_unit(const char *name, const UnitFile *file);
 
-/* --- lock.c. A lock is a list of "IMAGE DIGEST", like the lines of the file. Call the functions that
- * take a Folder before variables_finish(), so that deployable tags are left out. */
+/* --- lock.c. A lock is a list of "IMAGE DIGEST" and "IMAGE /VOLUME", like the lines of the file.
+ * Call the functions that take a Folder before variables_finish(), so
+ * that deployable tags are left out. */
 
 /* Read the fleet.lock of the folder at `path`, and append its faults. Returns whether it exists. */
 bool lock_read(const char *path, StrList *ret_lock, StrList *ret_faults);
@@ -37,8 +38,11 @@ const char *lock_find(const StrList *lock, const char *image);
 /* Can it be locked: is it valid, and has a registry and no digest? NULL cannot. */
 bool lock_is_possible(const char *image);
 
-/* Add the digests of fleet.lock to the units of the folder, which was read from `path`, and a warning
- * for each image that it lacks. Returns whether there is a fleet.lock. */
+/* Can Volume= have this path of an image's VOLUME as it is? */
+bool lock_volume_is_valid(const char *path);
+
+/* Add the digests and volumes of fleet.lock to the units of the folder, which was read from `path`, and
+ * a warning for each image that it lacks. Returns whether there is a fleet.lock. */
 bool lock_apply(const char *path, Folder *folder, StrList *ret_faults);
 
 /* For a folder without a lock: add a warning for each tag that is meant to move, such as "latest". */

@@ -13,6 +13,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/images.h"
+#include "fleetctl/folder/project-id.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/contents.h"
@@ -152,9 +153,15 @@ static int compare(const Cli *cli, Intent *intent) {
                 .gone = &intent->gone,
                 .has_gates = true,
         };
+        const char *project_id = project_id_of_folder(&intent->folder);
         Diag diag = { 0 };
 
-        (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes, &faults);
+        if (project_id && !options.takes_all && *intent->set)
+                project_id_check(project_id, intent->set, options.take_from, &intent->cluster.units,
+                                 &faults);
+        if (faults.n_items == 0)
+                (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
+                                   &faults);
         if (faults.n_items == 0)
                 check_domains(cli->client, intent, &faults);
         if (faults.n_items == 0 && contents_spare_jobs(cli->client, intent, &diag) < 0)

@@ -285,10 +285,6 @@ void services_report(const Services *services, const Folder *folder, const char 
                 if (hint)
                         name_option(task_join(services->directory, ".", service, path), number,
                                     &label);
-                /* podman 5.4 adds this option without quotes for a Volume= that has blanks. */
-                if (begins_with(label.message, "RequiresMountsFor=") &&
-                    !unit_file_get(unit->file, "Unit", "RequiresMountsFor"))
-                        return;
                 faults_add(ret_lines, unit->path, "in its service: %s%.*s", label.message,
                            (int)(hint ? (size_t)(hint - message) : strlen(message)), message);
                 return;

@@ -38,7 +38,7 @@ static const struct {
         [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },
         [FEATURE_DOTTED_SECRETS] = { LEVEL_2_4, "dots or hyphens in the variable of a Secret=" },
         [FEATURE_ROUTES] = { LEVEL_2_4, "StopDelay=, or a wildcard or port in Domain=" },
-        [FEATURE_DATA] = { LEVEL_2_4, "DataPath= or the records of data" },
+        [FEATURE_DATA] = { LEVEL_2_4, "ImageVolumes=, DataPath= or the records of data" },
         [FEATURE_TRANSFERS] = { LEVEL_2_4, "backups and moves of data" },
 };
 
@@ -75,7 +75,8 @@ Feature feature_of_content(const UnitFile *file) {
                 return FEATURE_DOTTED_SECRETS;
         if (backup_calendar(file))
                 return FEATURE_TRANSFERS;
-        if (unit_file_get_last(file, "X-Fleet", "DataPath"))
+        if (unit_file_get_last(file, "X-Fleet", "DataPath") ||
+            unit_file_get_last(file, "X-Fleet", "ImageVolumes"))
                 return FEATURE_DATA;
         if (domain_has_wildcard_or_port(file) || unit_file_get_last(file, "X-Fleet", "StopDelay"))
                 return FEATURE_ROUTES;

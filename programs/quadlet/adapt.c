@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/unit/directive.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
@@ -182,6 +183,30 @@ static int kill_if_exclusive(const Source *source, UnitFile *file) {
         return r;
 }
 
+/* After the source's own RequiresMountsFor=, the generator adds one for each path that is mounted.
+ * podman 5.4 does not quote these, so systemd would split them at blanks, and not wait for the disk. */
+static int quote_mount_paths(const Source *source, UnitFile *file) {
+        size_t n_own = 0, n_seen = 0;
+
+        FOREACH_OPTION (option, source->file, "Unit", "RequiresMountsFor")
+                n_own++;
+        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
+                char *quoted;
+
+                if (!unit_option_is(option, "Unit", "RequiresMountsFor") || ++n_seen <= n_own ||
+                    *option->value == '"' || !strpbrk(option->value, " \t'\""))
+                        continue;
+                if (task_replace(&option->value, "\"", "\\\"") < 0)
+                        return -ENOMEM;
+                quoted = text_format("\"%s\"", option->value);
+                if (!quoted)
+                        return -ENOMEM;
+                free(option->value);
+                option->value = quoted;
+        }
+        return 0;
+}
+
 int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         char input[PATH_MAX], files[PATH_MAX];
         QuadletName room;
@@ -199,6 +224,8 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
                 r = is_dependency(&file->options[i])
                             ? rename_dependencies(task, source, &file->options[i])
                             : task_replace(&file->options[i].value, input, files);
+        if (r == 0)
+                r = quote_mount_paths(source, file);
         if (r == 0 && !quadlet_is_resource(source->kind))
                 r = kill_if_exclusive(source, file);
         if (r == 0)

@@ -9,6 +9,7 @@
 #include "lib/base/text.h"
 #include "lib/host/files/secret-files.h"
 #include "lib/model/registry-login.h"
+#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
@@ -291,36 +292,65 @@ static bool has_own_image(const Task *task, const Source *source) {
                 quadlet_says(task->sources->file, "Container", "Image", source->name));
 }
 
-/* Returns as podman_run(), so 0 if the image is there. A warning that is lost delays no start. */
-static int inspect(const Task *task, const Source *source) {
+static bool must_keep_volumes(const Task *task, const Source *source) {
+        const char *image = unit_file_get_last(source->file, source->section, "Image");
+
+        return image && quadlet_kind(image) != QUADLET_IMAGE && has_own_image(task, source) &&
+               image_volumes_prefix(task->sources->file);
+}
+
+/* Returns as podman_run(), so 0 if the image is there; or as volumes_require(). A warning that is lost
+ * delays no start. */
+static int inspect(const Task *task, const Source *source, Diag *diag) {
         _cleanup_(buf_done) Buf volumes = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         _cleanup_(strlist_done) StrList words = { 0 };
         int r = pull_command(task, source, true, &words) ?: run(&words, STDOUT_FILENO, &volumes);
 
-        if (r == 0 && has_own_image(task, source))
+        if (r != 0 || !has_own_image(task, source))
+                return r;
+        if (!must_keep_volumes(task, source)) {
                 (void)volumes_report(task, volumes.data);
-        return r;
+                return 0;
+        }
+        if (words.n_items == 0)
+                return diag_set(
+                        diag, -EBADMSG,
+                        "fleet cannot inspect its image in advance (see Images in fleet.unit(5)): replace ImageVolumes= by a Volume= for each VOLUME");
+        (void)volumes_report(task, NULL);
+        return volumes_require(task, volumes.data, diag);
 }
 
 void task_inspect(const Task *task) {
         for (size_t i = 0; i < task->n_sources; i++)
                 if (has_own_image(task, &task->sources[i]))
-                        (void)inspect(task, &task->sources[i]);
+                        (void)inspect(task, &task->sources[i], NULL);
+}
+
+/* Returns as inspect(). */
+static int provide_image(const Task *task, const Source *source, Diag *diag) {
+        int r;
+
+        if (!has_policy(source, "always")) {
+                r = inspect(task, source, diag);
+                if (r == 0 || r == -EBADMSG)
+                        return r;
+        }
+        r = pull(task, source, diag);
+        if (r != 0)
+                return r;
+        r = inspect(task, source, diag);
+        if (!must_keep_volumes(task, source))
+                return 0;
+        return r > 0 ? diag_set(diag, r,
+                                "podman does not find its image: pull or load it on the machine")
+                     : r;
 }
 
 int task_pull(const Task *task, Diag *diag) {
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < task->n_sources; i++) {
-                const Source *source = &task->sources[i];
-
-                if (i > 0 && !source->is_installed_here)
-                        continue;
-                if (!has_policy(source, "always") && inspect(task, source) == 0)
-                        continue;
-                r = pull(task, source, diag);
-                if (r == 0)
-                        (void)inspect(task, source);
-        }
+        for (size_t i = 0; r == 0 && i < task->n_sources; i++)
+                if (i == 0 || task->sources[i].is_installed_here)
+                        r = provide_image(task, &task->sources[i], diag);
         return r > 0 ? -EAGAIN : r;
 }

@@ -101,7 +101,7 @@ int address_record(const char *path, const char *kind, const char *name, const c
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
 int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
 
-/* Pull the images that are missing, and call volumes_report() for the unit's own. */
+/* Pull the images that are missing, and check the volumes of the unit's own (volumes.c). */
 int task_pull(const Task *task, Diag *diag);
 
 /* Only call volumes_report(), if the image is there. */
@@ -125,6 +125,9 @@ int task_own_secrets(const Task *task, Diag *diag);
 int task_tidy(const Task *task, bool is_thorough);
 
 /* volumes.c. `paths` has a line for each VOLUME of the unit's image, and is modified. */
+
+/* For a unit with image_volumes_prefix(): return -EBADMSG if it does not keep them all. Pure. */
+int volumes_require(const Task *task, char *paths, Diag *diag);
 
 /* Append a warning about the first few that the unit does not keep, if there are any. Pure. */
 int volumes_describe(const Task *task, char *paths, Buf *out);

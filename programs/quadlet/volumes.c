@@ -9,42 +9,47 @@
 #include "lib/base/text.h"
 #include "lib/host/files/data.h"
 #include "lib/host/files/generated.h"
+#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/data/undeclared.h"
 #include "programs/quadlet/task.h"
 
 enum { NAMED_MAX = 3, PATH_SHOWN_BYTES = 80 };
 
-/* Does the value have the path as the target of a mount, in any of podman's notations? */
-static bool has_target(const char *value, const char *path) {
-        for (const char *found = value; (found = strstr(found, path)); found++) {
-                const char *end = found + strlen(path);
-
-                end += strspn(end, "/");
-                if ((found == value || strchr(":= \t\"'", found[-1])) &&
-                    strchr(":, \t\n\"'", *end) && !begins_with(end, ":/"))
-                        return true;
-        }
-        return false;
-}
-
-static bool source_covers(const Source *source, const char *path) {
-        static const char keys[][12] = { "Volume", "Mount", "Tmpfs", "PodmanArgs" };
-
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                FOREACH_OPTION_IN_FORCE (option, source->file, source->section, keys[i])
-                        if (has_target(option->value, path) ||
-                            strstr(option->value, "--volumes-from"))
-                                return true;
-        return false;
-}
-
 /* A container also has the volumes of its pod. */
 static bool is_covered(const Task *task, const char *path) {
         for (size_t i = 0; i < task->n_sources; i++)
                 if ((i == 0 || task->sources[i].kind == QUADLET_POD) &&
-                    source_covers(&task->sources[i], path))
+                    image_volume_is_mounted(task->sources[i].file, task->sources[i].section, path))
                         return true;
         return false;
+}
+
+/* Takes lines from `*paths` until one is not covered, and returns that, fit for printing; or NULL. */
+static char *next_uncovered(const Task *task, char **paths) {
+        for (char *path; (path = strsep(paths, "\n"));) {
+                for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--)
+                        path[n - 1] = '\0';
+                if (*path == '/' && !is_covered(task, path)) {
+                        text_mask(path);
+                        return path;
+                }
+        }
+        return NULL;
+}
+
+int volumes_require(const Task *task, char *paths, Diag *diag) {
+        const char *path = next_uncovered(task, &paths);
+        _cleanup_(freep) char *name = NULL;
+
+        if (!path)
+                return 0;
+        name = image_volume_name(image_volumes_prefix(task->sources->file), path);
+        if (!name)
+                return -ENOMEM;
+        return diag_set(
+                diag, -EBADMSG,
+                "its image has a VOLUME that each restart would empty: run 'fleetctl lock FOLDER' and apply again, or add Volume=%s:%s",
+                name, path);
 }
 
 int volumes_describe(const Task *task, char *paths, Buf *out) {
@@ -56,14 +61,9 @@ int volumes_describe(const Task *task, char *paths, Buf *out) {
 
         if (unit->kind != QUADLET_CONTAINER || unit_data_is_disposable(unit->file))
                 return 0;
-        while (r == 0 && n_named < NAMED_MAX && (path = strsep(&paths, "\n"))) {
+        while (r == 0 && n_named < NAMED_MAX && (path = next_uncovered(task, &paths))) {
                 char line[VOLUME_LINE_BYTES];
 
-                for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--)
-                        path[n - 1] = '\0';
-                if (*path != '/' || is_covered(task, path))
-                        continue;
-                text_mask(path);
                 r = buf_printf(out, "%s VOLUME %.*s", n_named == 0 ? "its image has" : " and",
                                PATH_SHOWN_BYTES, path);
                 if (r == 0)

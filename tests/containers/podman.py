@@ -46,7 +46,7 @@ class Registry:
         with open(machine.root / "etc/hosts", "a") as hosts:
             hosts.write(f"{REGISTRY_ADDRESS} {REGISTRY}\n")
 
-    def push(self, name, files=None, script=WEB_SERVER):
+    def push(self, name, files=None, script=WEB_SERVER, volumes=()):
         """Make an image ("web:1") of busybox and `files` (path -> text) that runs `script`. /www/index.html holds its name.
         Return the name to pull it by."""
         for path, text in {"/start": script, "/www/index.html": name, **(files or {})}.items():
@@ -56,10 +56,10 @@ class Registry:
             cp /usr/bin/busybox bin/
             chroot . /bin/busybox --install -s /bin
             chmod -R +x .
-            tar -c . | podman import -q --change 'CMD ["/bin/sh", "/start"]' - "$0"
+            tar -c . | podman import -q --change 'CMD ["/bin/sh", "/start"]' "$@" - "$0"
             podman push -q "$0"
             rm -r /tmp/image"""
-        self.machine.exec("sh", "-ec", make, f"{REGISTRY}/{name}").ok()
+        self.machine.exec("sh", "-ec", make, f"{REGISTRY}/{name}", *(f"--change=VOLUME {path}" for path in volumes)).ok()
         return f"{REGISTRY}/{name}"
 
 

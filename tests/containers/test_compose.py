@@ -63,6 +63,42 @@ class Compose(OracleTest):
         machine.fleetctl("apply", "--healthy-for=0", "wiki", timeout_s=180).ok()
         self.assertEqual(podman(machine, "exec", "systemd-wiki-web", "cat", "/pages/page"), "from Docker")
 
+    def test_a_volume_of_the_image_is_kept_or_nothing_runs(self):
+        machine, image = self.machine, self.registry.push("queue:1", {"/data/seed": ""}, volumes=["/data/"])
+
+        def import_with(volumes):
+            write(machine, "/root/units/queue.yaml", f"services: {{db: {{image: '{image}', volumes: [{volumes}]}}}}")
+            machine.fleetctl("import", "--force", "queue.yaml", "queue").ok()
+
+        def apply():
+            return machine.fleetctl("apply", "--healthy-for=0", "queue", timeout_s=180)
+
+        def assert_refused():
+            refused = apply()
+            self.assertEqual(refused.rc, 1, refused)
+            self.assertIn("add Volume=queue_db.data:/data", refused.out + refused.err)
+
+        def assert_kept():
+            self.assertEqual(podman(machine, "exec", "systemd-queue-db", "ls", "/data").split(), ["row", "seed"])
+
+        install(machine, "skopeo")
+        import_with("'/srv/my disk:/disk'")
+        assert_refused()
+        self.assertFalse(machine.is_active("queue-db.service"))
+        self.assertIn("VOLUME /data\n", machine.fleetctl("lock", "queue").ok())
+        apply().ok()
+        self.assertIn("/srv/my disk", machine.exec("systemctl", "show", "-p", "RequiresMountsFor", "queue-db").ok())
+        podman(machine, "exec", "systemd-queue-db", "touch", "/data/row")
+        machine.fleetctl("restart", "--healthy-for=0", "queue-db.container", timeout_s=180).ok()
+        assert_kept()
+
+        (machine.root / "root/units/queue/fleet.lock").unlink()
+        assert_refused()
+        assert_kept()
+        import_with("'/srv/my disk:/disk', /data")
+        apply().ok()
+        assert_kept()
+
     def test_a_revert_returns_to_the_locked_image(self):
         machine = self.machine
 

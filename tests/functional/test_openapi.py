@@ -114,6 +114,7 @@ class OpenApi(JoinedTest):
     def use_secrets_and_keys(self):
         first, second = (self.ask("PUT", "/secrets/pw?by=anna", value).body["version"] for value in (b"one", b"two"))
         self.ask("PATCH", "/secrets/pw", {"replaces": second, "version": first})
+        self.ask("PUT", "/new-secrets/pw?by=anna", b"one")
         self.ask("POST", "/secrets/pw")
         self.ask("PUT", "/tokens/0123", {"hash": HASH, "kind": "person", "name": "anna", "role": "view"})
         self.ask("POST", "/redemptions", {"fingerprint": FINGERPRINT, "hash": HASH, "kind": "person", "token": "0123"})

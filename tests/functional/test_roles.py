@@ -57,6 +57,7 @@ ROUTES = [
     ("view", "GET", "/services", None, 200),
     ("view", "GET", "/secrets", None, 200),
     ("admin", "GET", "/secrets/none?version=100000000001", None, 404),
+    ("admin", "PUT", "/new-secrets/-", "swordfish", 400),
     ("admin", "PUT", "/secrets/-", "swordfish", 400),
     ("admin", "PATCH", "/secrets/none", {"replaces": 2, "version": 1}, 404),
     ("admin", "POST", "/secrets/none", {}, 204),

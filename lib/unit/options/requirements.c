@@ -27,6 +27,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/data/backup.h"
 #include "lib/unit/data/data.h"
+#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
@@ -199,6 +200,7 @@ static const Key keys[] = {
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
         { "DataPath", 0, .check = unit_data_check_paths },
+        { "ImageVolumes", KEY_SINGLE, .check = image_volumes_check },
         { "Backup", KEY_SINGLE | KEY_STAYS, .check = backup_check },
         { "BackupCommand", KEY_SINGLE | KEY_STAYS, .check = backup_check },
         { "BackupKeep", KEY_SINGLE | KEY_STAYS, .check = backup_check },

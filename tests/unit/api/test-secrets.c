@@ -118,6 +118,21 @@ START_TEST(test_versions_of_a_secret) {
 }
 END_TEST
 
+START_TEST(test_creating_replaces_nothing) {
+        static const char path[] = "/fleet/v1/new-secrets/pw";
+        Fixture *f = set_up();
+
+        expect(f, "PUT", path, "one", 200, NULL);
+        expect(f, "PUT", path, "one", 200, NULL);
+        expect(f, "PUT", path, "two", 412, NULL);
+        first_key = NULL;
+        expect(f, "PUT", path, "one", 412, NULL);
+        first_key = "k1";
+        ck_assert_uint_eq(set(f, "one", true).former, 0);
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_refused_values) {
         _cleanup_(freep) char *large = calloc(1, CIPHER_VALUE_MAX_BYTES + 2);
         Fixture *f = set_up();
@@ -192,6 +207,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_versions_of_a_secret, test_refused_values,
+                                       test_creating_replaces_nothing,
                                        test_units_need_stored_versions,
                                        test_all_versions_are_reached };
 

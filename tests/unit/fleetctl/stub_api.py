@@ -50,6 +50,7 @@ class Cluster:
         self.units = {}
         self.former = {}  # options by name
         self.versions = {}
+        self.knows_new_secrets = True
         self.secrets = {}  # name -> its version, the former one, and the values by version
         self.on_change = {}  # unit -> what to do once a request has changed it
         self.machines = [dict(m) for m in MACHINES]
@@ -230,7 +231,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         size = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(size) or None
-        if body and not (self.command == "PUT" and url.path.startswith("/fleet/v1/secrets/")):
+        if body and not (self.command == "PUT" and url.path.startswith(("/fleet/v1/secrets/", "/fleet/v1/new-secrets/"))):
             body = json.loads(body)
         path = urllib.parse.unquote(url.path)
         with cluster.lock:
@@ -265,7 +266,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.reply(200, {"endpoints": cluster.endpoints})
         if path == "/fleet/v1/history" and cluster.history:
             return self.reply(200, {"events": cluster.history(query)})
-        if path.startswith("/fleet/v1/secrets"):
+        if path.startswith("/fleet/v1/secrets") or (path.startswith("/fleet/v1/new-secrets/") and cluster.knows_new_secrets):
             return self.secret(cluster.secrets, parts[-1], body)
         if path.startswith("/fleet/v1/versions/"):
             return self.history(cluster, parts[-1])
@@ -313,6 +314,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         secret = secrets.setdefault(name, {"version": 0, "former": 0, "values": {}})
         if self.command == "PUT":
             is_unchanged = secret["values"].get(secret["version"]) == body
+            if not is_unchanged and secret["version"] and "/new-secrets/" in self.path:
+                return self.fail(412, "the secret exists")
             if not is_unchanged:
                 secret.update(former=secret["version"], version=max(secret["values"], default=0) + 1)
                 secret["values"][secret["version"]] = body

@@ -21,7 +21,7 @@ DIGEST = "sha256:" + "ab" * 32
 
 class ImportTest(CommandTest):
     def say(self, line, code=0, **environment):
-        done = self.run_raw(*line.split(), **{"XDG_STATE_HOME": f"{self.directory}/.state", **environment})
+        done = self.run_raw(*line.split(), **environment)
         self.assertEqual(done.returncode, code, done)
         return done.stdout + done.stderr
 
@@ -51,11 +51,11 @@ class Reading(ImportTest):
         self.assertEqual(self.cluster.requests, [])
 
     def test_compose_files_as_people_save_them(self):
-        self.translate("environment: {A: b}")
+        self.translate("environment: {TZ: b}")
         for name in "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml":
             self.file(f"in/{name}/{name}", f"\ufeffversion: '3'\n{WEB}".replace("\n", "\r\n"))
-            self.file(f"in/{name}/{name.replace('.', '.override.')}", "---\r\nservices: {web: {environment: [A=$A]}}")
-            self.file(f"in/{name}/.env", "\ufeffA=b\r\n")
+            self.file(f"in/{name}/{name.replace('.', '.override.')}", "---\r\nservices: {web: {environment: [TZ=$APP_TZ]}}")
+            self.file(f"in/{name}/.env", "\ufeffAPP_TZ=b\r\n")
             self.say(f"import in/{name} out-{name}/ --set=app")
             self.assertEqual(self.written("out-" + name), self.written())
 
@@ -150,31 +150,60 @@ class Translating(ImportTest):
         self.assertEqual([self.secrets()["app." + name] for name in ("db-pass", "web.c", "web.command.requirepass")],
                          [["hunter2a"], ["amqp://u:hunter2b@mq"], ["hunter2f"]])
 
-    def test_what_may_be_a_password_gets_a_warning(self):
+    def test_what_may_be_a_password_stays_out_of_the_folder(self):
         files = {"a.conf": "requirepass swordfish", "d/b.xml": "<password>swordfish</password>", "d/c": "url: pg://u:swordfish@db"}
-        for name, text in {**files, "d/fine": "proxy_pass http://web;", ".env": "KENNWORT=swordfish"}.items():
+        for name, text in {**files, "d/fine": "proxy_pass http://web;"}.items():
             self.file(name, f"# the password is below\n{text}\n")
-        lines = ("environment: [A=x7Kq2mZ9pL4w, SMTP_AUTH=swordfish, B=$KENNWORT, TZ=Europe/Berlin]", "command: run -x 9f3a7c1e5b2d",
+        lines = ("environment: [A=x7Kq2mZ9pL4w, SMTP_AUTH=swordfish, TZ=Europe/Berlin]", "command: run -x 9f3a7c1e5b2d",
                  "volumes: ['./a.conf:/a:ro', './d:/d:ro']")
-        output = self.translate(*lines)
-        self.assertCountEqual(re.findall(r"use --secret=(\S+),", output), ["A", "SMTP_AUTH", *files])
-        for text in "a.conf may have a password in line 2,", "command: this may have a password", "\n    KENNWORT\n":
+        self.assertCountEqual(re.findall(r"--plain=(\S+)", self.translate(*lines, code=1)), ["d/b.xml", "d/c"])
+        output = self.translate(*lines, flags="--data=d")
+        for text in "a.conf may have a password in line 2,", "command: this may have a password", "from the Compose file: TZ\n":
             self.assertIn(text, output)
-        self.assertNotIn("swordfish", output)
-        flags = "--plain=A --secret=SMTP_AUTH --secret=KENNWORT --secret=a.conf --data=d"
-        self.assertNotIn("--secret=", self.translate(*lines, flags=flags))
-        self.assertNotIn("swordfish", str(self.written()))
+        self.assertNotRegex(output + str(self.written()), "swordfish|x7Kq")
+        self.assertIn("attached: a.conf d/b.xml d/c d/fine\n", self.say("import compose.yaml other --plain=d --plain=a.conf"))
 
-    def test_two_folders_of_one_name_do_not_become_one_set(self):
+    def test_values_of_env_files_are_secrets_unless_they_are_settings(self):
+        self.file(".env", "KENNWORT=swordfish\nLOSUNG=swordfish\nDB_HOST=db\n")
+        self.file("web.env", "PAROLE=swordfish\nWORKERS=4\nPIN=1234\nTHEME=dark\n")
+        output = self.translate("env_file: web.env", "environment: [A=$KENNWORT, LOSUNG, B=$DB_HOST, 'C=${UNSET:-c}']", "command: run -x $KENNWORT",
+                                flags="--plain=THEME")
+        self.assertNotIn("swordfish", output + str(self.written()))
+        self.assertEqual(self.values("Environment"), ["B=db", "C=c", "THEME=dark", "WORKERS=4"])
+        self.assertIn("from env files: WORKERS THEME DB_HOST\n", output)
+
+    def test_two_projects_of_one_name_do_not_become_one_set(self):
         for name in "ab":
-            self.file(name + "/compose.yaml", WEB)
-        self.say("import a a/units")
-        self.assertIn("a/units already has the set units", self.say("import --force b b/units", 1))
+            self.file(name + "/compose.yaml", WEB + f"    hostname: {name}\n")
+            self.say(f"import {name} {name}/units")
         self.say("apply a/units")
-        shutil.rmtree(Path(self.directory, "a/units"))
-        self.assertIn("the cluster already has", self.say("import --store-secrets b b/units", 1))
-        self.assertEqual(self.written("b/units"), {})
-        self.say("import --store-secrets --set=units a a/units")
+        for line in "plan b/units", "apply --prune b/units", "import --store-secrets b b/units", "import --store-secrets --set=units b new":
+            self.assertIn("from another project", self.say(line, 1))
+        self.assertEqual(self.written("new"), {})
+
+        self.file("a/compose.yaml", WEB.replace(":1", ":2") + "    hostname: a\n")
+        self.say("import --store-secrets --set=units a new")
+        self.file("a/compose.yaml", WEB)
+        self.say("import --force --store-secrets a a/units")
+        self.say("apply a/units")
+
+        self.say("import --store-secrets --take-from=units b b/units")
+        self.say("apply --take-from=units b/units")
+        self.say("apply a/units", 1)
+
+    def test_a_project_does_not_take_a_set_that_was_written_by_hand(self):
+        self.file("own/own.service", "[Service]\nExecStart=/bin/true\n")
+        self.say("apply --set=app own")
+        self.translate()
+        self.assertIn("with own.service", self.say("apply --prune app", 1))
+
+    def test_the_lock_names_the_volumes_of_an_image(self):
+        self.translate("depends_on: [db]", "tmpfs: /cache", rest="  db: {image: a}\n")
+        self.file("app/fleet.lock", "".join(f"docker.io/library/nginx:1 {value}\n" for value in ("/cache", "/var/my rows", DIGEST)))
+        self.say("apply app")
+        web, db = ([f"{option['name']}={option['value']}" for option in self.cluster.units[f"app-{name}.container"]["options"]] for name in ("web", "db"))
+        self.assertEqual([line for line in web if line.startswith("Volume=")], ["Volume=app_web.var.my_rows:/var/my rows"])
+        self.assertIn("Data=local", db)
 
     def test_a_second_import_leaves_no_data_behind(self):
         text = WEB + "    volumes: ['rows:/a', /b, '${DIR:-./c}:/c']\nvolumes: {rows: {name: fixed}}\n"
@@ -207,8 +236,19 @@ class Translating(ImportTest):
     def test_an_import_never_replaces_a_secret(self):
         self.assertIn("--store-secrets", self.translate("environment: [TOKEN=zero]"))
         self.translate("environment: [TOKEN=one]", flags="--store-secrets")
-        self.assertIn("keeps its value", self.translate("environment: [TOKEN=two, SALT=new]", flags="--store-secrets"))
+        self.assertIn("keeps its value", self.translate("environment: [TOKEN=two, SALT=new]", flags="--store-secrets", code=1))
+        self.translate("environment: [TOKEN=two, SALT=new]", flags="--store-secrets --keep-secrets")
         self.assertEqual(self.secrets(), {"app.web.token": ["one"], "app.web.salt": ["new"]})
+
+    def test_a_changed_url_is_no_success(self):
+        store = "--store-secrets"
+        for host, flags, code in ("a", store, 0), ("a", store, 0), ("b", store, 1), ("b", "", 1), ("b", "--keep-secrets", 0):
+            self.assertIn("app.web.url", self.translate(f"environment: [URL=pg://u:one@{host}]", flags=flags, code=code))
+
+    def test_an_older_cluster_gets_no_secret(self):
+        self.cluster.knows_new_secrets = False
+        self.assertIn("older than 2.4.0", self.translate("environment: [TOKEN=one]", flags="--store-secrets", code=1))
+        self.assertEqual(self.secrets(), {})
 
     def test_a_second_import_overwrites_nothing_unasked(self):
         self.file("a.conf", "a\n")

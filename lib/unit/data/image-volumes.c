@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/unit/data/image-volumes.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "lib/base/text.h"
+#include "lib/unit/data/undeclared.h"
+
+static bool is_name_character(char c) {
+        return isalnum((unsigned char)c) || c == '-' || c == '_' || c == '.';
+}
+
+const char *image_volumes_prefix(const UnitFile *file) {
+        if (unit_data_is_disposable(file))
+                return NULL;
+        return unit_file_get_last(file, "X-Fleet", "ImageVolumes");
+}
+
+int image_volumes_check(const UnitFile *file, Diag *diag) {
+        const char *prefix = unit_file_get_last(file, "X-Fleet", "ImageVolumes"), *end = prefix;
+
+        if (!prefix)
+                return 0;
+        while (is_name_character(*end) || *end == '%')
+                end++;
+        if (!*end && isalnum((unsigned char)*prefix))
+                return 0;
+        return diag_set(
+                diag, -EINVAL,
+                "ImageVolumes= must have only letters, digits and \"-_.\", and begin with a letter or digit");
+}
+
+char *image_volume_name(const char *prefix, const char *path) {
+        char *name = text_format("%s%s", prefix, path), *last;
+
+        if (!name)
+                return NULL;
+        for (char *c = name + strlen(prefix); *c; c++)
+                if (!is_name_character(*c))
+                        *c = *c == '/' ? '.' : '_';
+        /* Quadlet would take such a name for that of a file. */
+        last = strrchr(name, '.');
+        if (last && STREQ_ANY(last, ".volume", ".image", ".artifact"))
+                *last = '_';
+        return name;
+}
+
+/* Does the value have the path as the target of a mount, in any of podman's notations? */
+static bool has_target(const char *value, const char *path) {
+        for (const char *found = value; (found = strstr(found, path)); found++) {
+                const char *end = found + strlen(path);
+
+                end += strspn(end, "/");
+                if ((found == value || strchr(":= \t\"'", found[-1])) &&
+                    strchr(":, \t\n\"'", *end) && !begins_with(end, ":/"))
+                        return true;
+        }
+        return false;
+}
+
+bool image_volume_is_mounted(const UnitFile *file, const char *section, const char *path) {
+        static const char keys[][12] = { "Volume", "Mount", "Tmpfs", "PodmanArgs" };
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
+                        if (has_target(option->value, path) ||
+                            strstr(option->value, "--volumes-from"))
+                                return true;
+        return false;
+}
