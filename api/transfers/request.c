@@ -60,6 +60,7 @@ static int write_request(ApiCall *call) {
                                             .source = asked->source,
                                             .address = self->base.source.address,
                                             .parts = asked->parts, .n_parts = asked->n_parts,
+                                            .starts = asked->starts, .is_down = asked->is_down,
                                             .by = asked->is_scheduled ? NULL : author,
                                             .is_scheduled = asked->is_scheduled });
         transfer_call_notify(call, asked->machine);

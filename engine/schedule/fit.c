@@ -256,10 +256,27 @@ static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
                !streq_optional(stored->from, machine->id) && !affinity_returns_to(unit, machine);
 }
 
-/* A drained machine takes no new units, except global ones. It keeps the units that it has until they
- * are moved (engine/drain/operation-step.h). */
+/* Has a move or a restore just brought data to the machine which the unit has to follow? It can run
+ * nowhere else. `depth` ends cycles of MachineOf=. */
+static bool follows_data_to(const ClusterUnit *unit, const ClusterMachine *machine,
+                            unsigned depth) {
+        const ClusterUnit *owner = unit->requirements ? affinity_of(unit).owner : NULL;
+
+        if (owner && streq_optional(affinity_switched_home(owner), machine->id))
+                return true;
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
+                if (depth > 0 && follows_data_to(link->peer, machine, depth - 1))
+                        return true;
+        return false;
+}
+
+/* A drained machine takes no new units, except global ones and those that follow their data. It keeps
+ * the units that it has until they are moved (engine/drain/operation-step.h). */
 static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
-        return machine->is_drained && !unit->requirements->global && is_new_to(unit, machine);
+        enum { FOLLOWED_DEPTH = 3 };
+
+        return machine->is_drained && !unit->requirements->global && is_new_to(unit, machine) &&
+               !follows_data_to(unit, machine, FOLLOWED_DEPTH);
 }
 
 bool fit_avoids(const ClusterUnit *unit, const ClusterMachine *machine) {

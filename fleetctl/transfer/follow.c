@@ -18,6 +18,7 @@ enum {
         PATIENCE_MS = 60 *
                       1000,  /* for the store, and for a target that is stuck after the switch */
         LINE_MS = 10 * 1000, /* between lines of progress, without a terminal */
+        STEADY_MS = 3000,    /* a service is active before it finds its port taken */
         START_MS = 600 * 1000,
         FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
 };
@@ -58,7 +59,8 @@ static void show(Follower *follower, const TransferRecord *now) {
 
         if (now->stage >= TRANSFER_COPIED) {
                 progress_clear(&follower->progress);
-                if (now->source && now->stage != TRANSFER_FAILED && !follower->has_told_stop)
+                if (now->source && now->stage != TRANSFER_FAILED && !now->is_down &&
+                    !follower->has_told_stop)
                         text_print_line(stdout,
                                         "Copied %" PRIu64 " MB; stopping %s to copy the rest",
                                         (now->total_bytes + MB - 1) / MB, follower->request->unit);
@@ -158,10 +160,9 @@ int request_run(Request *request, TransferVerb verb, Diag *diag) {
 }
 
 /* Returns 0 if the unit is as it should be, -EAGAIN, or -EIO if it has failed. */
-static int check_unit(const Request *request, const char *name, Diag *diag) {
+static int check_unit(const Request *request, const char *name, const char *machine, Diag *diag) {
         const Unit *unit = snapshot_unit(&request->cluster, name);
-        const UnitState *state = states_find(&request->cluster.states, name,
-                                             request->asked.machine);
+        const UnitState *state = states_find(&request->cluster.states, name, machine);
         const bool is_job = unit && unit->options && unit_runs_once(unit->options);
         HealthVerdict verdict;
         bool is_down;
@@ -175,44 +176,120 @@ static int check_unit(const Request *request, const char *name, Diag *diag) {
                 return 0;
         /* The list gives the reason of a wait, as for an image, like that of a failure. */
         is_down = streq_optional(state->active, "failed") ||
-                  streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED;
+                  streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED ||
+                  state->facts.is_unprepared;
         return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
 }
 
-static int await_unit(Request *request, const char *name, Diag *diag) {
+/* A unit that keeps restarting is active most of the time. */
+static bool has_just_fallen(const UnitState *state) {
+        return state && state->fell &&
+               state->facts.ended_s + FAILING_MS / 1000 > env_system_wall_s();
+}
+
+void request_note_states(Request *request) {
+        TransferRecord *asked = &request->asked;
+
+        for (size_t i = 0; i < request->group.n_items; i++) {
+                const char *name = request->group.items[i];
+                const UnitState *state = states_find(&request->cluster.states, name, asked->source);
+
+                if (has_just_fallen(state) ||
+                    check_unit(request, name, asked->source, &(Diag){ 0 }) < 0)
+                        asked->is_down |= transfer_find_part(asked, name) &&
+                                          transfer_is_return(asked, request->home);
+                else if (state && health_is_up(unit_state_health(state, EXPECT_START).health))
+                        xstrlist_add(&asked->starts, name);
+        }
+}
+
+/* What the polls have shown of one unit. */
+typedef struct Start {
+        uint32_t n_restarts;
+        bool has_restarted;
+        Deadline steady; /* since its last restart, or since it was last seen down */
+        unsigned n_failures;
+} Start;
+
+/* Returns as check_unit(), but only once that has lasted. */
+static int watch_unit(const Request *request, const char *name, Start *start, Diag *diag) {
+        const UnitState *state = states_find(&request->cluster.states, name,
+                                             request->asked.machine);
+        int r = check_unit(request, name, request->asked.machine, diag);
+        const bool restarts = state && state->facts.n_restarts > start->n_restarts;
+
+        start->n_restarts = state ? state->facts.n_restarts : 0;
+        start->has_restarted |= restarts;
+        if (r < 0 || restarts)
+                start->steady = deadline_begin(STEADY_MS);
+        else if (deadline_has_passed(&start->steady))
+                return 0;
+        else
+                r = diag_set(diag, -EAGAIN, "it has only just started");
+        if (restarts && r != -EIO)
+                r = diag_set(diag, -EIO, "%s", state->fell ?: "it keeps restarting");
+        start->n_failures += r == -EIO || start->has_restarted;
+        return r == -EIO && start->n_failures > FAILING_MS / POLL_MS ? r : -EAGAIN;
+}
+
+/* Returns the worst result of watch_unit(), and whose that is. */
+static int watch_group(const Request *request, Start *starts, const char **ret_name, Diag *diag) {
+        int result = 0;
+
+        for (size_t i = 0; result != -EIO && i < request->group.n_items; i++) {
+                Diag why = { 0 };
+                const int r = watch_unit(request, request->group.items[i], &starts[i], &why);
+
+                if (r == -EIO || (r < 0 && result == 0)) {
+                        result = r;
+                        *ret_name = request->group.items[i];
+                        *diag = why;
+                }
+        }
+        return result;
+}
+
+static int read_group(Request *request, Diag *diag) {
+        const Deadline deadline = deadline_begin(PATIENCE_MS);
+        int r;
+
+        do {
+                snapshot_done(&request->cluster);
+                r = snapshot_read(request->client, &request->group, &request->cluster, diag);
+        } while (deadline_retries(&deadline, r));
+        return r;
+}
+
+int request_await_units(Request *request, Diag *diag) {
+        _cleanup_(freep) Start *starts = xcalloc(request->group.n_items, sizeof(Start));
+        const MachineName machine = request_machine_name(request, request->asked.machine);
         const Deadline deadline = deadline_begin(START_MS);
         Deadline line = deadline_begin(LINE_MS);
-        unsigned n_failures = 0;
+        const char *name = request->unit;
+        int r = -EAGAIN;
 
-        for (;;) {
-                int r;
-
+        for (size_t i = 0; i < request->group.n_items; i++)
+                starts[i].steady = deadline_begin(STEADY_MS);
+        while (r == -EAGAIN && !deadline_has_passed(&deadline)) {
                 sleep_ms(POLL_MS);
-                snapshot_done(&request->cluster);
-                r = snapshot_read(request->client, &(StrList){ (char *[]){ (char *)name }, 1 },
-                                  &request->cluster, diag);
-                r = r ?: check_unit(request, name, diag);
-                n_failures += r != -EAGAIN;
-                if (r == 0 || n_failures > FAILING_MS / POLL_MS || deadline_has_passed(&deadline))
-                        return r;
-                if (deadline_has_passed(&line)) {
+                r = read_group(request, diag);
+                if (r < 0)
+                        return diag_wrap(
+                                diag, r,
+                                "the data is in place on machine %s, but the state of %s is unknown",
+                                machine.text, name);
+                r = watch_group(request, starts, &name, diag);
+                if (r == -EAGAIN && deadline_has_passed(&line)) {
                         text_print_line(stderr, "Waiting for %s: %s", name, diag->message);
                         line = deadline_begin(LINE_MS);
                 }
         }
-}
-
-int request_await_units(Request *request, Diag *diag) {
-        for (size_t i = 0; i < request->group.n_items; i++) {
-                const char *name = request->group.items[i];
-                const int r = await_unit(request, name, diag);
-
-                if (r < 0)
-                        return diag_wrap(
-                                diag, r,
-                                "the data is in place on machine %s, but %s does not run (see: fleetctl why %s)",
-                                request_machine_name(request, request->asked.machine).text, name,
-                                name);
-        }
-        return 0;
+        if (r == 0)
+                return 0;
+        if (r == -EIO)
+                request->failed = name;
+        return diag_wrap(
+                diag, r,
+                "the data is in place on machine %s, but %s does not run (see: fleetctl why %s)",
+                machine.text, name, name);
 }

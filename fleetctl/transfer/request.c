@@ -35,6 +35,7 @@ int request_begin(Request *request, Client *client, const char *word, Diag *diag
         int r = client_list_data(client, &request->data, diag);
 
         request->client = client;
+        client_want_facts(client);
         must(unit_name_mangle(word, &name));
         r = r ?: unit_name_check(name, diag);
         r = r ?: snapshot_read(client, NULL, &request->cluster, diag);
@@ -103,9 +104,12 @@ static bool takes_units(const Machine *machine) {
 
 static int check_machine(const Request *request, const ClusterLists *lists, Diag *diag) {
         const MachineName name = request_machine_name(request, request->asked.machine);
+        const Machine *machine = find_machine(request, request->asked.machine);
         int r;
 
-        if (!takes_units(find_machine(request, request->asked.machine)))
+        /* The way back is open to a machine that is drained. */
+        if (!takes_units(machine) &&
+            !(machine && transfer_is_return(&request->asked, request->home)))
                 return diag_set(diag, -ENOSPC, "machine %s takes no units; see: fleetctl why %s",
                                 name.text, name.text);
         r = predict_transfer(lists, &request->group, &request->asked, diag);

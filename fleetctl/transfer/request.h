@@ -16,8 +16,9 @@ typedef struct Request {
         char *unit;             /* the one that the user has named */
         const DataRecord *home; /* in `data`: that unit's, or NULL */
         StrList group;          /* that unit, and those that go with it to another machine */
-        TransferRecord asked;   /* it owns only its parts */
+        TransferRecord asked;   /* it owns only its parts and `starts` */
         TransferRecord outcome; /* set by request_run() */
+        const char *failed;     /* in `group`: set by request_await_units() if this unit fails */
 } Request;
 
 /* request.c */
@@ -44,5 +45,8 @@ int request_relocate(Request *request, Diag *diag);
 /* Send the request with this verb, show its progress, and wait for its end. */
 int request_run(Request *request, TransferVerb verb, Diag *diag);
 
-/* Wait until the group's launched units run on the request's machine. */
+/* Fill in `starts` and `is_down` of a move, from the states on its source. */
+void request_note_states(Request *request);
+
+/* Wait until the group's launched units have run for a moment on the request's machine. */
 int request_await_units(Request *request, Diag *diag);

@@ -81,6 +81,18 @@ static int analyze(const StrList *paths, bool knows_option, char *const *environ
         return ret_text->n_bytes > 0 || r > 0 ? ANALYZE_E_FINDINGS : 0;
 }
 
+static int ask_calendar(const char *calendar) {
+        const char *const argv[] = { "systemd-analyze", "calendar", "--", calendar, NULL };
+        _cleanup_(buf_done) Buf said = buf_make(PATH_MAX);
+
+        return run((char *const *)argv, NULL, &said, &(Diag){ 0 });
+}
+
+bool analyze_rejects_calendar(const char *calendar) {
+        return !streq(calendar, "daily") && ask_calendar(calendar) > 0 &&
+               ask_calendar("daily") == 0;
+}
+
 bool analyze_is_warning(const char *line) {
         return strstr(line, ": Special user nobody") || strstr(line, ": Standard output type") ||
                strstr(line, ": Unit uses ") || strstr(line, ": /var/run is obsolete");

@@ -17,6 +17,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/data/undeclared.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/attached.h"
@@ -145,6 +146,9 @@ void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fi
         FOREACH_OPTION (option, file, "Install", NULL)
                 if (unit_option_is_in_force(file, option))
                         check_install(name, option, ret_findings);
+        if (backup_calendar(file) && analyze_rejects_calendar(backup_calendar(file)))
+                add(ret_findings,
+                    "Backup= is no calendar expression, so no backup would be made; write 'daily' or '03:00', or see systemd.time(7)");
         if (file->ignored_line > 0)
                 add(ret_findings, "line %u has no effect: it is not NAME=VALUE in a section",
                     file->ignored_line);

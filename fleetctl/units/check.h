@@ -49,6 +49,9 @@ static const char analyze_hint[] = " ('systemd-analyze verify' shows the value)"
 /* Is this line of the output about something that works, although systemd advises against it? */
 bool analyze_is_warning(const char *line);
 
+/* Does systemd reject this calendar expression? False if systemd-analyze cannot tell. */
+bool analyze_rejects_calendar(const char *calendar);
+
 /* Verify the units whose files are at `paths`, and wait for the result. An instance needs no file if
  * that of its template is in the same folder. Drop-ins are also looked for in `places`. The output is
  * appended to `ret_text` in whole lines, without the values of options. Returns 0, one of the above, or

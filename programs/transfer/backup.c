@@ -10,6 +10,7 @@
 
 #include "lib/base/text.h"
 #include "programs/transfer/restic.h"
+#include "programs/transfer/wire.h"
 
 #define SNAPSHOT_DIRECTORY WORK_DIRECTORY "/snapshot"
 
@@ -34,10 +35,10 @@ static int copy_places(Job *job, Pass pass, uint64_t deadline_us, Diag *diag) {
 
                 if (r < 0 || !place->is_copied)
                         continue;
-                words_add(&run.words, "rsync", NULL);
+                words_add(&run.words, "rsync", "--whole-file", wire_serve_locally(), NULL);
                 if (pass == PASS_LAST)
                         r = tree_invalidate(place_copy(place).text, &place->last.changed, diag);
-                r = r ?: place_rsync(place, place_source(place).text, pass, &run, diag);
+                r = r ?: place_rsync(place, place_remote(place).text, pass, &run, diag);
         }
         return r;
 }

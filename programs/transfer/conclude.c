@@ -48,8 +48,9 @@ int job_check_installable(const Job *job, Diag *diag) {
         return r;
 }
 
-/* A copy that is left over costs only space, so it does not hold up the end. */
-static void remove_stages(Job *job) {
+/* A copy that is left over costs only space, so it does not hold up the end. Those inside mount
+ * points must go before the units start; the others should not delay them. */
+static void remove_stages(Job *job, bool are_inside) {
         json_t *stage;
         size_t i;
 
@@ -59,9 +60,13 @@ static void remove_stages(Job *job) {
                 _cleanup_(location_close) Location location = { 0 };
                 const Path tag = place_tag(job, manifest_number(stage, "number"));
                 Diag diag = { 0 };
+                int r;
 
-                if (open_stage(stage, &location, &diag) < 0 ||
-                    location_remove_stage(&location, tag.text, &diag) < 0)
+                if (are_inside && !json_is_true(json_object_get(stage, "inside")))
+                        continue;
+                r = open_stage(stage, &location, &diag);
+                location.is_mount_point = are_inside;
+                if (r < 0 || location_remove_stage(&location, tag.text, &diag) < 0)
                         job_note(job,
                                  "The folder " TREE_OWN_PREFIX "%s is left over on machine %s: %s",
                                  tag.text, own_name(job).text, diag.message);
@@ -95,15 +100,17 @@ static int install(Job *job, Diag *diag) {
 
         json_array_foreach (job->stages, i, stage) {
                 _cleanup_(location_close) Location location = { 0 };
+                const Path tag = place_tag(job, manifest_number(stage, "number"));
                 char aside[PATH_MAX];
 
                 r = open_stage(stage, &location, diag)
-                            ?: location_install(
-                                       &location,
-                                       place_tag(job, manifest_number(stage, "number")).text, aside,
-                                       diag);
+                            ?: location_install(&location, tag.text, aside, diag);
                 if (r != 0)
                         return r;
+                if (*aside && location.is_mount_point &&
+                    former_take_out(&location, tag.text, aside, diag) < 0)
+                        job_note(job, "The folder above %s cannot take the former contents: %s",
+                                 location.path, diag->message);
                 if (*aside)
                         job_note(job, "What was there on machine %s is now in %s",
                                  own_name(job).text, aside);
@@ -129,7 +136,10 @@ static int report_end(Job *job, TransferStage stage, Diag *diag) {
 static int complete(Job *job, Diag *diag) {
         int r = job->phase == JOB_INSTALLED ? 0 : install(job, diag);
 
-        r = r ?: job_save(job, diag) ?: services_release(job, diag);
+        r = r ?: job_save(job, diag);
+        if (r == 0)
+                remove_stages(job, true);
+        r = r ?: services_release(job, diag);
         set_why(job, r < 0 ? diag->message : NULL);
         if (r < 0) {
                 if (!streq_optional(job->record.why, job->news.why))
@@ -141,7 +151,7 @@ static int complete(Job *job, Diag *diag) {
                 if (services_await_start(job, diag) < 0)
                         set_why(job, diag->message);
         }
-        remove_stages(job);
+        remove_stages(job, false);
         return report_end(job, TRANSFER_DONE, diag);
 }
 
@@ -188,8 +198,9 @@ int job_conclude(Job *job, const char *why, Diag *diag) {
         if (r > 0)
                 return job_is_source(job) ? services_retire(job, diag) : complete(job, diag);
 
+        remove_stages(job, true);
         r = services_release(job, diag);
-        remove_stages(job);
+        remove_stages(job, false);
         if (r == 0)
                 r = report_end(job, why ? TRANSFER_FAILED : TRANSFER_DONE, diag);
         /* The target has lost its journal, as by a reinstallation. The way must be free for a

@@ -28,6 +28,11 @@
 /* Describes the places, for the target of a move and in each snapshot: places_describe(). */
 #define MANIFEST_NAME "fleet.json"
 
+/* The words that make rsync's copy exact. */
+#define RSYNC_EXACT_FLAGS                                                               \
+        "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", \
+                "--modify-window=-1", "--exclude=/" TREE_OWN_PREFIX "*", "--exclude=/lost+found"
+
 enum { API_RETRY_US = 15 * US_PER_S }; /* how long a step waits for fleetd or the store */
 
 /* A path, by value. */
@@ -46,7 +51,9 @@ typedef struct Place {
         bool is_copied; /* it exists at the source, and is in no other place */
         bool is_file;
         bool is_staged;
-        dev_t device;          /* of its staging folder */
+        bool is_reused; /* the target's stale copy has the same contents, and becomes the data */
+        json_t *labels; /* at the source: those of a volume, or NULL; owned */
+        dev_t device;   /* of its staging folder */
         uint64_t needed_bytes; /* there */
         Tree first, last;      /* at the source: before the first copy, and before the last */
         Path foreign_mount;    /* at the source: see mounts_check_source() */
@@ -70,6 +77,7 @@ typedef struct Job {
         Place *places;                  /* owned array */
         size_t n_places;
         uint64_t reported_us, report_pause_us;
+        bool has_stopped; /* services_stop() was called */
 
         /* The journal has these, and `record`. */
         JobPhase phase;
@@ -134,7 +142,7 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount"}}. */
+ * "mount", "labels"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -146,8 +154,18 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag);
 /* Like place_stage(), for a place that is to be replaced by this entry of a manifest. */
 int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag);
 
-/* The place at the source; its staging folder; the copy in that; the tag for location.h. */
+/* Instead of place_prepare(): let what is at the place become the data, if it has the same contents as
+ * `from`. `run` is as for place_rsync(). Sets `is_reused` if so. */
+int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, Run *run,
+                Diag *diag);
+
+/* How much a copy may take of the disk that has this folder. */
+uint64_t disk_spare_bytes(const char *folder);
+
+/* The place at the source; the same through wire.h; its staging folder; the copy in that; the tag for
+ * location.h. */
 Path place_source(const Place *place);
+Path place_remote(const Place *place);
 Path place_stage_path(const Place *place);
 Path place_copy(const Place *place);
 Path place_tag(const Job *job, size_t number);
@@ -179,6 +197,19 @@ int mounts_check_source(const Job *job, Place *place, Diag *diag);
 /* Fail if a mount could hide a new copy, or a part of it. `foreign_mount` is the source's, or NULL. */
 int mounts_check_target(const Job *job, const Place *place, const char *foreign_mount, Diag *diag);
 
+/* former.c: what a mount point had before. No unit may run on it meanwhile. */
+
+/* Do most of the work of former_take_out() ahead of the pause. */
+void former_copy_early(const Location *location, const char *tag);
+
+/* After location_install(): move its `aside` out of the mount point, and update that path. After an
+ * error it is still inside, and belongs to the owner of the mount point. */
+int former_take_out(const Location *location, const char *tag, char aside[static PATH_MAX],
+                    Diag *diag);
+
+/* startable.c: pull the images of the record's `starts`, and fail if one could not start here. */
+int startable_check(Job *job, Diag *diag);
+
 /* origin.c: tells the snapshots of different data apart */
 
 /* After places_expose(): mark the folders, and return their origin; or only replace the marks that are
@@ -201,6 +232,9 @@ pid_t services_thaw_at(const char *id, uint64_t deadline_us);
 
 /* Stop them, and keep them from starting until services_release() or a reboot. */
 int services_stop(Job *job, Diag *diag);
+
+/* Likewise, but a reboot does not end it. */
+int services_stop_durably(Job *job, Diag *diag);
 
 /* Enter JOB_IN_DOUBT. From now on, no unit starts on either copy, not even after a reboot. */
 int services_hold(Job *job, Diag *diag);

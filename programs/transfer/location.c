@@ -129,8 +129,15 @@ int location_open(Location *location, const char *path, bool creates, Diag *diag
 
 /* Staging */
 
-/* The folder that contains the staging folder, which has to be on the location's file system. */
-static int open_holder(const Location *location) {
+Location location_beside(const Location *location) {
+        Location beside = *location;
+
+        beside.is_mount_point = false;
+        return beside;
+}
+
+/* It has to be on the location's file system. */
+int location_open_holder(const Location *location) {
         return open_folder(location->parent, location->is_mount_point ? location->name : ".");
 }
 
@@ -150,7 +157,7 @@ static int open_private(int holder, const char *name, bool creates) {
 }
 
 int location_open_stage(const Location *location, const char *tag, bool creates, Diag *diag) {
-        _cleanup_(fd_closep) const int holder = open_holder(location);
+        _cleanup_(fd_closep) const int holder = location_open_holder(location);
         char name[PATH_MAX];
         int fd;
 
@@ -160,7 +167,7 @@ int location_open_stage(const Location *location, const char *tag, bool creates,
 }
 
 int location_remove_stage(const Location *location, const char *tag, Diag *diag) {
-        _cleanup_(fd_closep) const int holder = open_holder(location);
+        _cleanup_(fd_closep) const int holder = location_open_holder(location);
         _cleanup_(fd_closep) const int stage = location_open_stage(location, tag, false, diag);
         _cleanup_(run_done) Run run = { 0 };
         char name[PATH_MAX];
@@ -281,26 +288,30 @@ static int replace_whole(int parent, const char *name, int stage, const char *as
         return rename_new(stage, STAGED_NAME, parent, name) ?: fsync(parent);
 }
 
+const char *location_aside(const Location *location, const char *tag,
+                           char ret_path[static PATH_MAX]) {
+        const int n_parent = (int)(strlen(location->path) - strlen(location->name));
+
+        if (location->is_mount_point)
+                need(path_format(ret_path, "%s/" TREE_OWN_PREFIX "replaced-%s", location->path,
+                                 tag));
+        else
+                need(path_format(ret_path, "%.*s%.200s.replaced-%s", n_parent, location->path,
+                                 location->name, tag));
+        return strrchr(ret_path, '/') + 1;
+}
+
 int location_install(const Location *location, const char *tag, char ret_aside[static PATH_MAX],
                      Diag *diag) {
-        _cleanup_(fd_closep) const int holder = open_holder(location);
+        _cleanup_(fd_closep) const int holder = location_open_holder(location);
         _cleanup_(fd_closep) const int stage = location_open_stage(location, tag, false, diag);
-        char aside[PATH_MAX];
+        const char *aside = location_aside(location, tag, ret_aside);
         int r;
 
         if (stage < 0)
                 return stage;
-        if (location->is_mount_point) {
-                (void)path_format(aside, TREE_OWN_PREFIX "replaced-%s", tag);
-                (void)path_format(ret_aside, "%s/%s", location->path, aside);
-                r = replace_entries(holder, stage, aside);
-        } else {
-                const int n_parent = (int)(strlen(location->path) - strlen(location->name));
-
-                (void)path_format(aside, "%.200s.replaced-%s", location->name, tag);
-                (void)path_format(ret_aside, "%.*s%s", n_parent, location->path, aside);
-                r = replace_whole(holder, location->name, stage, aside);
-        }
+        r = location->is_mount_point ? replace_entries(holder, stage, aside)
+                                     : replace_whole(holder, location->name, stage, aside);
         if (r < 0)
                 return fail_errno(diag, "put the new copy at", location->path);
         if (unlinkat(holder, aside, AT_REMOVEDIR) == 0 || errno == ENOENT)

@@ -22,6 +22,16 @@ typedef struct Location {
 int location_open(Location *location, const char *path, bool creates, Diag *diag);
 void location_close(Location *location);
 
+/* The location as if it were no mount point. It borrows the descriptor, so do not close it. */
+Location location_beside(const Location *location);
+
+/* Open the folder that contains the staging folder. Returns a descriptor, or -1 with errno. */
+int location_open_holder(const Location *location);
+
+/* Get the path at which location_install() sets things aside. Returns its last component. */
+const char *location_aside(const Location *location, const char *tag,
+                           char ret_path[static PATH_MAX]);
+
 /* Open the staging folder that is named after `tag`, which only root can enter. It is beside the
  * location, or in it if `is_mount_point`. Returns a descriptor, or -ENOENT if it is missing. */
 int location_open_stage(const Location *location, const char *tag, bool creates, Diag *diag);

@@ -11,6 +11,10 @@
  *   holds the old copy       SWITCHED ->
  *                            <- DONE        installs and releases the new copy
  *
+ * If the units are down anyway, the target copies nothing before STOPPED. It then compares the data
+ * with the copy that they have left there, if any. So the way back after a failed start usually needs
+ * neither space nor the time for a copy.
+ *
  * Only the source switches. Until it tries to, it can therefore start the units again without asking
  * anybody, even if the store is down. */
 
@@ -123,16 +127,24 @@ static int fetch_places(Job *job, Pass pass, Diag *diag) {
                         continue;
                 if (pass == PASS_LAST)
                         r = invalidate(place, diag);
-                r = r
-                            ?: place_rsync(
-                                       place,
-                                       path_of("source::" WIRE_MODULE "/%zu", place->number).text,
-                                       pass, &run, diag);
+                r = r ?: place_rsync(place, place_remote(place).text, pass, &run, diag);
         }
         return r;
 }
 
-static int copy_running(Job *job, Diag *diag) {
+static int prepare(Job *job, Place *place, const json_t *entry, Diag *diag) {
+        const DataRecord *data = data_list_find(&job->data, job->record.parts[place->i_part].unit);
+        _cleanup_(run_done) Run run = remote_rsync(job);
+        int r = 0;
+
+        if (job->record.is_down && transfer_is_return(&job->record, data))
+                r = place_reuse(job, place, entry, place_remote(place).text, &run, diag);
+        if (r < 0 || place->is_reused)
+                return r;
+        return place_prepare(job, place, entry, manifest_number(entry, "bytes"), diag);
+}
+
+static int copy_most(Job *job, Diag *diag) {
         const uint64_t begin_us = env_system_us();
         json_auto_t *manifest = NULL;
         int r = fetch_manifest(job, &manifest, diag);
@@ -141,7 +153,7 @@ static int copy_running(Job *job, Diag *diag) {
                 const json_t *entry = json_object_get(manifest, place->item.name);
 
                 if (r == 0 && entry)
-                        r = place_prepare(job, place, entry, manifest_number(entry, "bytes"), diag);
+                        r = prepare(job, place, entry, diag);
         }
         r = r ?: fetch_places(job, PASS_EARLY, diag) ?: places_sync(job, diag);
         if (r < 0 || env_system_us() - begin_us < LONG_PASS_US)
@@ -178,9 +190,13 @@ int move_receive(Job *job, Diag *diag) {
         int r = places_check_vacant(job, diag);
 
         r = r ?: job_await(job, TRANSFER_OFFERED, RUNNING_PATIENCE_US, diag);
-        r = r ?: copy_running(job, diag);
+        r = r ?: startable_check(job, diag);
+        if (!job->record.is_down)
+                r = r ?: copy_most(job, diag);
         r = r ?: job_report(job, TRANSFER_COPIED, diag);
         r = r ?: job_await(job, TRANSFER_STOPPED, API_RETRY_US, diag);
+        if (job->record.is_down)
+                r = r ?: copy_most(job, diag);
         r = r ?: copy_stopped(job, diag);
         r = r ?: job_check_installable(job, diag);
         r = r ?: places_check_vacant(job, diag);

@@ -13,6 +13,7 @@
 #include "lib/base/system/state.h"
 #include "lib/host/files/data.h"
 #include "programs/transfer/job.h"
+#include "programs/transfer/wire.h"
 
 enum {
         MB = 1000 * 1000,
@@ -28,6 +29,10 @@ static const DataArguments arguments = { .state_root = "/var/lib" };
 
 Path place_source(const Place *place) {
         return path_of(SOURCE_DIRECTORY "/%zu", place->number);
+}
+
+Path place_remote(const Place *place) {
+        return path_of("source::" WIRE_MODULE "/%zu", place->number);
 }
 
 Path place_stage_path(const Place *place) {
@@ -176,12 +181,14 @@ static int check_inner(const Place *place, const Place *outer, Diag *diag) {
                         place->item.name, outer->item.name);
 }
 
-/* rsync opens a file by its path, long after it has listed it. By then, the running unit may have
- * replaced a folder on that path by a link to root's files. Linux before 5.14 cannot prevent that. */
-static void forbid_links(const char *mount_point) {
-        struct mount_attr attributes = { .attr_set = MOUNT_ATTR_NOSYMFOLLOW };
+static void read_labels(Place *place) {
+        _cleanup_(freep) char *text = NULL;
+        const char *volume;
 
-        (void)mount_setattr(AT_FDCWD, mount_point, AT_RECURSIVE, &attributes, sizeof(attributes));
+        if (unit_data_kind(place->item.name, &volume) == DATA_VOLUME &&
+            run_words(&text, NULL, "podman", "volume", "inspect", "--format={{json .Labels}}", "--",
+                      volume, NULL) == 0)
+                place->labels = json_loads(text, 0, NULL);
 }
 
 static int expose(Place *place, Diag *diag) {
@@ -200,7 +207,6 @@ static int expose(Place *place, Diag *diag) {
         r = place_mount(path_of("/proc/self/fd/%d", fd).text, place_source(place).text, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "%s", place->item.name);
-        forbid_links(place_source(place).text);
         return 0;
 }
 
@@ -213,6 +219,7 @@ int places_expose(Job *job, Diag *diag) {
                         r = outer ? check_inner(place, outer, diag) : expose(place, diag);
                 if (r < 0)
                         return r;
+                read_labels(place);
         }
         return 0;
 }
@@ -285,14 +292,15 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                 if (place->is_copied)
                         need(json_object_set_new(
                                 manifest, place->item.name,
-                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*}", "number",
+                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*}", "number",
                                           (json_int_t)place->number, "file", place->is_file,
                                           "bytes", (json_int_t)tree->bytes, "holeBytes",
                                           (json_int_t)tree->hole_bytes, "changedHoles",
                                           tree->has_changed_holes, "owners",
                                           is_service ? tree_name_owners(tree) : NULL, "mount",
                                           *place->foreign_mount.text ? place->foreign_mount.text
-                                                                     : NULL)));
+                                                                     : NULL,
+                                          "labels", place->labels)));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;
@@ -304,17 +312,21 @@ uint64_t manifest_number(const json_t *entry, const char *key) {
 
 /* Staging */
 
-static uint64_t spare_bytes(const Place *place) {
+uint64_t disk_spare_bytes(const char *folder) {
         uint64_t reserve, available;
         struct statvfs fs;
 
-        if (statvfs(place_stage_path(place).text, &fs) < 0)
+        if (statvfs(folder, &fs) < 0)
                 return 0;
         if (fs.f_files > 0 && fs.f_favail < fs.f_files / 100)
                 return 0;
         reserve = MIN((uint64_t)fs.f_blocks * fs.f_frsize / RESERVE_DIVISOR, RESERVE_MAX_BYTES);
         available = (uint64_t)fs.f_bavail * fs.f_frsize;
         return available > reserve ? available - reserve : 0;
+}
+
+static uint64_t spare_bytes(const Place *place) {
+        return disk_spare_bytes(place_stage_path(place).text);
 }
 
 int places_check_space(void *userdata, Diag *diag) {
@@ -328,19 +340,41 @@ int places_check_space(void *userdata, Diag *diag) {
         return 0;
 }
 
+static int fail_no_room(const Job *job, const Place *place, uint64_t spare, uint64_t needed,
+                        Diag *diag) {
+        return diag_set(diag, -ENOSPC,
+                        "the disk of %s has %" PRIu64 " MB to spare, and the copy needs %" PRIu64
+                        " MB; make room there%s",
+                        place->item.name, spare / MB, needed / MB + 1,
+                        job->record.verb == TRANSFER_BACKUP ? ", or use BackupCommand=" : "");
+}
+
 static int check_room(const Job *job, const Place *place, Diag *diag) {
+        const uint64_t spare = spare_bytes(place);
         uint64_t needed = 0;
 
         FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
                 if (other->is_staged && other->device == place->device)
                         needed += other->needed_bytes;
-        if (needed < spare_bytes(place))
-                return 0;
-        return diag_set(diag, -ENOSPC,
-                        "the disk of %s has %" PRIu64 " MB to spare, and the copy needs %" PRIu64
-                        " MB; make room there%s",
-                        place->item.name, spare_bytes(place) / MB, needed / MB + 1,
-                        job->record.verb == TRANSFER_BACKUP ? ", or use BackupCommand=" : "");
+        return needed < spare ? 0 : fail_no_room(job, place, spare, needed, diag);
+}
+
+/* No unit may run while fleet has a folder inside its own. A restore discards what it would write
+ * meanwhile anyway. */
+static int vacate_mount_point(Job *job, const Place *place, uint64_t bytes, Diag *diag) {
+        _cleanup_(location_close) Location now = { 0 };
+        const uint64_t spare = disk_spare_bytes(place->item.path);
+        int r;
+
+        if (bytes >= spare)
+                return fail_no_room(job, place, spare, bytes, diag);
+        r = services_stop_durably(job, diag) ?: location_open(&now, place->item.path, false, diag);
+        if (r == 0 && !now.is_mount_point)
+                return diag_set(
+                        diag, -ENODEV,
+                        "%s was unmounted; its disk must stay mounted while the unit is stopped",
+                        now.path);
+        return r;
 }
 
 int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
@@ -353,6 +387,9 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
                 return r;
         /* The copy for a backup is never installed, so it can stay out of the unit's sight. */
         location.is_mount_point &= transfer_switches(&job->record);
+        r = location.is_mount_point ? vacate_mount_point(job, place, bytes, diag) : 0;
+        if (r < 0)
+                return r;
         need(json_array_append_new(
                 job->stages, json_pack("{s:I,s:s,s:b}", "number", (json_int_t)place->number, "path",
                                        location.path, "inside", location.is_mount_point)));
@@ -368,25 +405,35 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
         place->needed_bytes = bytes;
         place->device = fstat(fd, &st) == 0 ? st.st_dev : 0;
         job->news.total_bytes += bytes;
-        return check_room(job, place, diag);
+        r = check_room(job, place, diag);
+        if (r == 0 && location.is_mount_point && job->record.verb == TRANSFER_MOVE)
+                former_copy_early(&location, place_tag(job, place->number).text);
+        return r;
 }
 
-static int create_volume(DataItem *item, Diag *diag) {
-        const char *volume;
+static int create_volume(DataItem *item, json_t *labels, Diag *diag) {
+        _cleanup_(run_done) Run run = { 0 };
+        const char *volume, *key;
+        json_t *value;
         int r;
 
         if (unit_data_kind(item->name, &volume) != DATA_VOLUME ||
             item->folder.content != FOLDER_MISSING || *item->path)
                 return 0;
-        r = run_words(NULL, diag, "podman", "volume", "create", "--", volume, NULL);
+        words_add(&run.words, "podman", "volume", "create", NULL);
+        json_object_foreach (labels, key, value)
+                need(strlist_addf(&run.words, "--label=%s=%s", key,
+                                  json_string_value(value) ?: ""));
+        words_add(&run.words, "--", volume, NULL);
+        r = run_program(&run, diag);
         data_item_examine(&arguments, item);
         return r;
 }
 
-int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag) {
+static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
         DataItem *item = &place->item;
         int r = tree_map_owners(NULL, json_object_get(entry, "owners"), diag)
-                        ?: create_volume(item, diag);
+                        ?: create_volume(item, json_object_get(entry, "labels"), diag);
 
         if (r < 0)
                 return r;
@@ -401,7 +448,30 @@ int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, D
         FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
                 need(json_object_set_new(job->names, other->item.name,
                                          json_string(other->item.path)));
-        return place_stage(job, place, bytes, diag);
+        return 0;
+}
+
+int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag) {
+        return admit(job, place, entry, diag) ?: place_stage(job, place, bytes, diag);
+}
+
+/* Times and owners do not count, since even a start that fails changes them. */
+int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, Run *run,
+                Diag *diag) {
+        const char *slash = json_is_true(json_object_get(entry, "file")) ? "" : "/";
+        int r = admit(job, place, entry, diag);
+
+        if (r < 0 || place->item.folder.content != FOLDER_FILLED)
+                return r;
+        words_add(&run->words, RSYNC_EXACT_FLAGS, "--dry-run", "--checksum", "--itemize-changes",
+                  "--timeout=0", "--no-times", "--no-owner", "--no-group",
+                  "--filter=-x trusted.fleet.*", "--filter=-x security.selinux",
+                  "--filter=-x system.*", path_of("%s%s", from, slash).text,
+                  path_of("%s%s", place_source(place).text, slash).text, NULL);
+        r = expose(place, diag) ?: run_program(run, diag);
+        place->is_reused = r == 0 && !*run->output;
+        (void)umount2(place_source(place).text, MNT_DETACH);
+        return r == -ECHILD ? 0 : r;
 }
 
 int places_check_vacant(Job *job, Diag *diag) {
@@ -428,9 +498,7 @@ int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag 
         const char *slash = place->is_file ? "" : "/";
         int r;
 
-        words_add(&run->words, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids",
-                  "--delete", "--modify-window=-1", "--exclude=/" TREE_OWN_PREFIX "*",
-                  "--exclude=/lost+found", NULL);
+        words_add(&run->words, RSYNC_EXACT_FLAGS, NULL);
         /* With --sparse, rsync writes in small pieces, which would lengthen the pause. */
         if (pass == PASS_EARLY || place->last.has_changed_holes)
                 words_add(&run->words, "--sparse", NULL);

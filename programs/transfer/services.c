@@ -9,7 +9,7 @@
 
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
-#include "lib/host/files/data.h"
+#include "lib/host/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "programs/transfer/checks.h"
 #include "programs/transfer/job.h"
@@ -155,7 +155,6 @@ pid_t services_thaw_at(const char *id, uint64_t deadline_us) {
 
 /* Holds. fleet-data, which every start of a unit with data waits for, obeys them. */
 
-static const char held_text[] = "waits for its data, which is being moved or restored";
 static const char stale_text[] =
         "its data on this machine is stale, since it has moved to another machine; see: fleetctl data list";
 
@@ -197,7 +196,8 @@ int services_hold(Job *job, Diag *diag) {
         for (size_t i = 0; !job_is_source(job) && i < job->record.n_parts; i++)
                 add_new_copy(job, &job->record.parts[i]);
         job->phase = JOB_IN_DOUBT;
-        return job_save(job, diag) ?: set_holds(job, state_path(STATE_DATA).text, held_text, diag);
+        return job_save(job, diag)
+                       ?: set_holds(job, state_path(STATE_DATA).text, data_why_held, diag);
 }
 
 int services_release(const Job *job, Diag *diag) {
@@ -260,8 +260,12 @@ static int await_down(Job *job, const char *service, Diag *diag) {
 int services_stop(Job *job, Diag *diag) {
         _cleanup_(strlist_done) StrList services = { 0 };
         _cleanup_(run_done) Run restart = { 0 };
-        int r = list_services(job, &services, diag);
+        int r;
 
+        if (job->has_stopped)
+                return 0;
+        job->has_stopped = true;
+        r = list_services(job, &services, diag);
         words_add(&restart.words, "systemctl", "try-restart", "--no-block", "--", NULL);
         FOREACH_IN_ARRAY (const DataRecord, record, job->data.items, job->data.n_items) {
                 QuadletName room;
@@ -279,13 +283,18 @@ int services_stop(Job *job, Diag *diag) {
         if (r < 0 || services.n_items == 0)
                 return r;
 
-        r = job_save(job, diag) ?: set_holds(job, DATA_DIRECTORY, held_text, diag);
+        r = job_save(job, diag) ?: set_holds(job, DATA_DIRECTORY, data_why_held, diag);
         r = r ?: run_program(&restart, diag);
         if (r == -ECHILD && restart.status == SYSTEMCTL_NOT_LOADED)
                 r = 0;
         for (size_t i = 0; r == 0 && i < services.n_items; i++)
                 r = await_down(job, services.items[i], diag);
         return r;
+}
+
+int services_stop_durably(Job *job, Diag *diag) {
+        return services_stop(job, diag)
+                       ?: set_holds(job, state_path(STATE_DATA).text, data_why_held, diag);
 }
 
 void services_revive(const Job *job) {

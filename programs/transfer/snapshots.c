@@ -62,25 +62,34 @@ static int compare_times(const void *a, const void *b) {
         return (x->at_s > y->at_s) - (x->at_s < y->at_s);
 }
 
-static bool has_successor(const TransferRecord *list, size_t i) {
+/* The time until the next snapshot of the same data; UINT64_MAX if there is none. */
+static uint64_t gap_after(const TransferRecord *list, size_t i) {
         for (size_t k = i + 1; k < list->n_snapshots; k++)
                 if (streq(list->snapshots[k].origin, list->snapshots[i].origin) &&
                     streq(list->snapshots[k].unit, list->snapshots[i].unit))
-                        return true;
-        return false;
+                        return list->snapshots[k].at_s - list->snapshots[i].at_s;
+        return UINT64_MAX;
 }
 
-/* The last snapshot of each data stays, so that a restore still sees that there is a choice. */
+/* Leaves out those that another follows most closely, so that the list reaches as far back as before.
+ * The last snapshot of each data stays, so that a restore still sees that there is a choice. */
 static void shorten(Job *job) {
         TransferRecord *list = &job->news;
 
         if (list->n_snapshots > TRANSFER_SNAPSHOTS_MAX)
                 job_note(job, "Only %d of %zu snapshots are listed; restic lists all",
                          TRANSFER_SNAPSHOTS_MAX, list->n_snapshots);
-        for (size_t i = 0; list->n_snapshots > TRANSFER_SNAPSHOTS_MAX;) {
-                if (i < TRANSFER_SNAPSHOTS_MAX / 2 && !has_successor(list, i)) {
-                        i++;
-                        continue;
+        while (list->n_snapshots > TRANSFER_SNAPSHOTS_MAX) {
+                uint64_t least_s = UINT64_MAX;
+                size_t i = 0;
+
+                for (size_t k = 0; k < list->n_snapshots; k++) {
+                        const uint64_t gap_s = gap_after(list, k);
+
+                        if (gap_s < least_s) {
+                                least_s = gap_s;
+                                i = k;
+                        }
                 }
                 data_snapshot_done(&list->snapshots[i]);
                 array_remove(list->snapshots, &list->n_snapshots, i, sizeof(DataSnapshot));

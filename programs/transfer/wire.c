@@ -134,8 +134,9 @@ static int listen_when_free(void) {
         }
 }
 
-/* The chroot keeps a link that the unit makes during the copy from leading anywhere. */
-int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag) {
+/* rsync opens a file by its path, long after it has listed it. By then, the running unit may have
+ * replaced a folder on that path by a link to root's files. In the chroot, that leads nowhere. */
+static void write_config(void) {
         static const char config[] = "reverse lookup = no\n"
                                      "[" WIRE_MODULE "]\n"
                                      "path = " SOURCE_DIRECTORY "\n"
@@ -144,13 +145,23 @@ int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag) {
                                      "munge symlinks = no\n"
                                      "uid = 0\n"
                                      "gid = 0\n";
+
+        need(file_write(CONFIG_PATH, config, strlen(config), 0600));
+}
+
+const char *wire_serve_locally(void) {
+        write_config();
+        return "--rsh=sh -c 'exec rsync --server --daemon --config=" CONFIG_PATH " .'";
+}
+
+int wire_serve(const char *peer_key, pid_t *ret_pid, Diag *diag) {
         _cleanup_(pki_relay_freep) PkiRelay *relay = NULL;
         _cleanup_(fd_closep) int listener = listen_when_free();
         int r;
 
         if (listener < 0)
                 return fail_errno(diag, "listen on", path_of("port %d", TRANSFER_PORT).text);
-        need(file_write(CONFIG_PATH, config, strlen(config), 0600));
+        write_config();
         r = run_words(NULL, diag, "rsync", "--version", NULL) ?: load_relay(&relay, diag);
         if (r < 0)
                 return r;

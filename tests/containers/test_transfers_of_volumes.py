@@ -12,7 +12,7 @@ from transfers import back_up, data, restic
 POD = {
     "pair.pod": "[Pod]\nNetwork=none\nVolume=pair:/data\n",
     # It writes without a break, so a backup that did not freeze it would fail.
-    "member.container": "[Container]\nImage=localhost/ledger:1\nPod=pair.pod\nStopSignal=SIGKILL\nVolume=own:/own\n"
+    "member.container": "[Container]\nImage=localhost/member:1\nPod=pair.pod\nStopSignal=SIGKILL\nVolume=own:/own\n"
                         "Exec=/bin/sh -c 'echo mine >>/own/starts; while :; do echo >/data/busy; /usr/bin/locale >/dev/null; done'\n"
                         "[X-Fleet]\nBackupCommand=/bin/sh -c 'read line </own/starts; echo $$line'\n",
 }
@@ -27,10 +27,18 @@ class Volumes(unittest.TestCase):
         ledger.move()
         ledger.back_up_and_restore()
 
+        for machine in cluster.machines:
+            podman(machine, "tag", "localhost/ledger:1", "localhost/member:1")
+            podman(machine, "volume", "create", "--label=team=red", "own")
         cluster.start(POD)
         home = cluster.placed_on("member.container")
         back_up(cluster, "pair.pod")
         self.assertEqual(restic(home, "dump", back_up(cluster, "member"), "dump").ok(), "mine\n")
-        data(cluster, "move", "member").ok()
         [other] = [machine for machine in cluster.machines if machine is not home]
+        podman(other, "volume", "rm", "own")
+        podman(other, "rmi", "localhost/member:1")
+        self.assertIn("member.container could not start: cannot pull localhost/member:1", data(cluster, "move", "member").err)
+        podman(other, "tag", "localhost/ledger:1", "localhost/member:1")
+        data(cluster, "move", "member").ok()
+        self.assertIn("team:red", podman(other, "volume", "inspect", "--format={{.Labels}}", "own"))
         self.assertIn("mine\nmine\n", podman(other, "volume", "export", "own"))

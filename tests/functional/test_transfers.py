@@ -98,7 +98,7 @@ class Backups(TransferTest):
         self.assertRegex(self.m1.journal(), "restore-data.*lost.service")
 
     def test_an_empty_start_costs_no_snapshot_and_demands_a_choice(self):
-        self.start_db("anew", "Backup=2199-01-01", "BackupKeep=last=1")
+        self.start_db("anew", "Backup=2199-01-01", "BackupKeep=last=1 days=0")
         good = back_up(self.cluster, "anew")
         self.m2.exec("rm", "-r", "/var/lib/private/anew").ok()
         self.assert_fails("/var/lib/anew is missing", "backup", "anew")
@@ -116,7 +116,7 @@ class Backups(TransferTest):
         wait_for(lambda: self.m2.exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
 
     def test_a_folder_that_outlasts_its_data_costs_no_snapshot(self):
-        self.start_db("wiped", "Backup=2199-01-01", "BackupKeep=last=1")
+        self.start_db("wiped", "Backup=2199-01-01", "BackupKeep=last=1 days=0")
         good = back_up(self.cluster, "wiped")
         self.data("restore", "wiped").ok()
         self.rows(self.m2, "wiped").unlink()
@@ -131,15 +131,36 @@ class Backups(TransferTest):
         self.assertNotEqual(first["origin"], anew["origin"])
 
     def test_rsync_cannot_follow_a_link_and_an_unmount_ends_a_restore(self):
-        self.m2.exec("sh", "-ec", """cd /srv; mkdir real shown; echo row >real/rows; echo other >outside; ln -s /srv real/link
+        self.m2.exec("sh", "-ec", """cd /srv; mkdir real shown; echo row >real/rows; echo other >outside; ln -s /srv/outside real/link
             echo 'mount --bind /srv/real /srv/shown' >attach""").ok()
         self.start_on_m2({"script.service": service(service_lines=["ExecStartPre=sh /srv/attach", "ExecStopPost=umount /srv/shown"],
                                                     fleet_lines=["DataPath=/srv/shown"])})
-        wrap(self.m2, "rsync", "cat /run/fleet/transfer/source/0/rows /run/fleet/transfer/source/0/link/outside >/run/read")
+        # rsync follows the link, as it would if it had listed a folder there.
+        wrap(self.m2, "rsync", '[ "$1" = --server ] || set -- "$@" --copy-links')
+        self.assert_fails("symlink has no referent", "backup", "script")
+        wrap(self.m2, "rsync", None)
         back_up(self.cluster, "script")
-        self.assertEqual((self.m2.root / "run/read").read_text(), "row\n")
         self.assert_fails("must stay mounted", "restore", "script")
         await_idle(self.cluster)
+
+    def test_a_unit_on_its_own_disk_sees_nothing_of_a_restore_after_a_wipe(self):
+        self.mount_disk(self.m2, "/srv/above", "4m")
+        self.mount_disk(self.m2, "/srv/above/db", "20m")
+        folder = self.m2.root / "srv/above/db"
+        self.m2.exec("sh", "-ec", "cd /srv/above/db; echo good >rows; chown -R daemon .").ok()
+        self.start_on_m2({"disk.service": service("sh -c 'while find /srv/above/db >>/tmp/seen; do sleep 0.1; done'", service_lines=["User=daemon"],
+                                                  fleet_lines=["DataPath=/srv/above/db", "BackupKeep=daily=1"])})
+        good = back_up(self.cluster, "disk")
+        (folder / "rows").write_text("fresh")
+        back_up(self.cluster, "disk")
+        self.data("restore", "disk", good).ok()
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /srv/above; cat db/rows db.replaced-*/rows").ok(), "good\nfresh")
+        self.assertNotIn(".fleet", (self.m2.root / "tmp/seen").read_text())
+
+        (folder / "large").write_bytes(bytes(5_000_000))
+        self.assertIn("too full", self.data("restore", "disk", good).ok())
+        self.assertRegex((self.m2.root / "tmp/seen").read_text(), r"\.fleet-replaced-.*/large")
+        self.assertEqual(list(folder.parent.glob(".fleet-*")), [])
 
     def test_a_restore_starts_a_unit_that_has_failed_or_lacks_its_data(self):
         self.start_on_m2({"ill.service": service(service_lines=["StateDirectory=ill", "ExecStartPre=test ! -e %S/ill/bad", "ExecStartPre=touch %S/ill/rows"],
@@ -173,6 +194,7 @@ class Backups(TransferTest):
 
         self.cluster.fleetctl("destroy", "timed").ok()
         self.start_db("timed", "Backup=dayly")
+        self.assertIn("Backup= is no calendar", self.m1.exec("sh", "-c", "cd /tmp; fleetctl cat timed >timed.service; fleetctl verify timed.service").err)
         wait_for(lambda: "Backup=dayly names no time" in self.record("timed")["backupFault"], WAIT_S, pause_s=1)
         running = "systemctl", "list-units", "--no-legend", "fleet-transfer*.service", "fleet-next-backup.*"
         wait_for(lambda: not self.m2.exec(*running).ok(), WAIT_S, "nothing stays resident", 1)
@@ -236,8 +258,37 @@ class Moves(TransferTest):
         for unit in "drained", "head", "files":
             self.assert_active_once(f"{unit}.service", self.m3)
         self.assertEqual(describe(self.m3, folder, owners=""), before)
-        self.assertEqual(self.m3.exec("sh", "-c", "cat /srv/disk/file /srv/single /srv/disk/.fleet-*/file").ok(), "m2one filem3")
+        self.assertEqual(self.m3.exec("sh", "-c", "cat /srv/disk/file /srv/single /srv/disk.replaced-*/file").ok(), "m2one filem3")
         self.assertEqual(self.rows(self.m2, "drained").read_text(), "first")
+        self.assertNotRegex(self.cluster.fleetctl("events", "--since=-1h", "--until=now", "drained").ok(), "fail")
+
+    def test_a_unit_that_fails_on_the_target_returns(self):
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/tight", "10m")
+        self.m2.exec("sh", "-ec", "head -c 6M /dev/urandom >/srv/tight/rows; touch /etc/only-here").ok()
+        # One folder has no room for a second copy. The other is written to on the target.
+        command = "sh -c 'touch /srv/tight/pid; rm /srv/tight/pid; echo %H >>%S/picky/log; sleep 0.5; test -e /etc/only-here && exec sleep infinity'"
+        self.start_on_m2({"fussy.service": service(command, service_lines=["StateDirectory=picky"], fleet_lines=["DataPath=/srv/tight"]),
+                          "friend.service": service(fleet_lines=["MachineOf=fussy.service"])})
+        result = self.cluster.fleetctl("drain", "--with-data", "m2", timeout_s=300)
+        self.assertEqual(result.rc, 1, str(result))
+        self.assertIn("fussy.service has failed on machine m3, so it runs on m2 again", result.err)
+        for unit in "fussy", "friend":
+            self.assert_active_once(f"{unit}.service", self.m2)
+        self.assertEqual((self.m2.root / "var/lib/picky/log").read_text().split(), ["m2", "m3", "m2"])
+        self.assertEqual(os.listdir(self.m2.root / "srv/tight"), ["rows"])
+
+    def test_a_unit_that_keeps_restarting_later_returns_by_one_command(self):
+        self.mount_disk(self.m2, "/srv/loop", "10m")
+        self.mount_disk(self.m3, "/srv/loop", "10m")
+        self.m2.exec("sh", "-ec", "head -c 6M /dev/urandom >/srv/loop/rows").ok()
+        text = service("sh -c 'until sleep 1; test -e /run/broken; do :; done; false'", service_lines=["Restart=always"], fleet_lines=["DataPath=/srv/loop"])
+        self.start_on_m2({"loop.service": "[Unit]\nStartLimitIntervalSec=0\n" + text})
+        self.data("move", "loop").ok()
+        (self.m3.root / "run/broken").touch()
+        self.assert_fails("loop.service does not run", "move", "loop", "--to=m3")
+        self.data("move", "loop", f"--to={self.m2.id[:8]}").ok()
+        self.assert_active_once("loop.service", self.m2)
 
     def test_only_the_target_reads_and_a_failure_starts_the_units_again(self):
         needs = "[Unit]\nRequires=held.service\nAfter=held.service\n" + service(fleet_lines=["MachineOf=held.service"])
@@ -307,12 +358,20 @@ class Moves(TransferTest):
         lines = {"big": ["DataPath=/srv/small/big"], "owned": ["DataPath=/srv/owned"], "link": ["DataPath=/srv/user/link"],
                  "pinned": ["DataPath=/srv/pinned", f"MachineID={self.m2.id}"], "picky": ["DataPath=/srv/picky", "MachineMetadata=hostname=m2"], "plain": []}
         units = {f"{name}.service": service(fleet_lines=fleet_lines) for name, fleet_lines in lines.items()}
+        self.m2.exec("cp", "/bin/sleep", "/usr/local/bin/only-here").ok()
+        self.m3.exec("systemd-run", "--unit=squatter", "--socket-property=ListenStream=7123", "true").ok()
+        units["program.service"] = service("only-here infinity", fleet_lines=["DataPath=/srv/program"])
+        units["account.service"] = service(service_lines=["User=only-here"], fleet_lines=["DataPath=/srv/account"])
+        units["port.service"] = service("python3 -m http.server 7123", fleet_lines=["DataPath=/srv/port", "Port=7123"])
         self.start_on_m2(units)
         before = self.assert_each_active_once(units)
 
         self.assert_fails("on machine m3: the disk of /srv/small/big has 3 MB to spare", "move", "big")
         self.assert_fails("MB to spare.*BackupCommand=", "backup", "big")
         self.assert_fails("the user only-here", "move", "owned")
+        self.assert_fails("could not start: the program only-here is missing", "move", "program")
+        self.assert_fails("could not start: the user only-here", "move", "account")
+        self.assert_fails("could not start: port 7123 is in use", "move", "port")
         self.assert_fails("users other than root can change", "move", "link")
         self.assert_fails("MachineID=.*Remove that line", "move", "pinned")
         self.assert_fails("MachineID=.*Remove that line", "restore", "pinned", "--to=m3")

@@ -7,8 +7,12 @@
 
 enum { KEEP_DIGITS_MAX = 4 };
 
-static const char keep_default[] = "last=3 hourly=6 daily=7 weekly=4 monthly=6";
+static const char keep_default[] = "last=3 daily=7 weekly=4 monthly=6";
 static const char keep_periods[] = "last hourly daily weekly monthly yearly";
+
+/* restic keeps the last snapshot of a day or week, which may be of data that was wiped and filled
+ * again. Nothing tells that from ordinary writes, so all recent snapshots stay. */
+static const char keep_all_days_default[] = "7";
 
 static const char *value_of(const UnitFile *file, const char *name) {
         const char *value = unit_file_get_last(file, "X-Fleet", name);
@@ -31,6 +35,7 @@ static bool is_count(const char *text) {
 
 int backup_keep_flags(const UnitFile *file, StrList *flags, Diag *diag) {
         _cleanup_(freep) char *words = strdup(value_of(file, "BackupKeep") ?: keep_default);
+        const char *days = keep_all_days_default;
         char *position;
 
         if (!words)
@@ -41,15 +46,19 @@ int backup_keep_flags(const UnitFile *file, StrList *flags, Diag *diag) {
              word = strtok_r(NULL, " \t", &position)) {
                 const char *period = strsep(&word, "=");
 
+                if (streq(period, "days") && (is_count(word) || streq_optional(word, "0"))) {
+                        days = word;
+                        continue;
+                }
                 if (!*period || !text_has_word(keep_periods, period) || !is_count(word))
                         return diag_set(
                                 diag, -EINVAL,
-                                "BackupKeep= must be 'all', or counts from 1 to 9999 as in 'daily=7 weekly=4', for any of: %s",
+                                "BackupKeep= must be 'all', or counts from 1 to 9999 as in 'daily=7 weekly=4', for any of: days %s",
                                 keep_periods);
                 if (strlist_addf(flags, "--keep-%s=%s", period, word) < 0)
                         return -ENOMEM;
         }
-        return 0;
+        return streq(days, "0") ? 0 : strlist_addf(flags, "--keep-within=%sd", days);
 }
 
 int backup_check(const UnitFile *file, Diag *diag) {

@@ -120,6 +120,8 @@ START_TEST(test_the_options_of_backups_are_checked) {
                 { "DataPath=/srv/db\nBackup=yes", "calendar" },
                 { "DataPath=/srv/db\nBackup=daily\nData=shared", "local data" },
                 { "DataPath=/srv/db\nBackup=daily\nGlobal=true", "local data" },
+                { "BackupKeep=days=0 last=1", NULL },
+                { "BackupKeep=days=7d", "BackupKeep=" },
                 { "BackupKeep=7", "BackupKeep=" },
                 { "BackupKeep=daily=0", "BackupKeep=" },
                 { "BackupKeep=tag=1", "BackupKeep=" },

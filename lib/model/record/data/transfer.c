@@ -78,6 +78,7 @@ static const Field transfer_fields[] = {
         { "by", MEMBER(TransferRecord, by) },
         { "created", MEMBER(TransferRecord, created) },
         { "doneBytes", MEMBER(TransferRecord, done_bytes) },
+        { "down", MEMBER(TransferRecord, is_down) },
         { "id", MEMBER(TransferRecord, id) },
         { "key", MEMBER(TransferRecord, key) },
         { "lacksMachine", MEMBER(TransferRecord, lacks_machine) },
@@ -91,6 +92,7 @@ static const Field transfer_fields[] = {
         { "source", MEMBER(TransferRecord, source) },
         { "sourceKey", MEMBER(TransferRecord, source_key) },
         { "stage", MEMBER_WORD(TransferRecord, stage) },
+        { "starts", MEMBER(TransferRecord, starts) },
         { "totalBytes", MEMBER(TransferRecord, total_bytes) },
         { "verb", MEMBER_WORD(TransferRecord, verb), FIELD_ALWAYS },
         { "why", MEMBER(TransferRecord, why) },
@@ -153,6 +155,11 @@ const TransferPart *transfer_find_part(const TransferRecord *record, const char 
                 if (streq_optional(part->unit, unit))
                         return part;
         return NULL;
+}
+
+bool transfer_is_return(const TransferRecord *record, const DataRecord *data) {
+        return record->source && data && data->n_left > 0 &&
+               streq(data->left[data->n_left - 1].machine, record->machine);
 }
 
 bool transfer_conflicts(const TransferRecord *a, const TransferRecord *b) {

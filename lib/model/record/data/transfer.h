@@ -77,6 +77,8 @@ typedef struct TransferRecord {
         const char *key, *source_key; /* digests of the two machines' public keys */
         TransferPart *parts;          /* owned array; not empty */
         size_t n_parts;
+        StrList starts; /* of a move: the units that run, and so must be able to run on the target */
+        bool is_down;   /* of a move: a part has failed, so stopping it at once costs nothing */
         const char *by;
         bool is_scheduled; /* Backup= has asked for it, not a person */
         uint64_t at_s;     /* time of the last write */
@@ -134,6 +136,9 @@ bool transfer_may_reach(const TransferRecord *record, TransferStage stage);
 
 /* Must one of the two have ended before the other begins? */
 bool transfer_conflicts(const TransferRecord *a, const TransferRecord *b);
+
+/* Does it bring this data, which may be NULL, to the machine that it has left last? */
+bool transfer_is_return(const TransferRecord *record, const DataRecord *data);
 
 /* The part of this unit, or NULL. Borrowed. */
 const TransferPart *transfer_find_part(const TransferRecord *record, const char *unit);
