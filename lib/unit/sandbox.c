@@ -81,6 +81,11 @@ const char *sandbox_own_network(const UnitFile *file) {
         return unit_file_is_true(file, "Service", "PrivateNetwork") ? "PrivateNetwork" : NULL;
 }
 
+bool sandbox_runs_as_root(const UnitFile *file) {
+        return STREQ_ANY(unit_file_get_last(file, "Service", "User") ?: "root", "root", "0") &&
+               !unit_file_is_true(file, "Service", "DynamicUser");
+}
+
 bool sandbox_denies_network(const UnitFile *file) {
         _cleanup_(strlist_done) StrList denied = { 0 }, allowed = { 0 };
 

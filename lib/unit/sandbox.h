@@ -19,6 +19,9 @@ const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool 
 /* The name of the setting that gives the service a network of its own, or NULL. */
 const char *sandbox_own_network(const UnitFile *file);
 
+/* Does the service keep the user of the system's service manager? */
+bool sandbox_runs_as_root(const UnitFile *file);
+
 /* Does IPAddressDeny= block all traffic, except perhaps that of localhost? */
 bool sandbox_denies_network(const UnitFile *file);
 

@@ -15,17 +15,30 @@
 
 enum { DEPTH_MAX = 64, NANOSECONDS_PER_S = 1000000000 };
 
-/* What a walk looks for: any file, or only one that has changed near a time. */
+/* What a walk looks for: a file from outside the periods, or anything that has changed near a time. */
 typedef struct Search {
-        unsigned span_s; /* 0 = any file */
+        const Period *periods;
+        size_t n_periods;
+        unsigned span_s; /* 0 = the periods count */
         int64_t now_s;
 } Search;
 
-static bool matches(const Search *search, const struct stat *st) {
+static bool is_outside(const Search *search, struct statx_timestamp time) {
+        const uint64_t time_us = (uint64_t)time.tv_sec * US_PER_S + time.tv_nsec / 1000;
+
+        for (size_t i = 0; i < search->n_periods; i++)
+                if (time_us >= search->periods[i].from_us && time_us <= search->periods[i].until_us)
+                        return false;
+        return true;
+}
+
+static bool matches(const Search *search, const struct statx *st) {
         if (search->span_s == 0)
-                return !S_ISDIR(st->st_mode);
+                return !S_ISDIR(st->stx_mode) &&
+                       (is_outside(search, st->stx_ctime) ||
+                        ((st->stx_mask & STATX_BTIME) && is_outside(search, st->stx_btime)));
         /* Files from the future, after the clock was set back, must not count for ever. */
-        return llabs(search->now_s - st->st_ctime) <= search->span_s;
+        return llabs(search->now_s - st->stx_ctime.tv_sec) <= search->span_s;
 }
 
 static DIR *open_folder(int parent, const char *name, int flags) {
@@ -48,17 +61,18 @@ static int find(const char *path, const Search *search) {
         while (depth > 0) {
                 DIR *stream = streams[depth - 1];
                 const struct dirent *item = is_found ? NULL : readdir(stream);
-                struct stat st;
+                struct statx st;
 
                 if (!item) {
                         (void)closedir(streams[--depth]);
                         continue;
                 }
                 if (STREQ_ANY(item->d_name, ".", "..") ||
-                    fstatat(dirfd(stream), item->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+                    statx(dirfd(stream), item->d_name, AT_SYMLINK_NOFOLLOW,
+                          STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
                         continue;
                 is_found = matches(search, &st);
-                if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX) {
+                if (S_ISDIR(st.stx_mode) && depth < DEPTH_MAX) {
                         streams[depth] = open_folder(dirfd(stream), item->d_name, O_NOFOLLOW);
                         depth += streams[depth] != NULL;
                 }
@@ -129,7 +143,28 @@ static FolderIdentity identity_of(const char *path, const struct statx *st) {
         return identity;
 }
 
-Folder folder_examine(const char *path) {
+static void cut_last_name(char *path) {
+        *(strrchr(path, '/') ?: path) = '\0';
+}
+
+Mount folder_find_mount(const char *path) {
+        char nearest[PATH_MAX];
+        Mount mount = { "" };
+        struct statx st;
+
+        (void)path_format(nearest, "%s", path);
+        while (*nearest && !realpath(nearest, mount.point))
+                cut_last_name(nearest);
+        for (; *nearest && strlen(mount.point) > 1; cut_last_name(mount.point))
+                if (statx(AT_FDCWD, mount.point, 0, STATX_MNT_ID, &st) == 0 &&
+                    (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)) {
+                        mount.id = st.stx_mnt_id;
+                        return mount;
+                }
+        return (Mount){ "" };
+}
+
+static Folder examine(const char *path) {
         Folder folder = locate(path);
         struct statx st;
 
@@ -140,11 +175,34 @@ Folder folder_examine(const char *path) {
         return folder;
 }
 
-bool folder_has_changed(const char *path, unsigned span_s) {
-        const Search search = { span_s, (int64_t)(env_wall_us(env_system()) / US_PER_S) };
-        struct stat st;
+/* A unit may mount or unmount its disk meanwhile; the result must not mix the two folders. */
+Folder folder_examine(const char *path) {
+        for (;;) {
+                const Mount mount = folder_find_mount(path);
+                Folder folder = examine(path);
 
-        return stat(path, &st) == 0 && (matches(&search, &st) || find(path, &search) > 0);
+                folder.mount_id = mount.id;
+                folder.n_mount_bytes = strlen(mount.point);
+                if (folder_find_mount(path).id == mount.id)
+                        return folder;
+        }
+}
+
+static bool has_match(const char *path, const Search *search) {
+        struct statx st;
+
+        return statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &st) == 0 &&
+               (matches(search, &st) || find(path, search) > 0);
+}
+
+bool folder_has_changed(const char *path, unsigned span_s) {
+        const int64_t now_s = (int64_t)(env_wall_us(env_system()) / US_PER_S);
+
+        return has_match(path, &(Search){ .span_s = span_s, .now_s = now_s });
+}
+
+bool folder_has_file_outside(const char *path, const Period *periods, size_t n_periods) {
+        return has_match(path, &(Search){ periods, n_periods });
 }
 
 static bool writes_below(const char *pid, const char *folder) {

@@ -4,7 +4,9 @@
 /* Looks at a folder, or a single file, with a unit's data. It reads only names and inodes, and writes
  * nothing, so the folder's owner gains nothing by putting links there. */
 
+#include <limits.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* What is at a path. */
@@ -26,9 +28,28 @@ typedef struct FolderIdentity {
 typedef struct Folder {
         FolderContent content;
         FolderIdentity identity;
-        bool is_in_memory; /* it is on a tmpfs, or would be if it were created */
-        uint64_t tmpfs_id; /* of that tmpfs, and new whenever it is mounted; 0 = not known */
+        bool is_in_memory;    /* it is on a tmpfs, or would be if it were created */
+        uint64_t tmpfs_id;    /* of that tmpfs, and new whenever it is mounted; 0 = not known */
+        uint64_t mount_id;    /* Mount.id; it is not noted */
+        size_t n_mount_bytes; /* the length of Mount.point, which tells the mounts above it apart */
 } Folder;
+
+/* A mounted file system. */
+typedef struct Mount {
+        char point[PATH_MAX]; /* empty for the root */
+        uint64_t id;          /* the kernel's */
+} Mount;
+
+/* Times since the epoch; both ends are included. */
+typedef struct Period {
+        uint64_t from_us, until_us;
+} Period;
+
+/* The mount that has the path, or its nearest parent that exists. */
+Mount folder_find_mount(const char *path);
+
+/* Was any file in the folder created, or last changed, in none of these periods? */
+bool folder_has_file_outside(const char *path, const Period *periods, size_t n_periods);
 
 /* Look at the path, following links to the folder but none in it. What cannot be read is missing. */
 Folder folder_examine(const char *path);

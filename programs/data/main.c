@@ -4,6 +4,7 @@
  * own (lib/host/systemd/data.c), and it meets fleetd only in the files of lib/host/files/data.h.
  *
  *   check     before a start: wait until no data is missing
+ *   prepared  after ExecStartPre=: check what that has mounted (mounts.h)
  *   started   note the folders as the unit creates and fills them, for the first minutes
  *   stopped   note them once more, and forget those that have never had data
  *
@@ -21,7 +22,8 @@
 #include "lib/base/text.h"
 #include "lib/host/files/data.h"
 #include "lib/host/host.h"
-#include "programs/data/unit.h"
+#include "programs/data/manager.h"
+#include "programs/data/mounts.h"
 
 enum {
         CHECK_PAUSE_MIN_MS = 500,
@@ -29,7 +31,13 @@ enum {
         NOTE_PAUSE_MIN_MS = 250,
         NOTE_PAUSE_MAX_MS = 64000, /* the last pause; each is twice the one before */
         COPY_QUIET_S = 10,         /* a copy counts as complete after this time without a change */
+        ATTEMPT_PAUSE_MS = 50,
+        ATTEMPT_MAX_MS = 120000,  /* for a running unit to mount its disk */
+        ATTEMPT_AGAIN_MS = 60000, /* until ExecStartPre= gets another try */
+        STOP_WAIT_MS = 5000,      /* for systemd to act on a queued restart */
 };
+
+typedef enum Command { COMMAND_CHECK, COMMAND_PREPARED, COMMAND_STARTED, COMMAND_STOPPED } Command;
 
 typedef struct Run {
         DataArguments arguments;
@@ -38,9 +46,11 @@ typedef struct Run {
         Notes notes;
         bool has_notes; /* their file could be read */
         char notes_path[PATH_MAX];
-        bool is_check;
-        bool has_waited;
+        Command command;
+        uint64_t waited_ms;
         bool was_held;
+        bool is_refused;   /* this start, or for a check the last one, has not mounted the data */
+        bool awaits_mount; /* the unit runs, and has yet to do so */
 } Run;
 
 /* Returns 1 if another round is needed, 0 if not, or a negative errno. */
@@ -96,8 +106,8 @@ static int run_round(Run *run, Round round) {
         if (r < 0 || run->expected.id == 0)
                 return r;
         /* Before the notes are read, since the holder writes them. */
-        if (run->is_check && (is_held_in(run, arguments->data_directory) ||
-                              is_held_in(run, arguments->notes_directory)))
+        if (run->command == COMMAND_CHECK && (is_held_in(run, arguments->data_directory) ||
+                                              is_held_in(run, arguments->notes_directory)))
                 return 1;
         r = data_unit_read(arguments, &run->unit);
         if (r < 0)
@@ -156,6 +166,34 @@ static void note_item(Run *run, const DataItem *item) {
         }
 }
 
+static void examine(Run *run, DataItem *item) {
+        const Note *note = notes_get(&run->notes, item->name);
+
+        data_item_examine(&run->arguments, item);
+        if (note && !notes_recognize(&run->notes, item->name, &item->folder))
+                attempt_discount(note, item);
+}
+
+static void fail_attempts(Run *run) {
+        for (size_t i = 0; i < run->notes.n_items; i++)
+                attempt_fail(&run->notes.items[i]);
+}
+
+static const char *fault_of(const DataItem *item) {
+        return item->folder.content == FOLDER_MISSING ? "missing" : "empty";
+}
+
+/* After `destroy`, a unit may start without its data. Returns whether it does. */
+static bool starts_without(Run *run, const DataItem *item) {
+        if (run->expected.use != DATA_OPTIONAL)
+                return false;
+        tell(run, data_file_empty,
+             "it was started without the data that it had before it was destroyed: %.500s was %s",
+             item->name, fault_of(item));
+        notes_remove(&run->notes, item->name);
+        return true;
+}
+
 /* check */
 
 /* Has a unit that shares the folder started on it? Then what changes there is no copy in progress. */
@@ -177,7 +215,7 @@ static bool is_accepted_by_another(const Run *run, const DataItem *item) {
 static bool awaits_copy(const Run *run, const DataItem *item) {
         int writer;
 
-        if (!run->has_waited || item->folder.content != FOLDER_FILLED ||
+        if (run->waited_ms == 0 || item->folder.content != FOLDER_FILLED ||
             !notes_find(&run->notes, item->name) ||
             notes_recognize(&run->notes, item->name, &item->folder) ||
             is_accepted_by_another(run, item))
@@ -196,23 +234,45 @@ static bool awaits_copy(const Run *run, const DataItem *item) {
         return true;
 }
 
+/* Does the start proceed without this item, for the unit to mount it? Only ExecStartPre= is tried again
+ * unasked, since that serves no clients. */
+static bool is_left_to_unit(Run *run, const DataItem *item) {
+        if (!notes_miss(&run->notes, item->name, &item->folder) ||
+            !notes_lack_own_mount(&run->notes, item->name, &item->folder))
+                return false;
+        if (notes_get(&run->notes, item->name)->mounter == MOUNTER_START)
+                return !run->is_refused;
+        return run->unit.has_second_check &&
+               (!run->is_refused || run->waited_ms >= ATTEMPT_AGAIN_MS);
+}
+
 /* Returns whether the start has to wait for this item, after saying why. */
 static bool awaits_item(Run *run, const DataItem *item) {
-        const char *fault = item->folder.content == FOLDER_MISSING ? "missing" : "empty";
+        if (is_left_to_unit(run, item))
+                return false;
+        if (!notes_miss(&run->notes, item->name, &item->folder) && !lacks_disk(run, item))
+                return awaits_copy(run, item);
+        if (starts_without(run, item))
+                return false;
+        tell(run, data_file_missing,
+             "waits for its data: %.500s is %s%s; mount its disk; or stop the unit, restore the data, and start it; or begin empty with: fleetctl data forget %s",
+             item->name, fault_of(item),
+             run->is_refused ? " even after the unit's own commands" : "", run->unit.name.text);
+        return true;
+}
 
-        if (notes_miss(&run->notes, item->name, &item->folder) || lacks_disk(run, item)) {
-                if (run->expected.use != DATA_OPTIONAL) {
-                        tell(run, data_file_missing,
-                             "waits for its data: %.500s is %s; mount or restore it, or begin empty with: fleetctl data forget %s",
-                             item->name, fault, run->unit.name.text);
-                        return true;
-                }
-                tell(run, data_file_empty,
-                     "it was started without the data that it had before it was destroyed: %.500s was %s",
-                     item->name, fault);
-                notes_remove(&run->notes, item->name);
+static void admit_item(Run *run, const DataItem *item) {
+        Note *note = notes_get(&run->notes, item->name);
+
+        if (is_left_to_unit(run, item)) {
+                attempt_begin(note);
+                return;
         }
-        return awaits_copy(run, item);
+        /* The disk has been moved to /etc/fstab: it is there before the unit's first start. */
+        if (note && note->mounter != MOUNTER_OTHER && !mounts_are_recorded(&run->arguments) &&
+            manager_mounts(item->path))
+                note->mounter = MOUNTER_OTHER;
+        note_item(run, item);
 }
 
 static int check_round(Run *run) {
@@ -223,13 +283,15 @@ static int check_round(Run *run) {
                 for (size_t i = 0; i < unit->n_items; i++)
                         notes_add(&run->notes, unit->items[i].name, &(Folder){ FOLDER_FILLED });
 
+        fail_attempts(run); /* those that a power cut has ended */
         for (size_t i = 0; i < unit->n_items; i++) {
-                data_item_examine(&run->arguments, &unit->items[i]);
+                examine(run, &unit->items[i]);
                 if (awaits_item(run, &unit->items[i]))
                         return 1;
         }
         for (size_t i = 0; i < unit->n_items; i++)
-                note_item(run, &unit->items[i]);
+                admit_item(run, &unit->items[i]);
+        mounts_record(&run->arguments, unit);
         return 0;
 }
 
@@ -243,10 +305,12 @@ static void on_terminate(int number) {
 static void check(Run *run) {
         const DataArguments *arguments = &run->arguments;
         int r, pause_ms = CHECK_PAUSE_MIN_MS;
+        char path[PATH_MAX];
 
         (void)data_file_path(arguments->data_directory, arguments->service, data_file_missing,
                              missing_path);
-        run->is_check = true;
+        run->is_refused = unlink(data_file_path(arguments->data_directory, arguments->service,
+                                                data_file_refused, path)) == 0;
         (void)signal(SIGTERM, on_terminate);
         (void)data_file_set(arguments->data_directory, arguments->service, data_file_empty, NULL);
         while ((r = run_round(run, check_round)) != 0) {
@@ -254,7 +318,7 @@ static void check(Run *run) {
                         tell(run, data_file_missing,
                              "waits for the check of its data, which cannot read the unit's files: %s; see on its machine: journalctl -u fleet",
                              strerror(-r));
-                run->has_waited = true;
+                run->waited_ms += (uint64_t)pause_ms;
                 (void)poll(NULL, 0, pause_ms);
                 if (pause_ms < CHECK_PAUSE_MAX_MS && !run->was_held)
                         pause_ms += CHECK_PAUSE_MIN_MS;
@@ -262,7 +326,7 @@ static void check(Run *run) {
         (void)unlink(missing_path);
 }
 
-/* started, stopped */
+/* prepared, started, stopped */
 
 static bool has_had_data(const Run *run, const DataItem *item) {
         const Folder *noted = notes_find(&run->notes, item->name);
@@ -270,26 +334,100 @@ static bool has_had_data(const Run *run, const DataItem *item) {
         return noted && noted->content == FOLDER_FILLED;
 }
 
+static bool is_attempted(Run *run, const DataItem *item) {
+        const Note *note = notes_get(&run->notes, item->name);
+
+        return note && note->attempt_us != 0;
+}
+
+/* The data is not there. Is it too late for the unit to mount it? */
+static bool has_had_its_turn(Run *run, const Note *note, const DataItem *item) {
+        if (run->command == COMMAND_STOPPED)
+                return false;
+        if (note->mounter != MOUNTER_START)
+                return run->command == COMMAND_PREPARED;
+        if (!notes_lack_own_mount(&run->notes, item->name, &item->folder) ||
+            attempt_has_written(note, item))
+                return true;
+        return run->waited_ms > 0 && run->waited_ms % ATTEMPT_MAX_MS == 0 &&
+               !manager_is_activating(run->arguments.service);
+}
+
+/* Returns whether the item may be noted as it is now. */
+static bool check_mounted(Run *run, const DataItem *item) {
+        Note *note = notes_get(&run->notes, item->name);
+
+        if (!note)
+                return true;
+        if (note->attempt_us == 0) {
+                if (run->command == COMMAND_STOPPED || !mounts_have_changed(&run->arguments, item))
+                        return true;
+                /* The check has noted the bare mount point. */
+                if (note->folder.content == FOLDER_EMPTY &&
+                    note->folder.n_mount_bytes < item->folder.n_mount_bytes) {
+                        notes_remove(&run->notes, item->name);
+                        return true;
+                }
+        }
+        if (!notes_miss(&run->notes, item->name, &item->folder)) {
+                note->attempt_us = 0;
+                return true;
+        }
+        if (!has_had_its_turn(run, note, item))
+                run->awaits_mount |= note->mounter == MOUNTER_START;
+        else if (starts_without(run, item))
+                return true;
+        else
+                run->is_refused = true;
+        return false;
+}
+
+static void note_mounter(Run *run, const DataItem *item) {
+        const bool is_prepared = run->command == COMMAND_PREPARED;
+        Note *note = notes_get(&run->notes, item->name);
+
+        /* A user's service manager cannot mount anything. */
+        if (!note || *item->name != '/' || item->folder.n_mount_bytes == 0 || getuid() != 0 ||
+            !notes_recognize(&run->notes, item->name, &item->folder))
+                return;
+        if (!mounts_are_recorded(&run->arguments)) {
+                if (!run->has_notes)
+                        note->mounter = manager_find_mounter(run->arguments.service, &run->unit,
+                                                             item->path);
+        } else if (mounts_have_changed(&run->arguments, item)) {
+                if (is_prepared || note->mounter == MOUNTER_OTHER)
+                        note->mounter = is_prepared ? MOUNTER_START_PRE : MOUNTER_START;
+        } else if (is_prepared && note->mounter == MOUNTER_OTHER && !manager_mounts(item->path))
+                note->mounter = MOUNTER_UNKNOWN; /* a script may have found the disk mounted */
+}
+
 static int started_round(Run *run) {
         bool is_open = false;
 
+        run->awaits_mount = false;
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 DataItem *item = &run->unit.items[i];
 
-                if (has_had_data(run, item))
+                if (run->command == COMMAND_PREPARED
+                            ? *item->name != '/'
+                            : has_had_data(run, item) && !is_attempted(run, item))
                         continue;
-                data_item_examine(&run->arguments, item);
+                examine(run, item);
+                if (!check_mounted(run, item))
+                        continue;
                 /* This also runs after a start that was cancelled while it waited. */
                 if (item->folder.content != FOLDER_MISSING || !lacks_disk(run, item))
                         note_item(run, item);
+                note_mounter(run, item);
                 is_open |= item->folder.content == FOLDER_MISSING ||
                            item->folder.content == FOLDER_EMPTY;
         }
-        return is_open;
+        return !run->is_refused && (is_open || run->awaits_mount);
 }
 
 static int stopped_round(Run *run) {
         (void)started_round(run);
+        fail_attempts(run);
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 const DataItem *item = &run->unit.items[i];
 
@@ -302,34 +440,70 @@ static int stopped_round(Run *run) {
         return 0;
 }
 
-static int started(Run *run) {
-        int r = 1;
+/* Only looks for an attempt, which has to be followed from its first moment. */
+static int first_round(Run *run) {
+        for (size_t i = 0; i < run->unit.n_items; i++)
+                run->awaits_mount |= is_attempted(run, &run->unit.items[i]);
+        return run->has_notes ? 1 : started_round(run);
+}
 
-        for (int pause_ms = NOTE_PAUSE_MIN_MS; r > 0 && pause_ms <= NOTE_PAUSE_MAX_MS;
-             pause_ms *= 2) {
-                (void)poll(NULL, 0, pause_ms);
+static int started(Run *run) {
+        int r = run_round(run, first_round), pause_ms = NOTE_PAUSE_MIN_MS;
+
+        while (r > 0 && pause_ms <= NOTE_PAUSE_MAX_MS) {
+                (void)poll(NULL, 0, run->awaits_mount ? ATTEMPT_PAUSE_MS : pause_ms);
+                if (run->awaits_mount)
+                        run->waited_ms += ATTEMPT_PAUSE_MS;
+                else
+                        pause_ms *= 2;
                 r = run_round(run, started_round);
         }
         return r;
 }
 
+/* Sends the unit back to the check. Its ExecStart= would follow as soon as "prepared" ends. */
+static void refuse(const DataArguments *arguments) {
+        (void)fprintf(stderr, "%s has not mounted its data; stopping it\n", arguments->service);
+        (void)data_file_set(arguments->data_directory, arguments->service, data_file_refused, "");
+        if (!manager_restart(arguments->service))
+                (void)data_file_set(arguments->data_directory, arguments->service,
+                                    data_file_refused, NULL);
+        (void)poll(NULL, 0, STOP_WAIT_MS);
+}
+
+static int run_command(Run *run, const char *word) {
+        int r;
+
+        if (streq(word, "check")) {
+                run->command = COMMAND_CHECK;
+                check(run);
+                return 0;
+        }
+        if (streq(word, "stopped")) {
+                run->command = COMMAND_STOPPED;
+                return run_round(run, stopped_round);
+        }
+        run->command = streq(word, "started") ? COMMAND_STARTED : COMMAND_PREPARED;
+        r = run->command == COMMAND_STARTED ? started(run) : run_round(run, started_round);
+        if (run->is_refused)
+                refuse(&run->arguments);
+        return r;
+}
+
 int main(int argc, char **argv) {
         static Run run; /* too large for the stack */
-        int r = 0;
+        int r;
 
-        if (argc != 8 || !STREQ_ANY(argv[1], "check", "started", "stopped") ||
+        if (argc != 8 || !STREQ_ANY(argv[1], "check", "prepared", "started", "stopped") ||
             unit_name_check(argv[2], NULL) < 0) {
                 (void)fputs(
-                        "Usage, by systemd: fleet-data check|started|stopped SERVICE UNITS-DIR QUADLET-DIR DATA-DIR NOTES-DIR STATE-ROOT\n",
+                        "Usage, by systemd: fleet-data check|prepared|started|stopped SERVICE UNITS-DIR QUADLET-DIR DATA-DIR NOTES-DIR STATE-ROOT\n",
                         stderr);
                 return 2;
         }
 
         run.arguments = (DataArguments){ argv[2], argv[3], argv[4], argv[5], argv[6], argv[7] };
-        if (streq(argv[1], "check"))
-                check(&run);
-        else
-                r = streq(argv[1], "started") ? started(&run) : run_round(&run, stopped_round);
+        r = run_command(&run, argv[1]);
         /* The unit was unloaded while it waited: its data has moved, and this start must not happen. */
         if (run.was_held && run.expected.id == 0)
                 return 1;

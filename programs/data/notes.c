@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A line is "TMPFS INODE BIRTH filled|empty disk|memory NAME". The last one is "end", since a file that
- * was cut off must not pass for one with fewer folders. */
+/* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL TMPFS INODE BIRTH filled|empty
+ * disk|memory NAME". The last one is "end", since a file that was cut off must not pass for one with
+ * fewer folders. */
 
 #include "programs/data/notes.h"
 
@@ -12,21 +13,32 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 96) };
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 192) };
 
 static const char last_line[] = "end\n";
 
 static int parse_line(const char *line, Notes *notes) {
         char content[8], place[8];
-        Folder folder = { 0 };
-        int name_at = 0;
+        Note note = { 0 };
+        Folder *folder = &note.folder;
+        unsigned mounter;
+        int folder_at = 0, name_at = 0;
 
-        if (sscanf(line, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %7s %7s %n", &folder.tmpfs_id,
-                   &folder.identity.inode, &folder.identity.born_ns, content, place, &name_at) != 5)
+        if (sscanf(line, "%u %zu %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &mounter,
+                   &folder->n_mount_bytes, &note.attempt_us, &note.failed.from_us,
+                   &note.failed.until_us, &folder_at) != 5 ||
+            mounter > MOUNTER_START || notes->n_items == NOTES_MAX)
                 return -EBADMSG;
-        folder.content = streq(content, "empty") ? FOLDER_EMPTY : FOLDER_FILLED;
-        folder.is_in_memory = streq(place, "memory");
-        notes_add(notes, line + name_at, &folder);
+        line += folder_at;
+        if (sscanf(line, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %7s %7s %n", &folder->tmpfs_id,
+                   &folder->identity.inode, &folder->identity.born_ns, content, place,
+                   &name_at) != 5)
+                return -EBADMSG;
+        folder->content = streq(content, "empty") ? FOLDER_EMPTY : FOLDER_FILLED;
+        folder->is_in_memory = streq(place, "memory");
+        note.mounter = (Mounter)mounter;
+        (void)snprintf(note.name, sizeof(note.name), "%s", line + name_at);
+        notes->items[notes->n_items++] = note;
         return 0;
 }
 
@@ -47,8 +59,14 @@ int notes_write(const char *path, const Notes *notes) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < notes->n_items; i++) {
-                const Folder *folder = &notes->items[i].folder;
+                const Note *note = &notes->items[i];
+                const Folder *folder = &note->folder;
 
+                r = buf_printf(&text, "%u %zu %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
+                               (unsigned)note->mounter, folder->n_mount_bytes, note->attempt_us,
+                               note->failed.from_us, note->failed.until_us);
+                if (r < 0)
+                        return r;
                 r = buf_printf(&text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s %s\n",
                                folder->tmpfs_id, folder->identity.inode, folder->identity.born_ns,
                                folder->content == FOLDER_EMPTY ? "empty" : "filled",
@@ -73,6 +91,25 @@ const Folder *notes_find(const Notes *notes, const char *name) {
         const size_t i = index_of(notes, name);
 
         return i < notes->n_items ? &notes->items[i].folder : NULL;
+}
+
+Note *notes_get(Notes *notes, const char *name) {
+        const size_t i = index_of(notes, name);
+
+        return i < notes->n_items ? &notes->items[i] : NULL;
+}
+
+bool notes_unit_mounts(const Notes *notes, const char *name) {
+        const size_t i = index_of(notes, name);
+
+        return i < notes->n_items && notes->items[i].mounter >= MOUNTER_START_PRE;
+}
+
+bool notes_lack_own_mount(const Notes *notes, const char *name, const Folder *now) {
+        const size_t i = index_of(notes, name);
+
+        return i < notes->n_items && notes->items[i].mounter != MOUNTER_OTHER &&
+               notes->items[i].folder.n_mount_bytes != now->n_mount_bytes;
 }
 
 bool notes_recognize(const Notes *notes, const char *name, const Folder *now) {
@@ -105,7 +142,9 @@ void notes_add(Notes *notes, const char *name, const Folder *now) {
                 i--;
         }
         if (i == notes->n_items)
-                notes->n_items++;
+                notes->items[notes->n_items++] = (Note){ 0 };
+        if (notes->items[i].folder.n_mount_bytes != now->n_mount_bytes)
+                notes->items[i].mounter = MOUNTER_OTHER;
         (void)snprintf(notes->items[i].name, sizeof(notes->items[i].name), "%s", name);
         notes->items[i].folder = *now;
 }

@@ -15,12 +15,24 @@ enum {
         NOTE_NAME_BYTES = 2 * DATA_NAME_MAX_BYTES,
 };
 
+/* Who mounts the file system that a folder is on. */
+typedef enum Mounter {
+        MOUNTER_OTHER, /* not the unit */
+        MOUNTER_UNKNOWN, /* it was there before the start, but not by systemd; ExecStartPre= may do it */
+        MOUNTER_START_PRE, /* the unit's ExecStartPre= commands */
+        MOUNTER_START,     /* the unit does, or may, at any point of its start */
+} Mounter;
+
 /* A folder that the unit has run with. */
 typedef struct Note {
         char name[NOTE_NAME_BYTES];
         /* FOLDER_FILLED if it was ever seen so. Otherwise FOLDER_EMPTY: the unit may have filled it
          * since, unnoticed. */
         Folder folder;
+        Mounter mounter;
+        /* Starts without that mount (mounts.h): */
+        uint64_t attempt_us; /* when the present one has begun, or 0 */
+        Period failed;       /* from the first that has failed to the last; zeroed if none has */
 } Note;
 
 /* The content of one file. */
@@ -39,6 +51,15 @@ int notes_write(const char *path, const Notes *notes);
 
 /* The folder of this name as it was noted, or NULL. Borrowed. */
 const Folder *notes_find(const Notes *notes, const char *name);
+
+/* The note of this name, or NULL. Borrowed until a note is added or removed. */
+Note *notes_get(Notes *notes, const char *name);
+
+/* Does the unit mount the disk with this folder itself, as far as is known? */
+bool notes_unit_mounts(const Notes *notes, const char *name);
+
+/* Does it, or may it, and is that disk not mounted now? */
+bool notes_lack_own_mount(const Notes *notes, const char *name, const Folder *now);
 
 /* Is the folder the one that was noted under this name? */
 bool notes_recognize(const Notes *notes, const char *name, const Folder *now);

@@ -2,10 +2,12 @@
 
 #include "programs/data/unit.h"
 
+#include <pwd.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
+#include "lib/host/files/data.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
@@ -60,6 +62,14 @@ static int add_volume_file(const DataArguments *arguments, DataUnit *unit, const
         return r;
 }
 
+/* %h is the home of the service manager's user, whatever User= says. This program runs as that user. */
+static void add_in_home(DataUnit *unit, const char *rest) {
+        const struct passwd *user = getpwuid(getuid());
+
+        if (user)
+                add_item(unit, "%s/%s", user->pw_dir, rest);
+}
+
 int data_unit_add(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
                   const char *name) {
         const char *rest;
@@ -71,6 +81,8 @@ int data_unit_add(const DataArguments *arguments, DataUnit *unit, const UnitFile
                 return add_volume_file(arguments, unit, rest);
         if (kind == DATA_STATE)
                 add_item(unit, "%s/%s", arguments->state_root, rest);
+        else if (begins_with(name, "%h/"))
+                add_in_home(unit, name + strlen("%h/"));
         else if (kind == DATA_VOLUME || *name == '/')
                 add_item(unit, "%s", name);
         return 0;
@@ -83,57 +95,6 @@ static const char *origin_of(const char *service, const char *text, QuadletName 
                 if (generated_is_of(text, name))
                         return name;
         return service;
-}
-
-/* Does the command call mount(8) with the folder, or with one above it? Overwrites the command. */
-static bool mounts_folder(char *command, const char *state_root, const char *folder) {
-        bool is_mount = false;
-        char *word;
-
-        while ((word = strsep(&command, " \t\n\"';"))) {
-                const bool is_state = begins_with(word, "%S/");
-                char target[PATH_MAX];
-
-                if (*word && word[strlen(word) - 1] == '/')
-                        word[strlen(word) - 1] = '\0';
-                (void)path_format(target, "%s%s", is_state ? state_root : "",
-                                  is_state ? word + strlen("%S") : word);
-                if (is_mount && *target && begins_with(folder, target) &&
-                    strchr("/", folder[strlen(target)]))
-                        return true;
-                is_mount |= streq(word, "mount") || streq_optional(strrchr(word, '/'), "/mount");
-        }
-        return false;
-}
-
-/* A disk that the unit mounts itself would be awaited for ever. If that disk is missing, the failure of
- * the command keeps the unit from starting, unless "-" ignores it. Returns 1, 0 or -ENOMEM. */
-static int mounts_at_start(const DataArguments *arguments, const UnitFile *file,
-                           const char *folder) {
-        FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStartPre") {
-                const size_t n_flags = strspn(option->value, "-@:+!");
-                _cleanup_(freep) char *command = NULL;
-
-                if (memchr(option->value, '-', n_flags))
-                        continue;
-                if (specifier_expand(option->value + n_flags, arguments->service, &command) < 0)
-                        return -ENOMEM;
-                if (mounts_folder(command, arguments->state_root, folder))
-                        return 1;
-        }
-        return 0;
-}
-
-static int add_unless_mounted(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
-                              const char *name) {
-        const size_t i = unit->n_items;
-        int r = data_unit_add(arguments, unit, file, name);
-
-        if (r == 0 && unit->n_items > i)
-                r = mounts_at_start(arguments, file, unit->items[i].name);
-        if (r > 0)
-                unit->n_items = i;
-        return r < 0 ? r : 0;
 }
 
 int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
@@ -152,9 +113,10 @@ int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
         ret_unit->n_items = 0;
         (void)generated_unseal(text);
         r = unit_file_parse(text, strlen(text), &file, NULL);
+        ret_unit->has_second_check = r == 0 && data_second_check_prefix(file);
         r = r ?: unit_data_list(file, arguments->service, &names);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = add_unless_mounted(arguments, ret_unit, file, names.items[i]);
+                r = data_unit_add(arguments, ret_unit, file, names.items[i]);
         return r;
 }
 

@@ -31,11 +31,11 @@ typedef struct DataUnit {
         QuadletName name; /* as people know it: db.container, not db.service */
         DataItem items[DATA_NAMES_MAX];
         size_t n_items;
+        bool has_second_check; /* after its ExecStartPre= commands */
 } DataUnit;
 
 /* Read the unit's file. Leaves out data whose name has a variable, a pattern, or a specifier that only
- * systemd knows, and folders that the unit itself mounts in ExecStartPre=. Returns 0 or a negative
- * errno. */
+ * systemd knows. Returns 0 or a negative errno. */
 int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit);
 
 /* Add the item, if any, for one name of unit_data_list(), or for the volume that the Quadlet file

@@ -66,6 +66,36 @@ class DataCheck(ClusterTest):
         self.assertEqual(self.shell("ls -A /srv/pg; mount --bind /disk2 /srv/pg"), "")
         self.await_starts("/disk2", 2)
 
+    def test_units_mount_their_disks_themselves(self):
+        names = "pre", "main", "found"
+        self.shell("mkdir -p /disks/pre /disks/main /disks/found /srv/pre /srv/main /srv/found /srv/idle; mount --bind /disks/found /srv/found")
+        mount = "mountpoint -q /srv/%N || mount --bind /disks/%N /srv/%N"
+        paths = ["DataPath=/srv/%N", "DataPath=/srv/idle"]  # the second stays empty
+        early = database("/srv/%N", f"ExecStartPre=-/bin/sh -c '{mount}; touch /srv/%N/initialized'", fleet_lines=paths)
+        late = service(f"/bin/sh -c '{mount}; echo start >>/srv/%N/starts; exec sleep infinity'", fleet_lines=paths)
+        self.cluster.start({"pre.service": early, "found.service": early, "main.service": late}).ok()
+        for name in names:
+            wait_for(lambda: self.shell(f"grep -r 'filled disk /srv/{name}$' /var/lib/fleet/data"), WAIT_S, "the folder is noted")
+        self.machine.power_off()
+        self.machine.power_on()
+        for name in names:
+            self.await_starts(f"/disks/{name}", 2)
+
+        def restart_after(script):
+            self.machine.fleetctl("stop", *names).ok()
+            self.shell(f"for name in {' '.join(names)}; do umount /srv/$name || true; {script}; done; systemctl reset-failed")
+            self.machine.fleetctl("start", "--no-block", *names).ok()
+
+        # No disk; a blank one; the same with what the units have written to it.
+        for script in "mv /disks/$name /disks/$name.away", "mkdir /disks/$name", "true":
+            restart_after(script)
+            for name in names:
+                self.await_reason(f"{name}.service", f"/srv/{name} is empty even after")
+            self.shell("test ! -e /srv/pre/starts; test ! -e /srv/found/starts")
+        restart_after("cp -a /disks/$name.away/. /disks/$name; echo restored >/disks/$name/more")
+        for name in names:
+            self.await_starts(f"/disks/{name}", 3)
+
     def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
         self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")
         wait_for(lambda: self.shell("cat /run/fleet/data/new.service.expected").endswith(" 1\n"), WAIT_S, "the cluster knows of the data")

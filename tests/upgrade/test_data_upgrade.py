@@ -20,11 +20,20 @@ class DataUpgrade(unittest.TestCase):
 
         lines = ["StateDirectory=db unused", "ExecStartPre=touch %S/db/rows", "Restart=always"]
         cluster.start({"db.service": service(service_lines=lines, fleet_lines=["Data=local"])}).ok()
+        mount = "/bin/sh -c 'mkdir -p /disks/%N %S/%N; mountpoint -q %S/%N || mount --bind /disks/%N %S/%N; echo start >>%S/%N/starts'"
+        mounter = service(service_lines=[f"ExecStartPre=+{mount}", "StateDirectory=%N"], fleet_lines=["Data=local"])
+        cluster.start({"once.service": mounter, "twice.service": mounter}).ok()
+        shell("systemctl restart twice.service")  # now its mount is older than its start
         pid = machine.main_pid("db.service")
         cluster.lab.call("install", ClusterTest.install_root).ok()
         shell("systemctl daemon-reload; systemctl restart fleet")
         wait_for(lambda: shell("grep -r /var/lib/db /var/lib/fleet/data"), 30, "the folder is noted")
         self.assertEqual(machine.main_pid("db.service"), pid)
+
+        for name, n_starts in ("once", 2), ("twice", 3):
+            wait_for(lambda: shell(f"grep -r /var/lib/{name} /var/lib/fleet/data"), 30, "the disk is noted")
+            shell(f"umount /var/lib/{name}; timeout 20 systemctl restart {name}.service")
+            self.assertEqual(shell(f"cat /disks/{name}/starts"), "start\n" * n_starts)
 
         shell("mv /var/lib/db /var/lib/away; systemctl kill db.service")
         wait_for(lambda: "/var/lib/db is missing" in machine.fleetctl("why", "db.service").out, what="the restart waits")
@@ -32,5 +41,5 @@ class DataUpgrade(unittest.TestCase):
         wait_for(lambda: machine.is_active("db.service"), what="it runs again")
 
         cluster.lab.call("install", old).ok()
-        shell("rm /usr/lib/fleet/fleet-data; systemctl daemon-reload; systemctl restart fleet; systemctl restart db.service")
+        shell("rm /usr/lib/fleet/fleet-data; systemctl daemon-reload; systemctl restart fleet; systemctl restart db.service once.service")
         self.assertEqual(shell("systemctl list-units --failed --no-legend 'fleet-data*'"), "")

@@ -9,6 +9,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/unit/sandbox.h"
 
 enum { EXPECTATION_BYTES = 32 };
 
@@ -51,6 +52,19 @@ int data_expectation_read(const char *directory, const char *service,
                 return -EBADMSG;
         *ret_expected = (DataExpectation){ id, (DataUse)use };
         return 0;
+}
+
+const char *data_second_check_prefix(const UnitFile *file) {
+        const char *prefix = NULL;
+
+        FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStartPre") {
+                if (memchr(option->value, '+', strspn(option->value, "-@:+!")))
+                        return "+";
+                if (sandbox_runs_as_root(file) ||
+                    unit_file_is_true(file, "Service", "PermissionsStartOnly"))
+                        prefix = "";
+        }
+        return prefix;
 }
 
 const char *data_hold_path(const char *directory, uint32_t id, char room[PATH_MAX]) {

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "lib/model/record/data/data.h"
+#include "lib/unit/unit-file.h"
 
 /* Written by fleetd: a DataExpectation. Without this file, nothing is checked. */
 static const char data_file_expected[] = ".expected";
@@ -17,6 +18,15 @@ static const char data_file_expected[] = ".expected";
 static const char data_file_missing[] = ".missing";
 static const char data_file_empty[] = ".empty";
 static const char data_file_image[] = ".image";
+
+/* Between the runs of fleet-data: the mounts before the last start; and, empty, that it has ended that
+ * start because the unit did not mount its data. */
+static const char data_file_mounts[] = ".mounts";
+static const char data_file_refused[] = ".refused";
+
+/* If the service's ExecStartPre= commands have the right to mount a disk, one more asks for a second
+ * check. Returns its prefix, "+" or "", which gives it no more rights than those have; else NULL. */
+const char *data_second_check_prefix(const UnitFile *file);
 
 /* Written by fleetd, empty: the unit has Backup=. */
 static const char data_file_backup[] = ".backup";

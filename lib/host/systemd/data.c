@@ -10,6 +10,9 @@
  * no command of the unit itself: that would run after systemd has created StateDirectory=, and as root
  * with variables and mounts that the unit's user may control.
  *
+ * ExecStartPre= commands may mount a disk. So a last one runs fleet-data-disk@NAME, which checks again
+ * and restarts the unit if the data is not there. The first check then keeps it waiting.
+ *
  * fleetd writes the templates, since the drop-ins outlast a downgrade. An older package lacks the
  * program, which gives the exit status 203. */
 
@@ -33,6 +36,7 @@
 
 #define CHECK_PREFIX "fleet-data@"
 #define NOTE_PREFIX  "fleet-data-note@"
+#define MOUNT_PREFIX "fleet-data-disk@"
 #define IMAGE_PREFIX "fleet-data-image@"
 
 #define TEMPLATE_HEAD                                                           \
@@ -64,6 +68,13 @@
         "TimeoutStopSec=10\n"                                \
         "ExecStart=-" FLEET_DATA " started %s\n"             \
         "ExecStop=-" FLEET_DATA " stopped %s\n"
+
+#define MOUNT_TEMPLATE                                             \
+        TEMPLATE_HEAD                                              \
+        "Description=fleet: checks what %%i.service has mounted\n" \
+        "[Service]\n"                                              \
+        "Type=oneshot\n"                                           \
+        "ExecStart=-" FLEET_DATA " prepared %s\n"
 
 #define IMAGE_TEMPLATE                                               \
         TEMPLATE_HEAD                                                \
@@ -205,7 +216,7 @@ static int write_templates(const HostSystemd *host) {
         if (!arguments)
                 return -ENOMEM;
         return write_template(host, CHECK_PREFIX, CHECK_TEMPLATE, arguments)
-                       ?: write_template(host, NOTE_PREFIX, NOTE_TEMPLATE, arguments, arguments);
+                       ?: write_template(host, MOUNT_PREFIX, MOUNT_TEMPLATE, arguments) ?: write_template(host, NOTE_PREFIX, NOTE_TEMPLATE, arguments, arguments);
 }
 
 /* Nobody waits for the job. The mode "fail" never cancels the jobs of a shutdown. */
@@ -242,8 +253,9 @@ static bool can_be_checked(const HostSystemd *host, const char *name) {
 }
 
 /* Does the content name local data? The cluster may also know from earlier content that it is local.
- * Returns 1, 0 or -ENOMEM. */
-static int needs_check(const HostSystemd *host, const char *name, const char *text) {
+ * Returns 1, 0 or -ENOMEM. With 1, `ret_prefix` is as from data_second_check_prefix(). */
+static int needs_check(const HostSystemd *host, const char *name, const char *text,
+                       const char **ret_prefix) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -261,6 +273,7 @@ static int needs_check(const HostSystemd *host, const char *name, const char *te
         if (requirements_new(&requirements, file, name) < 0)
                 return -ENOMEM;
         (void)data_expectation_read(host->data_directory, name, &expected);
+        *ret_prefix = host->use_user_manager ? NULL : data_second_check_prefix(file);
         return expected.id != 0 || (unit_data_is_local(file) && !requirements->global);
 }
 
@@ -290,8 +303,19 @@ static void plan_backups(const HostSystemd *host, const char *name, const char *
         data_wake_transfers(host->data_directory);
 }
 
+static int write_drop_in(const HostSystemd *host, const char *name, const char *prefix) {
+        _cleanup_(freep) char *text = NULL;
+
+        if (!prefix)
+                return drop_in_set(host->link_directory, name, drop_in_name, drop_in_text);
+        text = text_format("%s[Service]\nExecStartPre=-%ssystemctl restart " MOUNT_PREFIX "%%n\n",
+                           drop_in_text, prefix);
+        return text ? drop_in_set(host->link_directory, name, drop_in_name, text) : -ENOMEM;
+}
+
 int systemd_data_bind(HostSystemd *host, const char *name, const char *text) {
-        int r = text && can_be_checked(host, name) ? needs_check(host, name, text) : 0;
+        const char *prefix = NULL;
+        int r = text && can_be_checked(host, name) ? needs_check(host, name, text, &prefix) : 0;
 
         if (r < 0)
                 return r;
@@ -301,7 +325,7 @@ int systemd_data_bind(HostSystemd *host, const char *name, const char *text) {
         }
         r = systemd_data_follow(host) ?: write_templates(host);
         plan_backups(host, name, text);
-        return r ?: drop_in_set(host->link_directory, name, drop_in_name, drop_in_text);
+        return r ?: write_drop_in(host, name, prefix);
 }
 
 int systemd_data_expect(Host *base, const char *name, DataExpectation expected) {
@@ -319,6 +343,8 @@ int systemd_data_expect(Host *base, const char *name, DataExpectation expected) 
                 return r;
 
         (void)data_file_set(host->data_directory, name, data_file_empty, NULL);
+        if (expected.id == 0)
+                (void)data_file_set(host->data_directory, name, data_file_mounts, NULL);
         if (has_backups(host, name))
                 data_wake_transfers(host->data_directory);
         /* As at an upgrade: the unit has started without a check, so take its folders as they are. */

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """test_data.py FLEET-DATA: which folders the program lets a unit start on. tests/functional/test_data_check.py has it under systemd."""
 
+import os
+import pwd
 import shutil
 import subprocess
 import sys
@@ -110,16 +112,16 @@ class Check(unittest.TestCase):
         (self.top / "db.service").write_text("[Service]\nStateDirectory=db more\n")
         self.passes()
 
-    def test_a_unit_may_mount_its_disk_itself(self):
+    def test_the_advice_is_to_stop_before_a_restore(self):
         self.run_once()
         self.take_away()
-        (self.top / "db.service").write_text("[Service]\nStateDirectory=db\nExecStartPre=+/bin/mount /dev/sdb %S/db\n")
-        self.passes()
-        for command in "umount %S/db", "-mount /dev/sdb %S/db", "mount /dev/sdb %S/d":
-            (self.top / "db.service").write_text(f"[Service]\nStateDirectory=db\nExecStartPre={command}\n")
-            process = self.waits("missing")
-            process.terminate()
-            process.wait()
+        self.waits("missing; mount its disk; or stop the unit, restore the data, and start it")
+
+    def test_a_folder_in_the_home_is_checked(self):
+        (self.top / "db.service").write_text(f"[Service]\nBindPaths=%h/{self.top.name}:/data\n")
+        self.folder = Path(pwd.getpwuid(os.getuid()).pw_dir, self.top.name)
+        self.expect(1, USED)
+        self.waits("missing")
 
     def test_a_power_cut_before_a_new_folder_is_noted(self):
         (self.top / "db.service").write_text("[Service]\nStateDirectory=disk/db\n")

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Questions and requests to the system's service manager. Each runs systemctl, and blocks. */
+
+#include "programs/data/unit.h"
+
+/* Does systemd mount the file system of this path by itself, from /etc/fstab or a mount unit? */
+bool manager_mounts(const char *path);
+
+/* Who has mounted the file system of this path, for a service whose start was not observed? In doubt it
+ * is the unit, which would otherwise wait for ever after a boot. */
+Mounter manager_find_mounter(const char *service, const DataUnit *unit, const char *path);
+
+/* Is the service still starting? */
+bool manager_is_activating(const char *service);
+
+/* Queue a restart, unless the service is down or about to stop. Returns whether systemd accepted. */
+bool manager_restart(const char *service);

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The record has a line "MOUNT-ID NAME" for each path. */
+
+#include "programs/data/mounts.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/env.h"
+#include "lib/base/system/file.h"
+#include "lib/host/files/data.h"
+
+enum {
+        FILE_MAX_BYTES = DATA_NAMES_MAX * (NOTE_NAME_BYTES + 32),
+        FILE_CLOCK_LAG_US = 20000, /* the times of files are those of the kernel's last tick */
+};
+
+void mounts_record(const DataArguments *arguments, const DataUnit *unit) {
+        _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);
+        int r = buf_append_string(&text, "\n");
+
+        for (size_t i = 0; r == 0 && i < unit->n_items; i++)
+                if (*unit->items[i].name == '/')
+                        r = buf_printf(&text, "%" PRIu64 " %s\n", unit->items[i].folder.mount_id,
+                                       unit->items[i].name);
+        (void)data_file_set(arguments->data_directory, arguments->service, data_file_mounts,
+                            r == 0 ? text.data : NULL);
+}
+
+static const char *record_path(const DataArguments *arguments, char room[PATH_MAX]) {
+        return data_file_path(arguments->data_directory, arguments->service, data_file_mounts,
+                              room);
+}
+
+bool mounts_are_recorded(const DataArguments *arguments) {
+        char path[PATH_MAX];
+
+        return access(record_path(arguments, path), F_OK) == 0;
+}
+
+bool mounts_have_changed(const DataArguments *arguments, const DataItem *item) {
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX], *rest, *line;
+
+        if (file_read(record_path(arguments, path), FILE_MAX_BYTES, &text, NULL) < 0)
+                return false;
+        for (rest = text; (line = strsep(&rest, "\n"));) {
+                const char *id = strsep(&line, " ");
+
+                if (streq_optional(line, item->name))
+                        return strtoull(id, NULL, 10) != item->folder.mount_id;
+        }
+        return false;
+}
+
+void attempt_begin(Note *note) {
+        note->attempt_us = env_wall_us(env_system()) - FILE_CLOCK_LAG_US;
+}
+
+void attempt_fail(Note *note) {
+        if (note->attempt_us == 0)
+                return;
+        note->failed = (Period){ note->failed.from_us ?: note->attempt_us,
+                                 env_wall_us(env_system()) };
+        note->attempt_us = 0;
+}
+
+/* The files of a disk that was mounted since the item was examined are not that folder's. */
+static bool has_file_outside(const DataItem *item, const Period *periods, size_t n_periods) {
+        return folder_has_file_outside(item->path, periods, n_periods) &&
+               folder_find_mount(item->path).id == item->folder.mount_id;
+}
+
+void attempt_discount(const Note *note, DataItem *item) {
+        const Period periods[] = { note->failed, { note->attempt_us ?: UINT64_MAX, UINT64_MAX } };
+
+        if (item->folder.content == FOLDER_FILLED && (note->attempt_us || note->failed.from_us) &&
+            !has_file_outside(item, periods, ELEMENTSOF(periods)))
+                item->folder.content = FOLDER_EMPTY;
+}
+
+bool attempt_has_written(const Note *note, const DataItem *item) {
+        return has_file_outside(item, &note->failed, 1);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Units that mount their data disk themselves. The check records on which mount each folder is. If it
+ * is on another one after the start, the unit has mounted that. From then on a start without that
+ * mount is an attempt: it proceeds, and the folder is checked once the unit has had its turn.
+ *
+ * Files that a unit creates during a failed attempt never count as its data. */
+
+#include "programs/data/unit.h"
+
+/* Record the mounts of the examined items, as the unit is let start. */
+void mounts_record(const DataArguments *arguments, const DataUnit *unit);
+
+/* Was that done since the unit was loaded? */
+bool mounts_are_recorded(const DataArguments *arguments);
+
+/* Is the examined item on another mount than was recorded? */
+bool mounts_have_changed(const DataArguments *arguments, const DataItem *item);
+
+/* Begin an attempt, or end the present one, if any, as failed. */
+void attempt_begin(Note *note);
+void attempt_fail(Note *note);
+
+/* Take the examined item for empty if it has only what attempts have written. */
+void attempt_discount(const Note *note, DataItem *item);
+
+/* For an item that was thus found empty: has the present attempt written to it? */
+bool attempt_has_written(const Note *note, const DataItem *item);
