@@ -45,7 +45,7 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
 
         (void)task_tidy(task, false);
         (void)flock(lock_fd, LOCK_UN);
-        return task_pull(task, diag);
+        return task_check_container_name(task, diag) ?: task_pull(task, diag);
 }
 
 static int inspect(Task *task, Diag *diag) {

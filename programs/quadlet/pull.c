@@ -11,6 +11,7 @@
 #include "lib/model/registry-login.h"
 #include "lib/unit/data/image-volumes.h"
 #include "lib/unit/options/attached.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
@@ -192,8 +193,7 @@ static bool needs_systemd(const StrList *words) {
 /* Such a service gets no pull in advance. The pull runs as root, with variables such as HOME that may
  * lead to the user's files, and the user would not find the image in root's storage. */
 static bool has_own_user(const UnitFile *file) {
-        return !STREQ_ANY(unit_file_get_last(file, "Service", "User") ?: "root", "root", "0") ||
-               unit_file_is_true(file, "Service", "DynamicUser");
+        return !sandbox_runs_as_root(file);
 }
 
 int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words) {

@@ -101,6 +101,9 @@ int address_record(const char *path, const char *kind, const char *name, const c
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
 int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
 
+/* Fail with -EAGAIN while a container that was started by hand runs under the unit's name. */
+int task_check_container_name(const Task *task, Diag *diag);
+
 /* Pull the images that are missing, and check the volumes of the unit's own (volumes.c). */
 int task_pull(const Task *task, Diag *diag);
 

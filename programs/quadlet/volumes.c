@@ -75,7 +75,8 @@ int volumes_describe(const Task *task, char *paths, Buf *out) {
                 return r;
         return buf_printf(
                 out,
-                ", which each restart deletes: add %s to [Container], or Data=disposable to [X-Fleet]. That restarts it, so first save what is there with podman cp",
+                ", which each restart deletes. " UNDECLARED_KEEP_ADVICE
+                " Then add %s to [Container]. If it may be lost, add Data=disposable to [X-Fleet]",
                 lines.data);
 }
 

@@ -71,3 +71,16 @@ class Volumes(ClusterTest):
         self.assertEqual(podman(machine, "ps", "-q"), container)
         machine.fleetctl("destroy", "shop.container").ok()
         self.cluster.wait_active("wiki.container", timeout_s=WAIT_S)
+
+    def test_a_container_that_was_started_by_hand_is_left_alone(self):
+        machine, lines = self.machines[0], ["ContainerName=mine", "Tmpfs=/data"]
+        container = podman(machine, "run", "--detach", "--name=mine", "--network=none", IMAGE, "/usr/bin/redis-server").strip()
+        self.addCleanup(podman, machine, "rm", "--force", "--time=0", container)
+        machine.put_unit("mine.container", self.redis(*lines))
+        machine.fleetctl("start", "--no-block", "mine.container").ok()
+        self.await_reason("mine.container", "podman rename mine mine-old")
+        podman(machine, "rename", "mine", "mine-old")
+        self.cluster.wait_active("mine.container", timeout_s=WAIT_S)
+        machine.put_unit("mine.container", self.redis(*lines, "Environment=A=1"))
+        machine.fleetctl("start", "--replace", "--healthy-for=0", "mine.container").ok()
+        self.assertIn(container, podman(machine, "ps", "--no-trunc"))

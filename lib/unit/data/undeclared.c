@@ -10,6 +10,7 @@
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/sandbox.h"
 
 bool unit_data_is_disposable(const UnitFile *file) {
         return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "disposable");
@@ -46,13 +47,15 @@ static int check_unnamed(const UnitOption *option, const char *name, StrList *wa
         if (streq(option->name, "Volume") && *value == '/' && !strchr(value, ':'))
                 return warn(
                         warnings,
-                        "Volume=%s has no source, so each restart deletes it: write %s, or add Data=disposable to [X-Fleet]",
+                        "Volume=%s has no source, so each restart deletes it. " UNDECLARED_KEEP_ADVICE
+                        " Then write %s. If it may be lost, add Data=disposable to [X-Fleet]",
                         value, undeclared_volume_line(name, value, line));
         if (streq(option->name, "Mount") && strstr(value, "type=volume") &&
             !strstr(value, "source=") && !strstr(value, "src="))
                 return warn(
                         warnings,
-                        "Mount=%s has no source, so each restart deletes it: add source=NAME, or Data=disposable to [X-Fleet]",
+                        "Mount=%s has no source, so each restart deletes it. " UNDECLARED_KEEP_ADVICE
+                        " Then add source=NAME. If it may be lost, add Data=disposable to [X-Fleet]",
                         value);
         return 0;
 }
@@ -119,4 +122,42 @@ int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnin
                 FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
                         r = r ?: check_unnamed(option, name, warnings) ?: check_attached(file, option, warnings);
         return r ?: check_state_directory(file, name, warnings);
+}
+
+static const char *why_unchecked(const UnitFile *file, const char *data) {
+        const char *rest;
+        const DataKind kind = unit_data_kind(data, &rest);
+
+        if (strpbrk(begins_with(data, "%h/") ? data + strlen("%h/") : data, "%$*"))
+                return "its name has a variable, a pattern or a specifier: spell it out";
+        if (kind == DATA_VOLUME && !sandbox_runs_as_root(file))
+                return "it is in the storage of another user than root: mount a folder of the machine instead";
+        return NULL;
+}
+
+int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings) {
+        const char *driver = unit_file_get_last(file, "Volume", "Driver");
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r;
+
+        if (driver && !STREQ_ANY(driver, "local", "image") && !unit_data_is_waived(file))
+                return warn(
+                        warnings,
+                        "a unit starts even if this volume has lost its data, since fleet cannot check a volume with Driver=%s",
+                        driver);
+        if (!unit_data_is_local(file))
+                return 0;
+        r = requirements_new(&requirements, file, name);
+        if (r < 0 || requirements->global)
+                return r;
+        r = unit_data_list(file, name, &names);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+                const char *why = why_unchecked(file, names.items[i]);
+
+                if (why)
+                        r = warn(warnings, "the unit starts even if %s is missing, since %s",
+                                 names.items[i], why);
+        }
+        return r;
 }

@@ -9,12 +9,20 @@
 
 enum { VOLUME_LINE_BYTES = 192 /* room for undeclared_volume_line(), which cuts a longer line */ };
 
+/* It precedes the advice to name a volume, since that restarts the container. */
+#define UNDECLARED_KEEP_ADVICE \
+        "To keep what a running container has there, first copy it on its machine: podman volume create NAME; podman cp CONTAINER:PATH/. - | podman volume import NAME - (docs/guides/data.md)."
+
 /* Does the file have Data=disposable, which silences all of these warnings? */
 bool unit_data_is_disposable(const UnitFile *file);
 
 /* Append a warning for each volume without a source, each attached path that is mounted writable, and
  * StateDirectory= without Data=. Returns 0 or -ENOMEM. */
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings);
+
+/* Append a warning for each piece of local data that the machine cannot find before a start, and so
+ * does not check. Returns 0 or -ENOMEM. */
+int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings);
 
 /* Write the line that gives the container `name` a named volume at `target`, and return it:
  * "Volume=db-data:/data". */
