@@ -15,6 +15,7 @@
 #include "engine/keyed.h"
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
+#include "engine/view/data-rename.h"
 #include "engine/view/memory.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/quadlet.h"
@@ -220,7 +221,8 @@ static bool is_in_tier(const CandidatesPool *pool, CandidatesTier tier,
 }
 
 static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *pool,
-                                     CandidatesTier tier, const ClusterUnit *unit) {
+                                     CandidatesTier tier, const ClusterUnit *unit,
+                                     bool avoids_same_data) {
         Ranking *ranking = pool->rankings[tier];
         ClusterMachine *machine;
 
@@ -228,7 +230,8 @@ static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *poo
                 if (!is_in_tier(pool, tier, unit->requirements, machine)) {
                         cluster->n_work++;
                         ranking_drop(ranking, machine);
-                } else if (fit_holds_in_pool(cluster, unit, machine))
+                } else if (fit_holds_in_pool(cluster, unit, machine) &&
+                           !(avoids_same_data && rename_has_same_data(unit, machine)))
                         break;
                 else
                         ranking_skip(ranking, machine);
@@ -286,7 +289,7 @@ static int excluded_key(const Cluster *cluster, const ClusterUnit *unit, Buf *ke
                           is_in_pair(cluster, unit) ? unit->name : "");
 }
 
-static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
+static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit, bool avoids_same_data,
                           ClusterMachine **ret_machine) {
         _cleanup_(buf_done) Buf key = buf_make(SIZE_MAX / 4);
         CandidatesTier tier = unit->requirements->memory_hint_mib > 0 ? TIER_ROOMY : TIER_ANY;
@@ -303,11 +306,25 @@ static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
                 r = pool_rank(candidates, pool, tier, unit);
                 if (r < 0)
                         return r;
-                *ret_machine = choose_ranked(candidates->cluster, pool, tier, unit);
+                *ret_machine = choose_ranked(candidates->cluster, pool, tier, unit,
+                                             avoids_same_data);
                 if (*ret_machine)
                         return 0;
         }
         return key.data ? remember_excluded(candidates, pool, unit, key.data) : 0;
+}
+
+/* Two servers on one folder destroy it. A unit that is meant to share data names the machine or its
+ * peer, so any other unit gets such a machine last. */
+static int choose_freely(Candidates *candidates, const ClusterUnit *unit,
+                         ClusterMachine **ret_machine) {
+        if (unit->file->has_local_data) {
+                const int r = choose_in_pool(candidates, unit, true, ret_machine);
+
+                if (r < 0 || *ret_machine)
+                        return r;
+        }
+        return choose_in_pool(candidates, unit, false, ret_machine);
 }
 
 /* Chooses among the machines of `peer`, which the unit follows. Only a global peer has several. */
@@ -381,7 +398,7 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
         else if (only)
                 *ret_machine = choose_named(candidates, unit, only);
         else
-                return choose_in_pool(candidates, unit, ret_machine);
+                return choose_freely(candidates, unit, ret_machine);
         return 0;
 }
 

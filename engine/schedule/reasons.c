@@ -183,7 +183,7 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
                 break;
         case MISFIT_DATA_IN_USE:
                 APPENDF(out,
-                        "%s uses that data (after a rename, unload it or apply with --prune; to share the data, name it in MachineOf=)",
+                        "%s uses that data (after a rename, unload, prune or destroy it; to share the data, name it in MachineOf=)",
                         misfit.other->name);
                 break;
         case MISFIT_MACHINE_ID:

@@ -157,11 +157,26 @@ static int release(const ClusterUnit *unit, DataChange *change) {
         return data_record_copy(&next, &change->record);
 }
 
+/* For a unit that was removed, along with the deletion of its placement. An older leader does not write
+ * this, so a record without it may have missed a move. */
+static int confirm_last_home(const ClusterUnit *unit, DataChange *change) {
+        const char *placed = unit->stored.home ?: unit->stored.machine;
+        DataRecord next = unit->extra->data->record;
+
+        if (!next.machine || next.is_dropped || unit->stored.generation == 0 ||
+            (placed && !next.is_switched && !streq(placed, next.machine)))
+                return 0;
+        next.is_dropped = true;
+        return data_record_copy(&next, &change->record);
+}
+
 int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
         const ClusterData *own = unit->extra->data;
         const DataRecord *former;
         int r;
 
+        if (own && !unit->is_known && !unit->is_bad)
+                return confirm_last_home(unit, ret_change);
         /* `destroyed` may arrive before the deletion of the unit. */
         if (!own || !unit->requirements || unit->is_bad ||
             (own->record.destroyed > 0 && own->record.destroyed >= unit->record.generation))

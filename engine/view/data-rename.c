@@ -119,8 +119,8 @@ ClusterData *rename_source(const ClusterUnit *unit) {
         const ClusterData *own = unit->extra->data;
         Choice choice = { .own = own };
 
-        if (!own || unit->requirements->global || unit->stored.machine || is_established(own) ||
-            own->record.is_forgotten)
+        if (!own || !unit->requirements || unit->requirements->global || unit->stored.machine ||
+            is_established(own) || own->record.is_forgotten)
                 return NULL;
 
         for (size_t i = 0; i < own->of.n_items; i++) {
@@ -177,4 +177,19 @@ int rename_claim(const ClusterUnit *unit) {
                 return 0;
         shared_text_unref(TAKE(source->heir));
         return shared_text_get(&source->cluster->texts, unit->name, &source->heir);
+}
+
+bool rename_has_same_data(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const ClusterData *own = unit->extra->data;
+
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &machine->assignments, machine_node) {
+                const ClusterUnit *other = assignment->unit;
+
+                if (own && assignment->is_wanted &&
+                    !(unit->family && unit->family == other->family) &&
+                    is_other_side(own, other->extra->data) && !cluster_unit_is_global(other) &&
+                    unit_data_overlaps(&own->names, &other->extra->data->names))
+                        return true;
+        }
+        return false;
 }

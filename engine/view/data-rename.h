@@ -21,3 +21,7 @@ const ClusterUnit *rename_rival(const ClusterUnit *unit, const ClusterMachine *m
 
 /* The unit was given a machine: keep other units from its source. Returns 0 or -ENOMEM. */
 int rename_claim(const ClusterUnit *unit);
+
+/* Has a unit on the machine data by the same name? Instances of one template do not count: they are
+ * spread by their own rules. */
+bool rename_has_same_data(const ClusterUnit *unit, const ClusterMachine *machine);

@@ -231,13 +231,17 @@ static bool leaves_data_unused(const Intent *intent, const Change *pruned) {
         return true;
 }
 
-static const DataRecord *find_unused(const Intent *intent, const char *unit, const StrList *names) {
-        FOREACH_IN_ARRAY (const DataRecord, record, intent->data.items, intent->data.n_items)
-                if (!record->has_unit && !record->is_forgotten &&
-                    unit_data_overlaps(names, &record->names) &&
-                    unit_data_may_be_renamed(record->unit, unit))
-                        return record;
-        return NULL;
+static void note_similar(const Intent *intent, Change *change) {
+        const DataRecord *other = data_find_similar(&intent->data, &intent->changes, change);
+
+        if (other && other->has_unit && !changes_get(&intent->changes, other->unit))
+                NOTE(change,
+                     "names the same data as %s: it shares that on machine %s, and starts empty on any other. If it is a rename, first run: fleetctl destroy %s",
+                     other->unit, place_of(other).text, other->unit);
+        else if (other)
+                NOTE(change, "does not go to the data of %s. If it is a rename, add MachineID=%s%s",
+                     other->unit, other->machine,
+                     other->has_unit ? ", and destroy the old unit first" : "");
 }
 
 /* `is_doubtful`: the plan leaves other data unused, so this may be meant as a rename. */
@@ -246,7 +250,9 @@ static void note_creation(const Intent *intent, Change *change, bool is_doubtful
         const DataRecord *record;
 
         must(unit_data_list(change->file, change->name, &names));
-        record = record_of(intent, change->name) ?: find_unused(intent, change->name, &names);
+        record = data_find_left(&intent->data, change);
+        if (!record)
+                note_similar(intent, change);
         if (!record && is_doubtful)
                 NOTE(change, "starts on empty data: it takes over none from the destroyed units");
         if (!record || note_move(record, change))

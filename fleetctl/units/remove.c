@@ -7,7 +7,32 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/data.h"
 #include "fleetctl/units/wait.h"
+#include "lib/model/machine-name.h"
+#include "lib/unit/data/data.h"
+
+/* Of a pruned unit, which has `replaces`, the plan has said so. */
+static void report_data(Client *client, const Unit *units, size_t n_units) {
+        _cleanup_(data_list_done) DataList list = { 0 };
+        bool is_needed = false;
+
+        for (size_t i = 0; i < n_units; i++)
+                is_needed |= !units[i].replaces && units[i].options &&
+                             unit_data_is_local(units[i].options);
+        if (!is_needed || client_list_data(client, &list, &(Diag){ 0 }) < 0)
+                return;
+        (void)fflush(stdout);
+        for (size_t i = 0; i < n_units; i++) {
+                const DataRecord *record = data_list_find(&list, units[i].name);
+
+                if (record && !record->is_forgotten)
+                        cli_warn(
+                                "the data of %s stays on machine %s, and no unit on another machine has it; see fleetctl data list",
+                                units[i].name,
+                                machine_name(record->machine, record->hostname, false).text);
+        }
+}
 
 int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms) {
         const WaitSpec spec = {
@@ -44,5 +69,6 @@ int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t tim
                 r = wait_for_units(cli->client, &spec, removed, n_removed, &diag);
         if (r != 0)
                 return cli_fail("Error destroying units: %s", diag_cause(&diag, r));
+        report_data(cli->client, removed, n_removed);
         return n_removed < n_units ? EXIT_FAILED : EXIT_OK;
 }

@@ -17,8 +17,8 @@ enum {
 
 /* Who mounts the file system that a folder is on. */
 typedef enum Mounter {
-        MOUNTER_OTHER, /* not the unit */
-        MOUNTER_UNKNOWN, /* it was there before the start, but not by systemd; ExecStartPre= may do it */
+        MOUNTER_OTHER,     /* not the unit */
+        MOUNTER_UNKNOWN,   /* not systemd; perhaps ExecStartPre=, if it is not mounted yet */
         MOUNTER_START_PRE, /* the unit's ExecStartPre= commands */
         MOUNTER_START,     /* the unit does, or may, at any point of its start */
 } Mounter;

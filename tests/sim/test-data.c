@@ -144,6 +144,18 @@ START_TEST(test_a_pruned_unit_returns_to_its_data) {
 }
 END_TEST
 
+START_TEST(test_a_unit_that_was_pruned_while_unloaded_returns) {
+        begin_with(LOCAL);
+        expect("unload a.service", 0, "");
+        change_leader();
+        prune();
+        put("a.service", GOOD, LOCAL);
+        expect("apply", 0, "goes to the data that");
+        ck_assert_uint_eq(machine_of('a', 0), HOME);
+        end();
+}
+END_TEST
+
 START_TEST(test_each_replica_keeps_its_own_data) {
         size_t homes[3];
 
@@ -337,6 +349,45 @@ START_TEST(test_units_share_data_on_purpose) {
 }
 END_TEST
 
+static void expect_start(const char *name, const char *text) {
+        char command[200];
+
+        (void)snprintf(command, sizeof(command), "start %.150s/%s", site.folder, name);
+        expect(command, 0, text);
+}
+
+/* Machine 1 is busier than HOME, and the others are drained. */
+START_TEST(test_a_new_unit_keeps_away_from_data_in_use) {
+        begin_with(LOCAL);
+        add("f@.service", GOOD, "other", "Data=disposable\nInstances=3\n" ID_1);
+        expect("apply", 0, "");
+        site_run(&site, "drain %s", site.sim.machines[2].id);
+        site_run(&site, "drain %s", site.sim.machines[3].id);
+        allowed = 1;
+        put("b.service", GOOD, LOCAL);
+        expect("plan --set=other", 0, "first run: fleetctl destroy a.service");
+        expect_start("b.service", "b.service does not have the data of a.service");
+        add("c.service", GOOD, "db", LOCAL);
+        expect_start("c.service", "c.service and a.service use the same data");
+        expect("destroy a.service c.service", 0, "the data of a.service stays on machine");
+        allowed = HOME;
+        put("b.service", GOOD, LOCAL ID_4);
+        expect("apply", 0, "");
+        ck_assert_uint_eq(machine_of('b', 0), HOME);
+        end();
+}
+END_TEST
+
+START_TEST(test_a_start_after_a_destroy_is_a_rename) {
+        begin_with(LOCAL);
+        expect("destroy a.service", 0, "");
+        put("b.service", GOOD, LOCAL);
+        expect_start("b.service", "");
+        ck_assert_uint_eq(machine_of('b', 0), HOME);
+        end();
+}
+END_TEST
+
 START_TEST(test_a_revert_returns_to_the_data_that_it_left) {
         for (int is_pinned = 0; is_pinned < 2; is_pinned++) {
                 begin_with(is_pinned ? LOCAL ID_4 : LOCAL);
@@ -473,6 +524,7 @@ END_TEST
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_pruned_unit_returns_to_its_data,
+                test_a_unit_that_was_pruned_while_unloaded_returns,
                 test_each_replica_keeps_its_own_data,
                 test_a_rename_waits_for_prune_and_can_be_undone,
                 test_a_rename_may_change_the_instance,
@@ -484,6 +536,8 @@ int main(int argc, char **argv) {
                 test_a_renamed_pod_goes_to_the_data_of_its_container,
                 test_many_replicas_get_their_records,
                 test_units_share_data_on_purpose,
+                test_a_new_unit_keeps_away_from_data_in_use,
+                test_a_start_after_a_destroy_is_a_rename,
                 test_a_revert_returns_to_the_data_that_it_left,
                 test_a_revert_stays_where_the_unit_has_been_active,
                 test_either_content_makes_data_local,

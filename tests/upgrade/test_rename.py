@@ -27,6 +27,11 @@ class Rename(unittest.TestCase):
             admin.exec("sh", "-ec", f"mkdir -p /root/app; cd /root/app; rm -f *.service; echo app >fleet.set; cat >{name}.service", stdin=DATABASE).ok()
             return admin.exec(f"fleetctl-{version}", "apply", "--healthy-for=0", *flags, "/root/app")
 
+        def install(version):
+            cluster.lab.call("install", roots[version]).ok()
+            for machine in cluster.machines:
+                machine.exec("sh", "-ec", "systemctl daemon-reload; systemctl restart fleet").ok()
+
         def assert_started(*names):
             wait_for(lambda: home.exec("cat", "/var/lib/db/log").out.split() == list(names), what=f"the data has seen {names}")
 
@@ -37,9 +42,7 @@ class Rename(unittest.TestCase):
         apply("new", "b", "--prune=all").ok()
         assert_started("a", "b")
 
-        cluster.lab.call("install", roots["new"]).ok()
-        for machine in cluster.machines:
-            machine.exec("sh", "-ec", "systemctl daemon-reload; systemctl restart fleet").ok()
+        install("new")
         wait_for(lambda: "state:db" in admin.fleetctl("data", "list").out, what="the data is recorded")
 
         result = apply("old", "c")
@@ -49,3 +52,14 @@ class Rename(unittest.TestCase):
         admin.exec("fleetctl-old", "unload", "b.service").ok()
         apply("old", "c", "--prune=all").ok()
         assert_started("a", "b", "c")
+
+        # The record cannot tell whether 2.3.0 has moved the unit before it removed it.
+        install("old")
+        admin.exec("fleetctl-old", "destroy", "c.service").ok()
+        install("new")
+        result = apply("new", "c")
+        self.assertEqual(result.rc, 1, result)
+        self.assertIn("may not be its newest", result.err)
+        admin.fleetctl("submit", "/root/app/c.service").ok()
+        apply("new", "c").ok()
+        assert_started("a", "b", "c", "c")

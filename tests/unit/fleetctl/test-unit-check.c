@@ -111,7 +111,7 @@ START_TEST(test_warnings) {
                   "even if /srv/%H is missing" },
                 { "a.container", "[Container]\nVolume=db:/db\n[Service]\nUser=db\n",
                   "even if volume:db is missing" },
-                { "a@.container", "[Container]\nVolume=%h/db-%i:/db\n", NULL },
+                { "a@.container", "[Container]\nVolume=/srv/db-%i:/db\n", NULL },
                 { "a.volume", "[Volume]\nDriver=cloud\n", "cannot check" },
                 { "a.pod", "[Pod]\nVolume=./up:/up:z\n[X-Fleet]\nFile=up/a " HASH "\n",
                   "./up writable" },
