@@ -123,6 +123,13 @@ static void on_event(Site *site, Copy copy, FakeEvent event, const Process *befo
                 run.recovered_us = site_now_us(site);
 }
 
+/* Without its quorum, the store answers nobody, and lets no lease expire. */
+static void set_store_down(bool is_down) {
+        memory_store_set_quorum(run.site.sim.rig.memory, !is_down);
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                sim_cut(&run.site.sim, i, is_down);
+}
+
 /* The write has been carried out, but its answer has not arrived. */
 static void on_kill(LoopTimer *timer) {
         (void)timer;
@@ -130,7 +137,7 @@ static void on_kill(LoopTimer *timer) {
         if (run.target == &run.client || run.victim == CHILD)
                 ctl_kill(run.target);
         else if (run.victim == STORE)
-                memory_store_set_quorum(run.site.sim.rig.memory, false);
+                set_store_down(true);
 }
 
 static void on_request(Ctl *ctl, const char *method, const char *target, const char *body) {
@@ -225,7 +232,7 @@ static void strike(void) {
                 return;
         }
         rig_run_ms(&sim->rig, OUTAGE_MS);
-        memory_store_set_quorum(sim->rig.memory, true);
+        set_store_down(false);
 }
 
 /* Returns the outcome from before the command in `ret_before`. */
