@@ -677,6 +677,17 @@ Readiness awaited_readiness(const Awaited *awaited) {
         return awaited->targets[0] ? target_readiness(awaited->targets[0]) : READINESS_MISSING;
 }
 
+bool awaited_is_rejected_job(const Awaited *awaited) {
+        for (size_t i = 0; i < INSTANCES_MAX; i++) {
+                const Target *target = awaited->targets[i];
+
+                if (target && is_synced(target) && target->found.name && target->found.is_job &&
+                    target->found.record.is_rejected)
+                        return true;
+        }
+        return false;
+}
+
 void awaited_set_turn(AwaitedSet *set) {
         const bool is_connected = store_is_connected(registry_store(set->agent->registry));
 

@@ -31,3 +31,6 @@ void awaited_unref(Awaited *awaited);
 
 /* How close the awaited unit is to being ready. */
 Readiness awaited_readiness(const Awaited *awaited);
+
+/* Is it a job whose last request comes from an update that has failed at it? */
+bool awaited_is_rejected_job(const Awaited *awaited);

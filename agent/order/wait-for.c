@@ -373,6 +373,14 @@ static int gate_begin(AgentUnit *unit) {
 
 /* WAITING */
 
+/* Content that has had its job does not wait for a version of it that has failed, or is late. */
+static Readiness item_readiness(const Gate *gate, const GateItem *item) {
+        if ((gate->is_limited || gate->unit->assignment.is_proven) &&
+            awaited_is_rejected_job(item->awaited))
+                return READINESS_READY;
+        return awaited_readiness(item->awaited);
+}
+
 static void item_observe(Gate *gate, GateItem *item, Readiness readiness) {
         const uint64_t now_us = loop_now_us(gate->unit->agent->loop);
         const bool is_new = readiness != READINESS_UNKNOWN && !(item->seen & 1U << readiness);
@@ -391,7 +399,7 @@ static size_t gate_observe(Gate *gate) {
         size_t worst = gate->names.n_items;
 
         for (size_t i = 0; i < gate->names.n_items; i++) {
-                const Readiness readiness = awaited_readiness(gate->items[i].awaited);
+                const Readiness readiness = item_readiness(gate, &gate->items[i]);
 
                 item_observe(gate, &gate->items[i], readiness);
                 if (readiness != READINESS_READY &&

@@ -11,12 +11,16 @@
  * a move or a boot, systemd skips the jobs that have succeeded here while the unit was waiting. Any
  * other job that the unit requires runs as usual.
  *
- * A job that a rollback has given an earlier content here is skipped until its next request. An old
- * migration may refuse the newer schema, and no unit that requires it could start again. */
+ * The start of a revert or rollback (`skips_jobs`) skips every finished job that it would pull in,
+ * unless the unit is new on this machine or in this boot.
+ *
+ * A job that has returned to an earlier content (`has_run`) is skipped as long as its assignment says
+ * so. An old migration may refuse the newer schema, and no unit that requires it could start. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 #include "agent/units/units.h"
+#include "lib/unit/needs.h"
 
 /* A job's run for its present request, on this machine. */
 typedef enum OnceRun {
@@ -32,15 +36,17 @@ typedef struct Once {
         uint32_t since;     /* jobs that succeeded after this time are skipped for its start */
         uint32_t succeeded; /* for a job: when it last succeeded */
         OnceRun run : 3;
-        bool is_starting : 1; /* systemd may have yet to start the units that it requires */
-        bool is_followed : 1; /* for a job: a unit of its update is starting */
-        bool is_returned : 1; /* for a job: it got its content here, and only counts as run */
-        bool is_skipped : 1;  /* for a job: systemd skips its starts */
+        bool is_starting : 1;    /* systemd may have yet to start the units that it requires */
+        bool is_followed : 1;    /* for a job: a unit of its update is starting */
+        bool is_new : 1;         /* it was not on this machine before its request */
+        bool is_taken_along : 1; /* scratch of list_pulled() */
+        bool is_skipped : 1;     /* for a job: systemd skips its starts */
 } Once;
 
 typedef struct Skipping {
         uint32_t n_runs; /* successful runs of jobs so far; serves as a clock */
         size_t n_starting;
+        size_t n_returned; /* assignments with `has_run` */
         uint32_t since;    /* the lowest Once.since among the units that are starting */
         bool has_followed; /* some job may have Once.is_followed */
 } Skipping;
@@ -54,10 +60,29 @@ static void set_skipped(const AgentUnit *job, bool is_skipped) {
         once_of(job)->is_skipped = is_skipped;
 }
 
+/* A global job still runs once after a boot, so it is skipped only when its request is done. */
+static bool is_returned(const AgentUnit *job) {
+        return job->assignment.has_run && agent_unit_is_to_run(job) &&
+               once_of(job)->run != ONCE_BEGUN &&
+               (job->job_kind == AGENT_JOB_SINGLE || agent_unit_is_done(job));
+}
+
+/* Tells the host each time, since it can skip only a job that it has loaded. */
+static void skip_if_returned(AgentUnit *job) {
+        if (!job->assignment.has_run || !agent_unit_has_content(job))
+                return;
+        if (job->job_kind == AGENT_JOB_NONE)
+                (void)agent_needs_read(job);
+        if (!is_returned(job))
+                return;
+        once_of(job)->is_skipped = true;
+        host_skip_starts(job->agent->host, job->name, true);
+}
+
 static void set_run(const AgentUnit *job, OnceRun run) {
-        set_skipped(job, false);
         once_of(job)->is_followed = false;
         once_of(job)->run = run;
+        set_skipped(job, is_returned(job));
 }
 
 /* Decides whether systemd must skip a job. A skipped job stays so while it is in systemd's queue:
@@ -71,7 +96,7 @@ static void decide_on_job(const AgentUnit *job) {
                                   once->succeeded > skipping->since;
 
         once->is_followed &= skipping->n_starting > 0;
-        set_skipped(job, is_queued || has_just_run || once->is_followed || once->is_returned);
+        set_skipped(job, is_queued || has_just_run || once->is_followed || is_returned(job));
 }
 
 static void decide_on_jobs(const Agent *agent) {
@@ -97,14 +122,81 @@ static bool is_settled_job(AgentUnit *unit) {
         return unit->job_kind != AGENT_JOB_NONE;
 }
 
+static void skip_for_start(AgentUnit *job) {
+        if (job->assignment.desired != JOB_STATE_LAUNCHED || !is_settled_job(job))
+                return;
+        once_of(job)->is_followed = skipping_of(job->agent)->has_followed = true;
+        set_skipped(job, true);
+}
+
 static void skip_jobs_of_update(const AgentUnit *unit) {
-        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
-                if (job == unit || job->assignment.update != unit->assignment.update ||
-                    job->assignment.desired != JOB_STATE_LAUNCHED || !is_settled_job(job))
-                        continue;
-                once_of(job)->is_followed = skipping_of(unit->agent)->has_followed = true;
-                set_skipped(job, true);
+        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node)
+                if (job != unit && job->assignment.update == unit->assignment.update)
+                        skip_for_start(job);
+}
+
+/* Adds the local units that the unit's file pulls in. Returns 0 or -ENOMEM. */
+static int add_pulled(const AgentUnit *unit, StrList *pulled) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = agent_unit_read(unit, &file)
+                        ?: unit_read_named(file, DIRECTIVE_PULLS, unit->name, &names);
+
+        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+                _cleanup_(freep) char *resolved = host_resolve_alias(unit->agent->host,
+                                                                     names.items[i]);
+                const AgentUnit *other = agent_find_meant(unit->agent, resolved ?: names.items[i]);
+
+                if (other)
+                        r = strlist_add_once(pulled, other->name);
         }
+        return r == -ENOMEM ? r : 0;
+}
+
+static bool take_along(AgentUnit *unit, AgentUnit *unused) {
+        (void)unused;
+        once_of(unit)->is_taken_along = true;
+        return false;
+}
+
+/* Lists the unit, those that restart with it, and all that these pull in. Returns 0 or -ENOMEM. */
+static int list_pulled(const AgentUnit *unit, StrList *ret_names) {
+        int r = strlist_add(ret_names, unit->name);
+
+        (void)agent_needs_visit(unit, take_along, NULL);
+        FOREACH_IN_MAP (AgentUnit, other, &unit->agent->units, node) {
+                if (r == 0 && once_of(other)->is_taken_along)
+                        r = strlist_add_once(ret_names, other->name);
+                once_of(other)->is_taken_along = false;
+        }
+        for (size_t i = 0; r == 0 && i < ret_names->n_items; i++)
+                r = add_pulled(agent_find_meant(unit->agent, ret_names->items[i]), ret_names);
+        return r;
+}
+
+/* Does the job's [Install] section let one of these units pull it in? */
+static bool is_installed_into(const AgentUnit *job, const StrList *units) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList users = { 0 };
+
+        if (agent_unit_read(job, &file) == 0)
+                (void)unit_read_installed(file, DIRECTIVE_PULLS, job->name, &users);
+        for (size_t i = 0; i < units->n_items; i++)
+                if (unit_is_among(&users, units->items[i]))
+                        return true;
+        return false;
+}
+
+/* Other jobs are not skipped, since a timer or an unrelated unit may start one just now. Without
+ * memory, all are. */
+static void skip_pulled_jobs(const AgentUnit *unit) {
+        _cleanup_(strlist_done) StrList pulled = { 0 };
+        const int r = list_pulled(unit, &pulled);
+
+        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node)
+                if (job != unit && !agent_unit_is_running(job) && is_settled_job(job) &&
+                    (r < 0 || strlist_has(&pulled, job->name) || is_installed_into(job, &pulled)))
+                        skip_for_start(job);
 }
 
 static void end_start(AgentUnit *unit) {
@@ -123,6 +215,7 @@ static int once_begin(AgentOp *op) {
         Once *once = once_of(unit);
         const bool is_earliest = skipping->n_starting == 0 || once->since < skipping->since;
 
+        once->is_new |= op->step == AGENT_STEP_LOAD && !agent_unit_is_present(unit);
         if (!agent_unit_is_to_run(unit) ||
             (!agent_step_starts(op->step) && op->step != AGENT_STEP_STOP))
                 return 0;
@@ -134,6 +227,11 @@ static int once_begin(AgentOp *op) {
         if (unit->assignment.follows_job && unit->assignment.update > 0 &&
             once->since != UINT32_MAX)
                 skip_jobs_of_update(unit);
+        if (unit->assignment.skips_jobs && !once->is_new && once->since != UINT32_MAX)
+                skip_pulled_jobs(unit);
+        if (skipping->n_returned > 0)
+                FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node)
+                        skip_if_returned(job);
         if (is_earliest) {
                 skipping->since = once->since;
                 decide_on_jobs(unit->agent);
@@ -154,8 +252,12 @@ static void once_request_done(AgentUnit *unit) {
                 once_of(unit)->since = UINT32_MAX;
         if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
                 note_success(unit);
-        else if (once_of(unit)->is_returned)
-                decide_on_job(unit);
+        skip_if_returned(unit);
+}
+
+static bool once_update(AgentUnit *unit) {
+        skip_if_returned(unit);
+        return true;
 }
 
 /* Notes the run of a job that another unit has pulled in, as after a move or a boot. The job is then
@@ -178,7 +280,6 @@ static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void once_clear(AgentUnit *unit) {
-        once_of(unit)->is_returned = false;
         set_run(unit, ONCE_NONE);
         end_start(unit);
 }
@@ -188,13 +289,16 @@ static void once_clear(AgentUnit *unit) {
 static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const uint32_t now = skipping_of(unit->agent)->n_runs;
         Once *once = once_of(unit);
-        const bool is_untested = once->is_returned || (former->generation > 0 &&
-                                                       !streq(former->file, unit->assignment.file));
 
+        skipping_of(unit->agent)->n_returned += unit->assignment.has_run;
+        skipping_of(unit->agent)->n_returned -= former->has_run;
         if (former->generation == unit->assignment.generation)
                 return;
-        once_clear(unit);
-        once->is_returned = is_untested && unit->assignment.has_run;
+        /* An earlier fleetd may have left it skipped. A returned job stays so without a gap. */
+        once->is_skipped |= former->generation == 0 && !unit->agent->was_synced;
+        if (former->generation > 0 || !unit->assignment.has_run)
+                once_clear(unit);
+        once->is_new = false;
         once->since = unit->assignment.follows_job && unit->assignment.update == 0 ? once->requested
                                                                                    : now;
         once->requested = now;
@@ -205,6 +309,7 @@ const AgentFeature job_once_feature = {
         .agent_bytes = sizeof(Skipping),
         .on_assignment = once_on_assignment,
         .on_host_unit = once_on_host_unit,
+        .update = once_update,
         .begin = once_begin,
         .request_done = once_request_done,
         .close = once_clear,

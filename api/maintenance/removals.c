@@ -107,6 +107,9 @@ static int on_member(ApiCall *call, const Record *record) {
         registry_write_delete(write, (RecordKey){ RECORD_OPERATION, machine, drain });
         registry_write_delete(write, (RecordKey){ RECORD_PROGRESS, machine, drain });
         registry_write_delete(write, (RecordKey){ RECORD_REBOOT, machine });
+        /* Even if it has no units: this tells the history that nobody expects it back. */
+        registry_write_put(write, &(Record){ { RECORD_EVICT, machine },
+                                             .evict.asked_s = api_call_wall_s(call) });
         return api_call_commit(call);
 }
 

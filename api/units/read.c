@@ -58,6 +58,7 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
                 .generation = item->generation,
                 .update = item->update,
                 .has_failed = item->has_failed,
+                .has_run = item->has_run,
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
         };
@@ -296,6 +297,7 @@ int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
 
         item->desired = record->unit.desired;
         item->healthy_ms = units->wants_sets ? record->unit.healthy_ms : 0;
+        item->has_run = units->wants_sets && record->unit.has_run;
         item->generation = units->wants_generations ? record->unit.generation : 0;
         item->update = units->wants_generations ? record->unit.update : 0;
         item->create_revision = record->create_revision;

@@ -31,6 +31,7 @@ typedef struct UnitsItem {
         uint64_t generation; /* only with wants_generations */
         uint32_t update;     /* only with wants_generations */
         bool has_failed;
+        bool has_run; /* only with wants_sets */
 } UnitsItem;
 
 /* GET units, GET units/NAME */

@@ -29,6 +29,9 @@ typedef struct UpdatesCall {
         bool has_stopped_other;
         int64_t mod_revision;    /* for a PUT: of the stored update */
         ReleasesRecord releases; /* of the update's set */
+        /* For a POST: the updates with a release that it ends; they point into `stored`. */
+        UpdateRecord *superseded[UPDATES_ACTIVE_MAX];
+        size_t n_superseded;
 } UpdatesCall;
 
 static UpdatesCall *updates_of(ApiCall *call) {
@@ -53,6 +56,24 @@ static void put_update(ApiCall *call, UpdateRecord *record) {
         stored.update.event = UPDATE_EVENT_NONE;
         stored.update.unfinished = (StrList){ 0 };
         registry_write_put(&call->write, &stored);
+}
+
+/* Adds the outcome of the update's event to the transaction. `stored` has the releases of its set, or
+ * is NULL. Returns 0 or -ENOMEM. */
+static int put_outcome(ApiCall *call, const UpdateRecord *update, const Record *stored) {
+        _cleanup_(releases_record_done) ReleasesRecord next = { 0 };
+        int r;
+
+        if (!stored || stored->is_bad)
+                return 0;
+        r = releases_record_copy(&stored->releases, &next)
+                    ?: update_note_in_releases(update, &next);
+        if (r <= 0)
+                return r;
+        next.serial++;
+        next.at_s = update->at_s;
+        releases_write(&call->write, update->set, &stored->releases, stored->mod_revision, &next);
+        return 0;
 }
 
 /* --- owners --- */
@@ -195,7 +216,7 @@ static void write_ended(UpdatesCall *self, UpdateRecord *other, Kept *kept) {
         const bool is_followed = other->at_s + LOG_KEPT_S > api_call_wall_s(&self->call);
         char room[SECRET_VERSION_BYTES];
 
-        if (self->call.write.n_ops + UPDATES_ACTIVE_MAX + 1 >= STORE_TXN_OPS_MAX)
+        if (self->call.write.n_ops + (size_t)2 * UPDATES_ACTIVE_MAX + 1 >= STORE_TXN_OPS_MAX)
                 return;
         if (is_older && (is_outdated || ++kept->n_older > UPDATES_LAST_KEPT))
                 registry_write_delete(&self->call.write, key_of(other->number, room));
@@ -214,7 +235,25 @@ static int write_overruled(UpdatesCall *self, UpdateRecord *other) {
         if (update_overrule(other, &self->asked) < 0)
                 return -ENOMEM;
         put_update(&self->call, other);
+        if (!update_is_active(other) && other->set && other->progress.release > 0 &&
+            self->n_superseded < ELEMENTSOF(self->superseded)) {
+                other->event = UPDATE_EVENT_SUPERSEDE;
+                self->superseded[self->n_superseded++] = other;
+        }
         return 0;
+}
+
+static void superseded_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_RELEASES, .unit = updates_of(call)->superseded[i]->set };
+}
+
+/* Of several updates of one set, only the one that its releases name writes them. */
+static int superseded_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        const UpdateRecord *update = updates_of(call)->superseded[i];
+
+        if (page->n_records == 0 || page->records->releases.update != update->number)
+                return 0;
+        return put_outcome(call, update, page->records);
 }
 
 static int reply_own(ApiCall *call) {
@@ -224,12 +263,17 @@ static int reply_own(ApiCall *call) {
         return api_call_reply_value(call, &update_record_schema, self->own);
 }
 
+static int save_begun(ApiCall *call) {
+        return api_call_save(call, reply_own);
+}
+
 static int write_begun(ApiCall *call) {
         UpdatesCall *self = updates_of(call);
         size_t n_active = 0;
         Kept kept = { 0 };
         int r = take_request(self);
 
+        self->n_superseded = 0;
         api_call_begin_write(call);
         registry_write_if_unchanged_since(&call->write, (RecordKey){ RECORD_UPDATE }, "0", "a",
                                           call->revision);
@@ -248,7 +292,8 @@ static int write_begun(ApiCall *call) {
                 return api_call_error(call, 429, "%d updates are under way already",
                                       UPDATES_ACTIVE_MAX);
         put_update(call, self->own);
-        return api_call_save(call, reply_own);
+        return api_call_fetch(call, self->n_superseded, superseded_range, superseded_take,
+                              save_begun);
 }
 
 /* Only a cluster's first update checks the level of all machines; later ones check the leader's. */
@@ -305,24 +350,12 @@ static int write_put(ApiCall *call, const Record *releases) {
         UpdatesCall *self = updates_of(call);
         UpdateRecord next = self->asked; /* a shallow copy */
         char room[SECRET_VERSION_BYTES];
-        int r = 0;
 
         next.term += !next.owner;
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write, key_of(next.number, room), self->mod_revision);
         put_update(call, &next);
-
-        releases_record_done(&self->releases);
-        if (releases && !releases->is_bad)
-                r = releases_record_copy(&releases->releases, &self->releases)
-                            ?: update_note_in_releases(&next, &self->releases);
-        if (r > 0) {
-                self->releases.serial++;
-                self->releases.at_s = next.at_s;
-                releases_write(&call->write, next.set, &releases->releases, releases->mod_revision,
-                               &self->releases);
-        }
-        return r < 0 ? r : api_call_commit(call);
+        return put_outcome(call, &next, releases) ?: api_call_commit(call);
 }
 
 static int on_stored(ApiCall *call, const Record *record) {

@@ -251,14 +251,20 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
         record->starts_first = asked->starts_first;
         record->follows_job = asked->follows_job;
+        record->skips_jobs = asked->skips_jobs;
+        record->is_proven = asked->is_proven;
         record->has_run = asked->has_run;
         record->update = asked->update;
         record->is_judged = false;
+        record->is_rejected = false;
         record->keeps = 0;
         /* If the request raises the desired state, there is no earlier run to keep. */
-        if (asked->keeps_running && stored && record->desired <= stored->desired &&
-            !asked->restart && !record->starts_once)
-                record->keeps = stored->keeps > 0 ? stored->keeps : stored->generation;
+        if (!asked->keeps_running || !stored || record->desired > stored->desired ||
+            asked->restart || record->starts_once)
+                return;
+        record->keeps = stored->keeps > 0 ? stored->keeps : stored->generation;
+        record->has_run |= stored->has_run && record->desired == JOB_STATE_LAUNCHED;
+        record->is_rejected = stored->is_rejected;
 }
 
 /* Has somebody else made this very change in the meantime? A new generation would then run a job twice.

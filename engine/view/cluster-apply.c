@@ -276,6 +276,8 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .is_taken_back = record->is_taken_back,
                                          .checks_domain = record->checks_domain,
                                          .follows_job = record->follows_job,
+                                         .skips_jobs = record->skips_jobs,
+                                         .is_proven = record->is_proven,
                                          .update = record->update,
                                          .has_run = record->has_run };
         if (cluster_data_take_request(cluster, unit, record) < 0)

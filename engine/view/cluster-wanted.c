@@ -217,6 +217,8 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->keeps = assignment->stored->keeps;
                 wanted->starts_once = assignment->stored->starts_once;
                 wanted->follows_job = assignment->stored->follows_job;
+                wanted->skips_jobs = assignment->stored->skips_jobs;
+                wanted->is_proven = assignment->stored->is_proven;
                 wanted->update = assignment->stored->update;
                 wanted->has_run = assignment->stored->has_run;
                 wanted->is_on_trial = assignment->stored->is_on_trial;
@@ -230,6 +232,8 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
         wanted->follows_job = generation_before > 0 && record->follows_job;
+        wanted->skips_jobs = generation_before > 0 && record->skips_jobs;
+        wanted->is_proven = record->is_proven;
         wanted->update = record->update;
         /* A global job must still run on a machine that joins, even if it is marked as having run. */
         wanted->has_run = record->has_run &&

@@ -228,6 +228,8 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .desired = unit->record.desired,
                               .starts_once = unit->record.starts_once,
                               .follows_job = unit->record.follows_job,
+                              .skips_jobs = unit->record.skips_jobs,
+                              .is_proven = unit->record.is_proven,
                               .update = unit->record.update,
                               .has_run = unit->record.has_run,
                               .home = unit->extra->home,

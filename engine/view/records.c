@@ -102,6 +102,8 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .is_unconfirmed = record->is_unconfirmed,
                 .starts_once = record->starts_once,
                 .follows_job = record->follows_job,
+                .skips_jobs = record->skips_jobs,
+                .is_proven = record->is_proven,
                 .update = record->update,
                 .has_run = record->has_run,
         };
@@ -129,6 +131,8 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .is_unconfirmed = schedule->is_unconfirmed,
                 .starts_once = schedule->starts_once,
                 .follows_job = schedule->follows_job,
+                .skips_jobs = schedule->skips_jobs,
+                .is_proven = schedule->is_proven,
                 .update = schedule->update,
                 .has_run = schedule->has_run,
         };
@@ -152,6 +156,7 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_outgoing == b->is_outgoing && a->is_short == b->is_short &&
                a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
                a->follows_job == b->follows_job && a->has_run == b->has_run &&
+               a->skips_jobs == b->skips_jobs && a->is_proven == b->is_proven &&
                a->update == b->update && a->is_on_trial == b->is_on_trial &&
                a->has_trial_group == b->has_trial_group && a->checks_domain == b->checks_domain;
 }

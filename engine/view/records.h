@@ -48,6 +48,8 @@ typedef struct ClusterRequest {
         bool is_taken_back : 1;
         bool checks_domain : 1;
         bool follows_job : 1;
+        bool skips_jobs : 1;
+        bool is_proven : 1;
         bool has_run : 1;
 } _unpadded_ ClusterRequest;
 
@@ -62,7 +64,7 @@ typedef struct ClusterSchedule {
         uint32_t data_id;
         uint64_t healthy_ms : 27;
         uint64_t exclusive_s : 17;
-        JobState desired : 6;
+        signed desired : 4; /* a valid JobState */
         DataUse data_use : 2;
         bool checks_domain : 1;
         bool has_secrets : 1;
@@ -75,6 +77,8 @@ typedef struct ClusterSchedule {
         bool is_unconfirmed : 1;
         bool starts_once : 1;
         bool follows_job : 1;
+        bool skips_jobs : 1;
+        bool is_proven : 1;
         bool has_run : 1;
         uint32_t update;
 } _unpadded_ ClusterSchedule;

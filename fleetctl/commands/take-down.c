@@ -28,7 +28,7 @@ typedef struct TakeDown {
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         bool waits_by_copy; /* the API reports `target` of a global unit only for a named machine */
-        bool checks_losses; /* it reports the copies that may still run on lost machines */
+        bool fails_for_lost; /* a copy on a lost machine is an error, not only a warning */
 } TakeDown;
 
 /* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
@@ -164,7 +164,7 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
 
         for (size_t i = 0; i < found->n_units; i++)
                 sort_one(&found->units[i], found->is_match[i], cli->options.no_block, how, &sorted);
-        if (how->checks_losses && !cli->options.no_block)
+        if (!cli->options.no_block)
                 lost_list_machines(cli->client, found, &machines);
         r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
@@ -176,8 +176,11 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
         r = wait_for_all(cli, &sorted, how, &diag);
-        if (r == 0 && how->checks_losses && lost_warn(cli->client, found, &machines))
-                r = diag_set(&diag, -EHOSTDOWN, "a machine was lost before it confirmed the stop");
+        if (r == 0) {
+                const int lost = lost_check(cli->client, found, &machines, &diag);
+
+                r = how->fails_for_lost ? lost : 0;
+        }
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -202,7 +205,7 @@ static int run_stop(Cli *cli) {
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
                 .waits_by_copy = true,
-                .checks_losses = true,
+                .fails_for_lost = true,
         };
 
         return take_down(cli, &how);
@@ -214,7 +217,11 @@ const Command cmd_stop = {
         .summary = "Stop units, leaving them on their machines",
         .description = "Stops the units and leaves them loaded on their machines, so that\n"
                        "a later start is quick. Waits until they have ended. This also\n"
-                       "stops a loaded unit that its timer or socket has started.\n",
+                       "stops a loaded unit that its timer or socket has started.\n"
+                       "\n"
+                       "A lost machine may only be cut off, and keep its copy running. If\n"
+                       "the history knows of such a copy, the exit code is 1, until the\n"
+                       "machine has returned or you remove it.\n",
         .examples = { { "Stop web.service until it is started again", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
@@ -237,7 +244,10 @@ const Command cmd_unload = {
         .summary = "Stop units, and remove them from their machines",
         .description = "Stops the units and removes their files from the machines. They\n"
                        "stay in the cluster. Waits until they have ended and their\n"
-                       "ExecStop= commands have run.\n",
+                       "ExecStop= commands have run.\n"
+                       "\n"
+                       "A copy on a lost machine gets only a warning. To be sure that\n"
+                       "none is left, run 'fleetctl stop' first.\n",
         .examples = { { "Take web.service off its machine, but keep its unit file",
                         "web.service" } },
         .flags = &down_flags,
@@ -247,11 +257,19 @@ const Command cmd_unload = {
 
 static int run_destroy(Cli *cli) {
         _cleanup_(found_done) Found found = { 0 };
+        _cleanup_(strlist_done) StrList machines = { 0 };
+        int code;
 
         if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
-        return found.n_units > 0 ? remove_units(cli, found.units, found.n_units, 0)
-                                 : found_fail_empty();
+        if (found.n_units == 0)
+                return found_fail_empty();
+        if (!cli->options.no_block)
+                lost_list_machines(cli->client, &found, &machines);
+        code = remove_units(cli, found.units, found.n_units, 0);
+        if (code == EXIT_OK && !cli->options.no_block)
+                (void)lost_check(cli->client, &found, &machines, &(Diag){ 0 });
+        return code;
 }
 
 const Command cmd_destroy = {
@@ -261,7 +279,10 @@ const Command cmd_destroy = {
         .description = "Stops the units, then removes their files from the machines and\n"
                        "their content from the cluster. Waits until they have ended and\n"
                        "their ExecStop= commands have run. This cannot be undone;\n"
-                       "'fleetctl cat UNIT' shows what would be lost.\n",
+                       "'fleetctl cat UNIT' shows what would be lost.\n"
+                       "\n"
+                       "A copy on a lost machine gets only a warning. To be sure that\n"
+                       "none is left, run 'fleetctl stop' first.\n",
         .examples = { { "Stop and delete web.service", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),

@@ -161,7 +161,7 @@ static void find_repeated_job(const Changes *changes, Change *change) {
                 const Change *job = &changes->items[i];
 
                 if (job->workload == WORKLOAD_JOB && job->health == HEALTH_FINISHED &&
-                    !is_started(job) && unit_is_among(&pulled, job->name))
+                    !is_started(job) && !job->current->has_run && unit_is_among(&pulled, job->name))
                         change->repeated_job = job->name;
         }
 }

@@ -130,6 +130,7 @@ int gates_follow_releases(Client *client, const Unit *template, Intent *intent, 
                                 diag, -EBUSY,
                                 "%s needs a version of the job %s that has not succeeded: apply the set %s again first",
                                 change->name, job, template->set);
+                change->is_proven = is_of(&gates.releases[gates.n_releases - 1], change);
                 if (change->unfinished_job &&
                     has_had_job(&gates.releases[gates.n_releases - 1], &intent->cluster, change))
                         change->unfinished_job = NULL;

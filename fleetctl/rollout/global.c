@@ -261,6 +261,22 @@ static void give_back_turn(Step *step, const RolloutPolicy *policy, size_t first
         move_back(step, policy, first, requests);
 }
 
+static void give_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        step->global.phase = GLOBAL_GIVING_BACK;
+        step->state = STEP_REVERTING;
+        step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
+        give_back_turn(step, policy, step->global.i_turn, requests);
+}
+
+void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        if (step->global.phase != GLOBAL_ADVANCING || step->change->workload == WORKLOAD_JOB)
+                return;
+        step->revert = REVERT_ALL;
+        step->global.n_kept = 0;
+        step->global.n_touched = step->global.n_reached;
+        give_back(step, policy, requests);
+}
+
 static void note_failure(Step *step) {
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         Global *global = &step->global;
@@ -318,10 +334,7 @@ static void fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->n_kept = policy->on_failure == FAILURE_REVERTS
                                  ? MIN(global->n_kept, global->i_failed)
                                  : global->i_failed;
-        global->phase = GLOBAL_GIVING_BACK;
-        step->state = STEP_REVERTING;
-        step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
-        give_back_turn(step, policy, global->i_turn, requests);
+        give_back(step, policy, requests);
 }
 
 static void advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests) {

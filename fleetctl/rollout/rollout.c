@@ -88,6 +88,10 @@ static bool any_step(const Rollout *rollout, bool (*is)(const Step *step)) {
         return false;
 }
 
+static bool is_of_failed_service(const Step *step) {
+        return step->service->has_failed;
+}
+
 static bool has_gone_wrong(const Step *step) {
         return step->service->has_failed || step->state == STEP_LEFT ||
                step->state == STEP_INTERRUPTED;
@@ -166,6 +170,26 @@ static void revert_others(Rollout *rollout) {
                         continue;
                 step_revert(step);
                 group->n_busy++;
+        }
+}
+
+/* A failed deployment does not await the copies that are under way. One that is in its StopDelay=,
+ * or pulls its image, would start the rejected build. A copy that starts first is awaited, since it
+ * may be the only one that serves by now. */
+static void revert_under_way(Rollout *rollout, Requests *requests) {
+        const RolloutPolicy *policy = rollout->policy;
+
+        if (!policy->is_deployment || policy->is_take_back ||
+            !any_step(rollout, is_of_failed_service))
+                return;
+        FOREACH_STEP (step, rollout) {
+                if (step->state != STEP_UNDER_WAY || step->question != QUESTION_NONE ||
+                    !step_is_accepted(step))
+                        continue;
+                if (step->global.phase != GLOBAL_NONE)
+                        global_revert(step, policy, requests);
+                else if (!step->change->starts_first && step_can_revert(step, policy))
+                        step_revert(step);
         }
 }
 
@@ -380,6 +404,14 @@ static void advance_stopped(Rollout *rollout, Step *step) {
         free(dropped.items);
 }
 
+static bool is_way_back(const RolloutPolicy *policy, const Request *request) {
+        const UpdateRecord *update = policy->update;
+
+        return policy->is_take_back || policy->is_rollback || request->kind == REQUEST_REVERT ||
+               request->step->service->has_failed ||
+               (update && (update->is_rollback || update->progress.is_reverting));
+}
+
 /* systemd would run a job again for each unit that requires it, unless the unit's request says that
  * the job has just run, or must not run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
@@ -393,9 +425,12 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                 has_run_job |= change->workload == WORKLOAD_JOB &&
                                (rollout->policy->is_rollback ||
                                 (rollout->policy->runs == RUNS_GATE && change->is_begun));
-        FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items)
-                request->unit.follows_job = has_run_job &&
-                                            request->step->change->desired == JOB_STATE_LAUNCHED;
+        FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items) {
+                if (request->step->change->desired != JOB_STATE_LAUNCHED)
+                        continue;
+                request->unit.follows_job = has_run_job;
+                request->unit.skips_jobs = is_way_back(rollout->policy, request);
+        }
 }
 
 /* Was the step's revert requested before this process took the update over? A global unit that still
@@ -427,6 +462,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
         count(rollout);
         skip_blocked(rollout);
         count(rollout);
+        revert_under_way(rollout, requests);
         revert_others(rollout);
         begin_turn(rollout, requests);
         note_jobs(rollout, requests);
@@ -486,6 +522,10 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
             step->global.phase != GLOBAL_TAKING_BACK && change->kind != CHANGE_RESTART &&
             step->revert != REVERT_CONTENT &&
             (step->failure != WAIT_END_UNPLACED || step->revert != REVERT_NONE))
+                return VERDICT_FAILED;
+        /* revert_under_way() has cut its trial short, so no rollback may take it for passed. */
+        if (rollout->policy->is_deployment && step->revert == REVERT_ALL &&
+            !step->service->has_failed)
                 return VERDICT_FAILED;
         /* No verdict in a paused update: if a later copy fails, these copies are reverted, too. */
         if (rollout->policy->update && rollout->policy->update->state == UPDATE_PAUSING &&

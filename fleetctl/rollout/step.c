@@ -119,6 +119,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .starts_first = change->starts_first && health_is_up(health),
                 .seen_generation = change->seen_generation,
                 .has_run = change->has_run,
+                .is_proven = change->is_proven,
                 .home = change->home,
                 .data_of = change->data_of,
         };

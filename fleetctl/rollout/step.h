@@ -348,6 +348,9 @@ int global_init(Step *step);
 
 /* As step_advance() and step_take_machines(). */
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
+
+/* Another unit has failed: if the update is between two contents, give its machines the former one. */
+void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests);
 void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
                           const Page *states);
 

@@ -163,6 +163,10 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
                             name_new(step, policy).text,
                             step->state == STEP_REVERTED ? "has the former one again"
                                                          : "is not up");
+        else if (step->state == STEP_REVERTED && !step->service->has_failed)
+                xbuf_printf(out,
+                            "had the new version %s on some machines, and has the former one again",
+                            name_new(step, policy).text);
         else if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
                 xbuf_printf(
                         out,
@@ -320,6 +324,11 @@ static void describe_global_failure(const Step *step, MachineNames *names, Buf *
         if (step->global.phase == GLOBAL_TAKING_BACK) {
                 xbuf_append_string(out, "taking the unfinished update back failed on ");
                 append_failed_machines(step, names, out);
+                return;
+        }
+        if (!step->service->has_failed) {
+                xbuf_append_string(out,
+                                   "its update was taken back, because another unit has failed");
                 return;
         }
         if (step->global.n_failed == 0) {

@@ -9,12 +9,10 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/machine-name.h"
+#include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 
-enum {
-        RECENT_S = 3600,
-        RECORDING_MS = 1500, /* the leader writes the history once a second */
-};
+enum { RECORDING_MS = 1500 }; /* the leader writes the history once a second */
 
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
         _cleanup_(strlist_done) StrList globals = { 0 };
@@ -55,27 +53,35 @@ static bool is_lasting_loss(const HistoryPage *page, const Event *event) {
         return true;
 }
 
+/* A state that has expired with the machine, and is older than the history, may have been any. */
 static bool was_running(const HistoryPage *states, const char *unit, const Event *loss) {
-        bool runs = false;
+        bool runs = false, is_known = false;
 
-        FOREACH_IN_ARRAY (const Event, event, states->events, states->n_events)
-                if (streq_optional(event->unit, unit) && event->revision < loss->revision)
-                        runs = event->active && !STREQ_ANY(event->active, "inactive", "failed");
+        FOREACH_IN_ARRAY (const Event, event, states->events, states->n_events) {
+                if (!streq_optional(event->unit, unit))
+                        continue;
+                if (event->revision >= loss->revision)
+                        return runs || !is_known;
+                runs = event->active && !STREQ_ANY(event->active, "inactive", "failed");
+                is_known = true;
+        }
         return runs;
 }
 
-/* The machine of an Exclusive unit stops it when it cannot renew the lock. */
-static bool stops_by_itself(const Unit *unit) {
+/* The machine of an Exclusive unit begins to stop it before its lease expires. */
+static bool has_stopped_by_itself(const Unit *unit, const Event *loss) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        uint32_t stop_s;
 
         if (!unit->options)
                 return false;
         must(requirements_new(&requirements, unit->options, unit->name));
-        return requirements->exclusive;
+        return requirements->exclusive && exclusive_stop_time(unit->options, &stop_s, NULL) == 0 &&
+               env_system_wall_s() > loss->at_ms / 1000 + stop_s;
 }
 
-/* Returns true if it has warned. */
-static bool warn_of_machine(Client *client, const Found *found, const Event *loss) {
+static int check_machine(Client *client, const Found *found, const Event *loss, StrList *warnings,
+                         Diag *diag) {
         _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
         _cleanup_(history_page_done) HistoryPage states = { 0 };
         const HistoryQuery query = {
@@ -83,40 +89,53 @@ static bool warn_of_machine(Client *client, const Found *found, const Event *los
                 .machines = &machines,
                 .kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED),
         };
-        bool has_warned = false;
+        int r;
 
         xstrlist_add(&machines, loss->machine);
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                if (!stops_by_itself(unit))
+                if (!has_stopped_by_itself(unit, loss))
                         xstrlist_add(&units, unit->name);
-        if (units.n_items > 0)
-                (void)client_history(client, &query, &states, &(Diag){ 0 });
-        for (size_t i = 0; i < units.n_items; i++) {
-                if (!was_running(&states, units.items[i], loss))
-                        continue;
-                cli_warn(
-                        "%s may still run on the lost machine %s, until that returns. Make sure that the machine is off.",
-                        units.items[i], machine_name(loss->machine, loss->hostname, false).text);
-                has_warned = true;
-        }
-        return has_warned;
+        r = units.n_items > 0 ? client_history(client, &query, &states, diag) : 0;
+        for (size_t i = 0; i < units.n_items; i++)
+                if (was_running(&states, units.items[i], loss))
+                        xstrlist_addf(
+                                warnings,
+                                "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
+                                units.items[i],
+                                machine_name(loss->machine, loss->hostname, false).text,
+                                loss->machine);
+        return r;
 }
 
-bool lost_warn(Client *client, const Found *found, const StrList *awaited) {
-        const uint64_t now_s = env_system_wall_s();
+static int find_warnings(Client *client, const Found *found, StrList *warnings, Diag *diag) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         const HistoryQuery query = {
-                .since_ms = now_s > RECENT_S ? (now_s - RECENT_S) * 1000 : 0,
-                .kinds = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER),
+                .kinds = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER) |
+                         HISTORY_KIND(EVENT_EVICTED),
         };
-        bool is_new = false;
+        int r = client_history(client, &query, &page, diag);
 
-        if (is_any_absent(client, awaited))
-                sleep_ms(RECORDING_MS);
-        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0)
-                return false;
+        strlist_done(warnings);
         FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
-                if (is_lasting_loss(&page, event) && warn_of_machine(client, found, event))
-                        is_new |= strlist_has(awaited, event->machine);
-        return is_new;
+                if (r == 0 && is_lasting_loss(&page, event))
+                        r = check_machine(client, found, event, warnings, diag);
+        /* A cluster need not keep a history. */
+        return is_transient(r) ? r : 0;
+}
+
+int lost_check(Client *client, const Found *found, const StrList *awaited, Diag *diag) {
+        _cleanup_(strlist_done) StrList warnings = { 0 };
+        int r = find_warnings(client, found, &warnings, diag);
+
+        /* The history may still lack a loss, a return or a removal. */
+        if (r < 0 || warnings.n_items > 0 || is_any_absent(client, awaited)) {
+                sleep_ms(RECORDING_MS);
+                r = find_warnings(client, found, &warnings, diag);
+        }
+        for (size_t i = 0; i < warnings.n_items; i++)
+                cli_warn("%s", warnings.items[i]);
+        if (warnings.n_items == 0)
+                return r;
+        return diag_set(diag, -EHOSTDOWN,
+                        "a lost machine has not confirmed the stop; all others have");
 }

@@ -9,7 +9,7 @@
 /* Before the request: add the machines that report one of the units. Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines);
 
-/* After the wait: warn of each unit that was running on a machine which was lost within the last hour,
- * and has not returned. Returns true if such a machine is in `awaited`, the list from above. Errors are
- * ignored, since a cluster need not keep a history. */
-bool lost_warn(Client *client, const Found *found, const StrList *awaited);
+/* After the wait: warn of each unit that was running on a lost machine which has not returned, and was
+ * not evicted or removed. `awaited` is the list from above. Returns 0, also if the cluster keeps no
+ * history; or a negative errno with a message: -EHOSTDOWN if it has warned. */
+int lost_check(Client *client, const Found *found, const StrList *awaited, Diag *diag);

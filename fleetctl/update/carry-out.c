@@ -18,17 +18,20 @@ static bool is_pausing(const Update *update) {
 static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
                     ReleaseLog *release) {
         _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
+        const bool takes_rest_back = policy->update && policy->on_failure == FAILURE_REVERTS &&
+                                     !policy->is_deployment;
         int code = EXIT_OK;
 
         update->release = is_pausing(update) ? NULL : release;
         rollout_result_done(&update->result);
         update->result = (RolloutResult){ .has_passed = true };
         update_watch(update, advice);
-        if (!changes_are_none(&intent->changes))
+        if (takes_rest_back)
+                code = secret_note_inherited(update, &intent->changes);
+        if (code == EXIT_OK && !changes_are_none(&intent->changes))
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
-        if (update->result.has_failed && update->result.error == 0 && policy->update &&
-            policy->on_failure == FAILURE_REVERTS && !policy->is_deployment)
+        if (update->result.has_failed && update->result.error == 0 && takes_rest_back)
                 take_back_rest(update, intent);
         update->release = NULL;
         return code;
@@ -121,7 +124,7 @@ static void complete_changes(const ReleasesRecord *releases, bool is_complete, C
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 change->has_run = rollback_counts_as_run(change, is_complete);
                 /* So that later starts of the units that require the job skip it, too. */
-                change->has_run |= is_complete && change->workload == WORKLOAD_JOB &&
+                change->has_run |= change->workload == WORKLOAD_JOB &&
                                    change->kind == CHANGE_CONTENT &&
                                    change->health == HEALTH_FINISHED;
                 if (change->kind == CHANGE_CREATE)
@@ -151,8 +154,6 @@ int carry_out_rollback(Update *update, Intent *intent) {
         is_complete = destination && destination->outcome >= RELEASE_COMPLETE;
         if (policy.update || cli->options.exact)
                 complete_changes(&log.before, is_complete, &intent->changes);
-        if (policy.update)
-                take_back_spare_jobs(&intent->changes);
 
         policy.runs = RUNS_ARE_LEFT;
         policy.set = intent->set;

@@ -7,6 +7,7 @@
  * A rollout reverts only the service that has failed. A second rollout reverts the other services,
  * after the secret's previous version has become current again. */
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
@@ -18,6 +19,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/options/wait-for.h"
 
 /* Roll out repeatedly: someone may add an instance from a template that is not updated yet. */
 enum { ROUNDS_MAX = 3 };
@@ -218,6 +220,9 @@ static int roll(Update *update, Target target) {
                 return EXIT_OK;
         intent_print(cli, &intent);
 
+        /* Only the secret changes, so a copy that runs has had its jobs. */
+        FOREACH_IN_ARRAY (Change, change, intent.changes.items, intent.changes.n_items)
+                change->is_proven = health_is_up(change->health) && wait_for_is_used(change->file);
         policy.runs = RUNS_ARE_LEFT;
         /* If this revert fails, do not undo it: that would bring back the failed version. */
         if (target.replaces > 0)
@@ -254,9 +259,10 @@ static bool is_pinned(const Snapshot *cluster, const Target *target) {
 }
 
 /* If no unit is left with the former version, all have passed with the new one, and that stays. */
-static int return_to(Update *update, const SecretEntry *secret, uint64_t version, Diag *diag) {
-        const Target target = { secret->name, .version = version,
-                                .replaces = secret->current.version };
+static int return_to(Update *update, const SecretEntry *secret, CurrentRecord untried, Diag *diag) {
+        const Target target = { secret->name, .version = untried.former,
+                                .replaces = untried.version };
+        const bool is_back = secret->current.version == untried.former; /* by an earlier owner */
         _cleanup_(rollout_result_done) RolloutResult result = { 0 };
         _cleanup_(intent_done) Intent intent = { 0 };
         RolloutPolicy policy = update_policy(update);
@@ -266,10 +272,9 @@ static int return_to(Update *update, const SecretEntry *secret, uint64_t version
         update_beat_while_reading(update, true);
         r = find_changes(cli->client, target, &intent, diag);
         update_beat_while_reading(update, false);
-        if (r < 0 || !is_pinned(&intent.cluster, &target))
+        if (r < 0 || (!is_back && !is_pinned(&intent.cluster, &target)))
                 return r;
-        r = secrets_revert(cli->client, secret->name, (CurrentRecord){ target.replaces, version },
-                           diag);
+        r = is_back ? 0 : secrets_revert(cli->client, secret->name, untried, diag);
         if (r < 0)
                 return r;
         (void)printf(
@@ -288,27 +293,64 @@ static int return_to(Update *update, const SecretEntry *secret, uint64_t version
         return result.error;
 }
 
-int secret_take_back(Update *update, const Changes *failed, Diag *diag) {
+/* The secret's last entry in UpdateProgress.untried; zeroed if it has none. */
+static CurrentRecord find_untried(const StrList *untried, const char *name) {
+        CurrentRecord found = { 0 };
+
+        for (size_t i = 0; i < untried->n_items; i++) {
+                char *rest = untried->items[i];
+
+                if (!begins_with(rest, name) || rest[strlen(name)] != ' ')
+                        continue;
+                found.version = strtoull(rest + strlen(name), &rest, 10);
+                found.former = strtoull(rest, NULL, 10);
+        }
+        return found;
+}
+
+int secret_note_inherited(Update *update, const Changes *changes) {
         _cleanup_(update_list_done) UpdateList updates = { 0 };
         _cleanup_(secret_list_done) SecretList secrets = { 0 };
+        StrList *untried = &update->record.progress.untried;
         Client *client = update->cli->client;
         bool has_secrets = false;
+        Diag diag = { 0 };
         int r;
 
-        FOREACH_IN_ARRAY (const Change, change, failed->items, failed->n_items)
-                has_secrets |= change->is_unconfirmed && change->current->options &&
-                               secret_is_used(change->current->options);
-        if (!has_secrets)
-                return 0;
-        r = updates_list(client, &updates, diag) ?: secrets_list(client, &secrets, diag);
-        FOREACH_IN_ARRAY (const SecretEntry, secret, secrets.items, secrets.n_items) {
-                uint64_t before = 0;
-
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_secrets |= change->is_unconfirmed && change->kind != CHANGE_LATER &&
+                               change->current->options && secret_is_used(change->current->options);
+        if (!has_secrets || untried->n_items > 0)
+                return EXIT_OK;
+        r = updates_list(client, &updates, &diag) ?: secrets_list(client, &secrets, &diag);
+        FOREACH_IN_ARRAY (const SecretEntry, secret, secrets.items, secrets.n_items)
                 FOREACH_IN_ARRAY (const UpdateRecord, earlier, updates.items, updates.n_items)
-                        if (was_trying(earlier, secret, failed))
-                                before = earlier->progress.secret_before;
-                if (r == 0 && before > 0)
-                        r = return_to(update, secret, before, diag);
+                        if (earlier->number < update->record.number &&
+                            was_trying(earlier, secret, changes))
+                                xstrlist_addf(untried, "%s %" PRIu64 " %" PRIu64, secret->name,
+                                              secret->current.version,
+                                              earlier->progress.secret_before);
+        if (r == 0 && untried->n_items > 0)
+                r = update_save(update, &diag);
+        if (r == 0)
+                return EXIT_OK;
+        update->result.has_passed = false;
+        return update_fail(update, "Stopped", r, &diag);
+}
+
+int secret_take_back(Update *update, Diag *diag) {
+        _cleanup_(secret_list_done) SecretList secrets = { 0 };
+        const StrList *noted = &update->record.progress.untried;
+        int r = noted->n_items > 0 ? secrets_list(update->cli->client, &secrets, diag) : 0;
+
+        FOREACH_IN_ARRAY (const SecretEntry, secret, secrets.items, secrets.n_items) {
+                const CurrentRecord untried = find_untried(noted, secret->name);
+
+                /* A value that somebody has set since then stays. */
+                if (r == 0 && untried.former > 0 &&
+                    (secret->current.version == untried.version ||
+                     secret->current.version == untried.former))
+                        r = return_to(update, secret, untried, diag);
         }
         return r;
 }

@@ -11,7 +11,6 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/needs.h"
 #include "lib/unit/options/secret.h"
 
 void take_back_mark(Client *client, const Changes *changes) {
@@ -29,19 +28,8 @@ void take_back_mark(Client *client, const Changes *changes) {
 }
 
 void take_back_spare_jobs(const Changes *changes) {
-        _cleanup_(strlist_done) StrList pulled = { 0 };
-
-        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                if (change->repeated_job && change->kind > CHANGE_LATER)
-                        must(unit_read_named(change->file, DIRECTIVE_PULLS, change->name, &pulled));
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
                 change->repeated_job = NULL;
-        }
-        FOREACH_IN_ARRAY (Change, job, changes->items, changes->n_items)
-                if (job->kind == CHANGE_NONE && job->workload == WORKLOAD_JOB &&
-                    job->health == HEALTH_FINISHED && unit_is_among(&pulled, job->name)) {
-                        job->kind = CHANGE_STATE;
-                        job->has_run = true;
-                }
 }
 
 static bool has_failed_in(const Update *update, const char *unit) {
@@ -241,7 +229,7 @@ static int find_rest(Rest *rest, Diag *diag) {
 
 void take_back_rest(Update *update, const Intent *intent) {
         _cleanup_(rest_done) Rest rest = { update, intent };
-        bool has_jobs = false, has_inherited = false;
+        bool has_jobs = false, has_inherited = update->record.progress.untried.n_items > 0;
         Diag diag = { 0 };
         int r;
 
@@ -255,8 +243,8 @@ void take_back_rest(Update *update, const Intent *intent) {
         r = has_jobs ? read_complete(&rest, &diag) : 0;
         r = r ?: find_rest(&rest, &diag);
         update_beat_while_reading(update, false);
-        if (r == 0 && take_back(update, &rest.back) >= 0 && has_inherited)
-                r = secret_take_back(update, &intent->changes, &diag);
+        if (r == 0 && take_back(update, &rest.back) >= 0)
+                r = secret_take_back(update, &diag);
         if (r < 0)
                 (void)fail(update, r, &diag);
 }

@@ -149,10 +149,13 @@ int carry_out_rollback(Update *update, Intent *intent);
 /* After a takeover: update the units that use the secret, or continue to revert them. */
 int carry_out_secret(Update *update, const char *name);
 
-/* After `failed` has failed: if it has taken the place of a `secret set`, and units are left with the
- * value before that one, return the secret and its other users to that value. Returns 0, or a negative
- * errno with a message. */
-int secret_take_back(Update *update, const Changes *failed, Diag *diag);
+/* Before the rollout, which removes the traces: store the secrets whose `secret set` the update has cut
+ * short. Returns the exit code. */
+int secret_note_inherited(Update *update, const Changes *changes);
+
+/* After the update has failed: if units are left with the former value of such a secret, return the
+ * secret and its other users to that value. Returns 0, or a negative errno with a message. */
+int secret_take_back(Update *update, Diag *diag);
 
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
 int secret_update(Cli *cli, const char *name, const Buf *value);
@@ -168,8 +171,7 @@ int take_back(Update *update, Intent *intent);
  * that passed. */
 void take_back_rest(Update *update, const Intent *intent);
 
-/* On a way back: give each unchanged job that a starting unit requires a request with `has_run`. That
- * makes it a job of this update, which the unit's start does not run. */
+/* Correct the plan of a way back, whose starts repeat no job (Unit.skips_jobs). */
 void take_back_spare_jobs(const Changes *changes);
 
 /* Mark the contents that the changes replace as failed, so that rollbacks skip them. */

@@ -259,7 +259,7 @@ typedef enum HostRelease {
 void host_release(Host *host, const char *name, HostRelease how);
 
 /* If `skips`, have the service manager skip every start of this oneshot service, as if a condition had
- * failed; otherwise end the skipping. It also ends when the unit is unloaded or the daemon restarts.
+ * failed; otherwise end the skipping. It outlasts the daemon, but not the unit's file or a boot.
  * Errors are not reported. */
 void host_skip_starts(Host *host, const char *name, bool skips);
 

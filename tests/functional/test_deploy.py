@@ -99,6 +99,42 @@ class Variables(UpdateTest):
         self.assertIn("still uses the name db.fleet.internal of the set site", said)
 
 
+class ReturnedMigration(UpdateTest):
+    n_machines = 2
+
+    def test_it_is_skipped_after_a_restart_a_boot_and_a_move(self):
+        def assert_skipped(machine):
+            self.assert_alive([("web", 1)], [machine], timeout_s=30)
+            self.assertEqual(self.runs_of("migrate"), [1, 2])
+
+        home = self.machines[1]
+        needs = {"unit": ["After=migrate.service", "Requires=migrate.service"], "fleet": ["MachineOf=migrate.service", "HealthyFor=1s"]}
+        files = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0)),
+                 "web.service": versioned(server(0, 'test "$$VERSION" != 2 || exit 1', **needs))}
+        self.fleetctl("drain", self.desk.name)
+        self.deploy(files)
+        self.fleetctl("deploy", "--set=site", "V=2", code=1)
+        self.put_folder({**files, "web.service": server(3, **needs)})
+        self.assertNotIn("its start runs", self.fleetctl("plan", FOLDER))
+        self.deploy({**files, "migrate.service": versioned(job(0, unit=["Description=Needs no run"]))})
+
+        home.end_daemon()
+        home.exec("systemctl", "restart", "web.service").ok()
+        assert_skipped(home)
+        home.begin_daemon()
+        self.fleetctl("restart", "web")
+        assert_skipped(home)
+        home.power_off()
+        home.power_on()
+        assert_skipped(home)
+        self.fleetctl("undrain", self.desk.name)
+        self.fleetctl("drain", "--wait", home.name)
+        self.addCleanup(self.fleetctl, "undrain", home.name)
+        assert_skipped(self.desk)
+        self.fleetctl("restart", "migrate")
+        self.assertEqual(sorted(self.runs_of("migrate")), [1, 1, 2])
+
+
 class Deployments(UpdateTest):
     def start(self, files):
         self.apply(files, "--var=V=1", "--healthy-for=0")
@@ -161,6 +197,24 @@ class Deployments(UpdateTest):
             self.assert_alive([("web", 1)])
             self.assertEqual(self.runs_of("migrate"), [1] * n_runs, said)
             self.assertNotIn("its start runs", said)
+
+    def test_no_way_back_runs_a_job_that_is_required_indirectly(self):
+        def site(version, fault="true"):
+            beside = ["MachineOf=migrate.service", "HealthyFor=1s"]
+            return {"migrate.service": job(1),
+                    "seed.service": job(1, unit=["After=migrate.service", "Requires=migrate.service"], fleet=beside),
+                    "warm.service": job(1, unit=["Before=web.service"], fleet=beside) + "[Install]\nRequiredBy=web.service\n",
+                    "web.service": server(version, fault, unit=["After=seed.service", "Requires=seed.service"], fleet=beside)}
+
+        self.deploy(site(1))
+        self.apply(site(2, "exit 1"), code=1)
+        self.assertEqual(self.starts()[-2:], [("web", 2), ("web", 1)])
+        self.deploy(site(3))
+        self.fleetctl("rollback", "web")
+        self.assertEqual(self.starts()[-2:], [("web", 3), ("web", 1)])
+        n_runs = len(self.runs_of("migrate"))
+        self.fleetctl("restart", "web")
+        self.assertEqual(len(self.runs_of("migrate")), n_runs + 1)
 
     def test_a_job_of_another_set_repeats_no_migration(self):
         def after(*names):

@@ -207,7 +207,7 @@ MUTATIONS = [
      "record->is_judged = false;", "",
      "tests/unit/api/test-verdict", "events show the request after a verdict"),
     ("first-start-is-kept", "api/units/write-check.c",
-     "record->desired <= stored->desired &&", "",
+     "record->desired > stored->desired ||", "",
      "tests/unit/api/test-verdict", "keepRunning does not swallow a start"),
     ("doctor-overlooks-older-machines", "api/doctor/machines.c",
      "if (record->level < feature_level(needed))", "if (false)",

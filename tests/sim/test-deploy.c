@@ -367,6 +367,65 @@ START_TEST(test_a_late_job_of_a_failed_apply_does_not_hold_up_scale) {
 }
 END_TEST
 
+START_TEST(test_a_late_job_holds_up_only_its_own_release) {
+        static const ShopStyle waiting = { "wait-for", "[X-Fleet]\nWaitFor=migrate.service\n", "" };
+        size_t lost = 1;
+
+        shop_init(&shop, &waiting, is_traced);
+        *shop_program(&shop, SHOP_MIGRATE, 2) = hangs;
+        append_to("mailer.service",
+                  "[Service]\nExecStart=/bin/mailer\n[X-Fleet]\nWaitFor=migrate.service\n");
+        EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+        EXPECT(0, "start --no-block mailer.service");
+        EXPECT(0, "scale worker@.container=4");
+        ck_assert_int_eq(shop_set_secret(&shop, 2), 0);
+        EXPECT_TAGS("11 1111 1");
+
+        lost += shop_find(&shop, SHOP_MIGRATE, 2) == lost;
+        memset(shop.n_begun, 0, sizeof(shop.n_begun));
+        site_cut(site, lost, true);
+        rig_run_ms(&site->sim.rig, 60 * 1000ULL);
+        ck_assert_uint_eq(shop.n_begun[SHOP_WORKER][1], 1);
+        ck_assert_uint_gt(shop_find(&shop, SHOP_MIGRATE, 2), 0);
+        ck_assert_uint_eq(sim_running(&site->sim, "mailer.service"), 0);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_copy_in_its_stop_delay_starts_no_rejected_build) {
+        set_up();
+        append_to("worker@.container",
+                  "Port=jobs:909%i\nStopDelay=30s\n[Container]\nNetwork=host\n");
+        EXPECT(0, "apply %s", site->folder);
+        *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=2");
+        ck_assert_uint_eq(shop.n_begun[SHOP_WORKER][2], 0);
+        EXPECT_TAGS("11 11 1");
+        EXPECT(0, "deploy --set=shop TAG=3");
+        EXPECT(0, "rollback worker@*");
+        EXPECT_TAGS("33 11 3");
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_rejected_build_reaches_no_further_machine) {
+        set_up();
+        site_write_file(site, "agent.container",
+                        "[Container]\nImage=builds.example/agent:{{TAG}}\n"
+                        "[X-Fake]\nProgram=30\n" /* counts as SHOP_REPORT */
+                        "[Unit]\nAfter=migrate.service\n[X-Fleet]\nGlobal=true\nHealthyFor=30s\n");
+        for (unsigned tag = 1; tag <= 2; tag++)
+                *shop_program(&shop, SHOP_REPORT, tag) = (FakeProgram){ FAKE_RUNS, 100 };
+        EXPECT(0, "apply %s", site->folder);
+        *shop_program(&shop, SHOP_WEB, 2) = (FakeProgram){ FAKE_EXITS_1, 100, 15000 };
+        EXPECT(1, "deploy --set=shop TAG=2");
+        ck_assert_uint_eq(shop.n_begun[SHOP_REPORT][2], 1);
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                ck_assert_uint_eq(shop.running[SHOP_REPORT][0][i], 1);
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_stop_names_copies_on_lost_machines) {
         static const char *const units[] = { "worker@*", "agent.service" };
 
@@ -384,10 +443,17 @@ START_TEST(test_stop_names_copies_on_lost_machines) {
                 site_cut(site, machine, true);
                 EXPECT(1, "stop %s", units[i]);
                 EXPECT_SAID("may still run on the lost machine");
-                EXPECT(0, "stop %s", units[1 - i]);
+                rig_run_ms(&site->sim.rig, i * 3700 * 1000);
+                EXPECT(1, "stop %s", units[1 - i]);
+                EXPECT_SAID("may still run on the lost machine");
+                EXPECT(0, "%s %s", i == 0 ? "unload" : "destroy", units[1 - i]);
                 EXPECT_SAID("may still run on the lost machine");
                 ck_assert_uint_eq(shop_find(&shop, SHOP_WORKER, 2), machine);
 
+                if (i == 1) {
+                        follow_advice();
+                        EXPECT(0, "stop %s", units[i]);
+                }
                 site_cut(site, machine, false);
                 rig_run_ms(&site->sim.rig, 60 * 1000ULL);
                 EXPECT(0, "stop %s", units[i]);
@@ -486,6 +552,55 @@ START_TEST(test_a_failing_deployment_loses_its_owner_after_each_write) {
 }
 END_TEST
 
+START_TEST(test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write) {
+        n_writes_left = 0;
+        /* The first two writes store the update. */
+        for (unsigned n = 3; n_writes_left == 0; n++) {
+                Ctl apply = { .on_request = count_write };
+                char line[256];
+
+                set_up();
+                site_write_file(site, "second", "2");
+                begin("secret set --healthy-for=60 key", path_of("second"), SHOP_WEB, 1);
+                ck_assert_int_eq(unlink(path_of("second")), 0);
+                *shop_program(&shop, SHOP_WEB, 2) = crashes;
+                n_writes_left = n;
+                (void)snprintf(line, sizeof(line), "apply --var=TAG=2 %s", site->folder);
+                site_start(site, &apply, "*", line);
+                while (!victim && !ctl_wait(&apply, 1))
+                        continue;
+                if (victim)
+                        ctl_kill(TAKE(victim));
+                ctl_done(&apply);
+                EXPECT_EARLIER(1);
+                ck_assert(site_await_updates(site));
+                expect_secret(1);
+                ck_assert_int_eq(shop_set_secret(&shop, 1), 0);
+                EXPECT_SAID("has this value already");
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_a_superseded_update_ends_its_release_at_once) {
+        Ctl later = { 0 };
+        char line[256];
+
+        set_up();
+        *shop_program(&shop, SHOP_WEB, 2) = hangs;
+        begin("apply --var=TAG=2", site->folder, SHOP_WEB, 2);
+        ctl_done(&earlier);
+        (void)snprintf(line, sizeof(line), "apply --var=TAG=3 %s", site->folder);
+        site_start(site, &later, "*", line);
+        while (!site_update_has(site, 2, "superseded"))
+                ck_assert(!ctl_wait(&later, 1));
+        ctl_done(&later);
+        EXPECT(0, "history --set=shop -o json");
+        EXPECT_SAID("\"interrupted\"");
+        site_done(site);
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_half_failed_apply_refuses_deployments,
@@ -502,10 +617,15 @@ int main(int argc, char **argv) {
                 test_a_failed_apply_takes_back_the_secret_that_it_inherits,
                 test_scale_starts_no_new_service_without_its_migration,
                 test_a_late_job_of_a_failed_apply_does_not_hold_up_scale,
+                test_a_late_job_holds_up_only_its_own_release,
+                test_a_copy_in_its_stop_delay_starts_no_rejected_build,
+                test_a_rejected_build_reaches_no_further_machine,
                 test_stop_names_copies_on_lost_machines,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
                 test_a_failing_deployment_loses_its_owner_after_each_write,
+                test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write,
+                test_a_superseded_update_ends_its_release_at_once,
         };
 
         is_traced = argc > 1 && streq(argv[1], "trace");

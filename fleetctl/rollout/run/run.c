@@ -301,12 +301,21 @@ static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapsh
         return snapshot_read(run->cli->client, &prefixes, ret_snapshot, diag);
 }
 
+static bool has_reverted(const Rollout *rollout) {
+        FOREACH_STEP (step, rollout)
+                if (step->revert != REVERT_NONE)
+                        return true;
+        return false;
+}
+
 /* systemd restarts units that need an updated unit, and stops units that need a crashed or pruned one.
  * This awaits the restarted units and starts the stopped ones. Returns whether all of them run. */
 static bool bring_back(const Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,
                                        .is_take_back = first->rollout.policy->is_take_back,
+                                       .is_rollback = first->rollout.policy->is_rollback ||
+                                                      has_reverted(&first->rollout),
                                        .healthy_for.is_given = true,
                                        .block_attempts = first->rollout.policy->block_attempts };
         _cleanup_(snapshot_done) Snapshot snapshot = { 0 };

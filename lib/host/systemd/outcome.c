@@ -94,7 +94,6 @@ void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitF
 bool systemd_outcome_adopt(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
-        (void)drop_in_remove(host->link_directory, name, skip_marker_name);
         if (!drop_in_exists(host->link_directory, name, rm_drop_in_name))
                 return false;
         (void)unit_directory_parse(&host->directory, name, &file);

@@ -26,8 +26,7 @@ void systemd_refresh_clear(HostSystemd *host);
  * gone. The unit can run without it, so failures are ignored. */
 void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file);
 
-/* Undo an earlier daemon's host_skip_starts(), and replace a drop-in of fleet 2.2 or earlier. Returns
- * true if systemd must reload for that. */
+/* Replace a drop-in of fleet 2.2 or earlier. Returns true if systemd must reload for that. */
 bool systemd_outcome_adopt(HostSystemd *host, const char *name);
 
 /* See HostVtable.skip_starts. */

@@ -42,6 +42,8 @@ DECLARE_RECORD(Metadata, metadata_record)
  * the leading engine. */
 typedef struct ScheduleRecord {
         char file[UNIT_HASH_BYTES]; /* content to run */
+        bool skips_jobs;            /* as in UnitRecord */
+        bool is_proven;             /* as in UnitRecord */
         JobState desired;           /* loaded or launched; an inactive unit has no assignment */
         uint64_t generation;        /* of the user request that it carries out */
         uint64_t restart; /* generation of the last restart that concerns this machine; 0 = never */

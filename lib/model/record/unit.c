@@ -334,8 +334,11 @@ static const Field unit_fields[] = {
         { "home", MEMBER(UnitRecord, home) },
         { "judged", MEMBER(UnitRecord, is_judged) },
         { "keeps", MEMBER(UnitRecord, keeps) },
+        { "proven", MEMBER(UnitRecord, is_proven) },
+        { "rejected", MEMBER(UnitRecord, is_rejected) },
         { "restart", MEMBER(UnitRecord, restart) },
         { "restarts", offsetof(UnitRecord, restarts) },
+        { "skipsJobs", MEMBER(UnitRecord, skips_jobs) },
         { "startFirst", MEMBER(UnitRecord, starts_first) },
         { "startOnce", MEMBER(UnitRecord, starts_once) },
         { "takenBack", MEMBER(UnitRecord, is_taken_back) },
@@ -363,6 +366,7 @@ bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b) {
         other.at_s = a->at_s;
         other.edit = a->edit;
         other.is_judged = a->is_judged;
+        other.is_rejected = a->is_rejected;
         return unit_record_equals(a, &other);
 }
 

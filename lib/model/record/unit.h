@@ -82,9 +82,12 @@ typedef struct UnitRecord {
         UnitEdit edit : 4;
         bool is_claimed : 1; /* `by` comes from the client and is not verified */
         bool follows_job;    /* the command that made the last request has run a job before it */
-        bool has_domains;    /* the unit has a record under domains/ */
-        bool checks_domain;  /* Version.checks_domain of `file` */
-        bool has_run;        /* a job: record the last request as run, without starting the job */
+        bool skips_jobs;     /* the last request is a way back: its start repeats no job */
+        bool is_proven;   /* the content has had its jobs, so it does not wait for a rejected one */
+        bool is_rejected; /* the update that made the last request has failed at this unit */
+        bool has_domains; /* the unit has a record under domains/ */
+        bool checks_domain; /* Version.checks_domain of `file` */
+        bool has_run;       /* a job: record the last request as run, without starting the job */
         bool starts_once; /* start the unit once, although it is only `loaded`; until the verdict */
         bool starts_first;   /* the last request starts the new copy before the old one stops */
         bool is_judged;      /* the last write was a verdict, not a request */

@@ -86,6 +86,7 @@ static const Field update_fields[] = {
         { "term", MEMBER(UpdateRecord, term) },
         { "tries", MEMBER(UpdateRecord, n_tries) },
         { "unfinished", MEMBER(UpdateRecord, unfinished) },
+        { "untried", MEMBER(UpdateRecord, progress.untried) },
         { "variables", MEMBER(UpdateRecord, values) },
 };
 const Schema update_record_schema = { SCHEMA(UpdateRecord, update_fields), "an update",
@@ -159,12 +160,14 @@ ReleaseOutcome update_event_outcome(UpdateEvent event) {
 }
 
 int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases) {
+        /* Only an owner knows which services are unfinished. */
+        const bool knows_services = !update_is_active(update) &&
+                                    update->event != UPDATE_EVENT_SUPERSEDE;
         const ReleaseNews news = { .number = update->progress.release,
                                    .is_rollback = update->kind == UPDATE_ROLLBACK,
                                    .is_reverting = update->progress.is_reverting,
                                    .outcome = update_event_outcome(update->event),
-                                   .unfinished = update_is_active(update) ? NULL
-                                                                          : &update->unfinished };
+                                   .unfinished = knows_services ? &update->unfinished : NULL };
 
         /* Older clients write the outcome themselves. A later update may continue this release. */
         if (releases->update == 0 ||
