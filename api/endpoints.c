@@ -5,6 +5,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "lib/base/system/ip-route.h"
 #include "lib/model/entity/endpoint.h"
 #include "lib/unit/options/endpoint.h"
 
@@ -49,7 +50,8 @@ static int take_endpoint(ApiCall *call, const Record *record) {
 
         if (endpoints->is_for_prometheus && !record->is_bad &&
             endpoint_record_is_local(&record->endpoint) &&
-            !streq_optional(record->key.machine, call->api->options.machine))
+            !streq_optional(record->key.machine, call->api->options.machine) &&
+            !ip_route_reaches_bridge(record->endpoint.local_address))
                 return 0;
         return !record->is_bad && has_port(&record->endpoint, endpoints->port)
                        ? endpoint_list_add(&endpoints->list, record)

@@ -8,9 +8,10 @@
 
 #include "fleetd/answers/private.h"
 #include "lib/base/log.h"
+#include "lib/base/system/ip-route.h"
 #include "lib/base/text.h"
 
-enum { RETRY_US = US_PER_S, SWEEP_US = 500 * US_PER_MS };
+enum { RETRY_US = US_PER_S, SWEEP_US = 500 * US_PER_MS, ROUTES_US = 5 * US_PER_S };
 
 void answers_work_at(Answers *answers, uint64_t at_us) {
         if (at_us != UINT64_MAX &&
@@ -103,6 +104,25 @@ static bool end_if_unneeded(Answers *answers) {
         return true;
 }
 
+/* A route may come after the endpoints that it leads to, as in a boot. Those are then listed again. */
+static void follow_routes(Answers *answers) {
+        const uint64_t now_us = loop_now_us(answers->loop), former = answers->routes_digest;
+
+        if (former != 0 && now_us >= answers->routes_due_us) {
+                answers->routes_due_us = now_us + ROUTES_US;
+                answers->routes_digest = 0;
+                FOREACH_IN_MAP (Name, name, &answers->names, node) {
+                        if (!name->depends_on_routes)
+                                continue;
+                        answers->routes_digest = answers->routes_digest ?: ip_route_digest();
+                        if (answers->routes_digest != former)
+                                registry_follow_stop(&name->follow); /* name_follow() begins anew */
+                }
+        }
+        if (answers->routes_digest != 0)
+                answers_work_at(answers, answers->routes_due_us);
+}
+
 static void on_work(LoopTimer *timer) {
         Answers *answers = container_of(timer, Answers, work);
         int error = 0;
@@ -114,6 +134,7 @@ static void on_work(LoopTimer *timer) {
 
         inquiries_work(answers);
         hosts_work(answers);
+        follow_routes(answers);
         FOREACH_IN_MAP (Name, name, &answers->names, node) {
                 error = name_follow(name) ?: error;
                 error = name_publish(name) ?: error;

@@ -13,6 +13,7 @@
 #include "lib/base/address.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/ip-route.h"
 
 enum {
         DATA_MAX_BYTES = 2048,
@@ -84,25 +85,38 @@ static void lose_entry(Name *name, Entry *entry) {
 
 /* --- records */
 
+/* Is the endpoint on a bridge of this machine, or on one that an admin has routed from here? */
+static bool reaches_bridge(Name *name, const Record *record) {
+        Answers *answers = name->answers;
+
+        if (!record->endpoint.local_address)
+                return false;
+        if (streq_optional(record->key.machine, answers->options.machine))
+                return true;
+        name->depends_on_routes = true;
+        answers->routes_digest = answers->routes_digest ?: ip_route_digest();
+        return ip_route_reaches_bridge(record->endpoint.local_address);
+}
+
 /* The number under which this machine reaches the port; 0 if it does not. */
 static uint32_t reachable_number(const EndpointRecord *endpoint, const PortRecord *port,
-                                 bool is_here) {
+                                 bool is_direct) {
         if (!endpoint->local_address)
                 return port->number;
-        if (is_here)
+        if (is_direct)
                 return port->local_number ?: port->number;
         return port->local_number > 0 ? port->number : 0;
 }
 
-static int format_endpoint(const Record *record, bool is_here, Buf *data) {
+static int format_endpoint(const Record *record, bool is_direct, Buf *data) {
         const EndpointRecord *endpoint = &record->endpoint;
         EndpointLabels labels;
         int r;
 
         (void)endpoint_labels(record->key.unit, &labels);
         r = buf_printf(data, "%s %s %s",
-                       is_here && endpoint->local_address ? endpoint->local_address
-                                                          : endpoint->address,
+                       is_direct && endpoint->local_address ? endpoint->local_address
+                                                            : endpoint->address,
                        *labels.instance ? labels.instance : "-", endpoint->n_ports > 0 ? "" : "-");
         for (size_t i = 0; r == 0 && i < endpoint->n_ports; i++) {
                 const PortRecord *port = &endpoint->ports[i];
@@ -112,7 +126,7 @@ static int format_endpoint(const Record *record, bool is_here, Buf *data) {
                         (void)endpoint_label(port->name, strlen(port->name), label);
                 r = buf_printf(data, "%s%.*s:%" PRIu32 "/%s", i > 0 ? "," : "",
                                ENDPOINT_PORT_NAME_BYTES, label,
-                               reachable_number(endpoint, port, is_here),
+                               reachable_number(endpoint, port, is_direct),
                                port->is_udp ? "udp" : "tcp");
         }
         return r;
@@ -130,7 +144,7 @@ void name_on_record(Name *name, const Record *record) {
         _cleanup_(buf_done) Buf data = buf_make(DATA_MAX_BYTES);
         const char *machine = record->key.machine, *unit = record->key.unit ?: "-";
         Entry *entry = find_entry(name, machine, unit);
-        const bool is_here = streq_optional(machine, name->answers->options.machine);
+        bool is_direct;
         int r;
 
         answers_work_at(name->answers, 0);
@@ -142,9 +156,10 @@ void name_on_record(Name *name, const Record *record) {
                 return;
         }
 
+        is_direct = record->key.kind == RECORD_ENDPOINT && reaches_bridge(name, record);
         if (record->key.kind == RECORD_ENDPOINT &&
-            (is_here || !endpoint_record_is_local(&record->endpoint)))
-                r = format_endpoint(record, is_here, &data);
+            (is_direct || !endpoint_record_is_local(&record->endpoint)))
+                r = format_endpoint(record, is_direct, &data);
         else if (record->key.kind == RECORD_MACHINE && has_name(&record->machine, name))
                 r = buf_printf(&data, "%s - -", record->machine.address);
         else {
@@ -160,7 +175,7 @@ void name_on_record(Name *name, const Record *record) {
 static void on_reset(RegistryFollow *follow) {
         Name *name = container_of(follow, Name, follow);
 
-        name->is_incomplete = false;
+        name->is_incomplete = name->depends_on_routes = false;
         for (size_t i = 0; i < name->n_entries; i++)
                 if (name->entries[i].state == ENTRY_ANNOUNCED)
                         name->entries[i].state = ENTRY_UNSEEN;

@@ -75,11 +75,12 @@ typedef struct Name {
         RegistryFollow follow; /* stopped for a host name without machines */
         Entry *entries;        /* owned */
         size_t n_entries;
-        bool is_known;      /* it has an answer, from the store or from its file */
-        bool is_dirty;      /* its file is outdated */
-        bool is_saved;      /* its saved answer (saved.h) is up to date */
-        bool is_incomplete; /* a record was dropped, for lack of room */
-        bool is_sought;     /* a host name that the scan under way looks for */
+        bool is_known;          /* it has an answer, from the store or from its file */
+        bool is_dirty;          /* its file is outdated */
+        bool is_saved;          /* its saved answer (saved.h) is up to date */
+        bool is_incomplete;     /* a record was dropped, for lack of room */
+        bool is_sought;         /* a host name that the scan under way looks for */
+        bool depends_on_routes; /* it has an endpoint on a bridge of another machine */
         char key[];
 } Name;
 
@@ -115,6 +116,8 @@ struct Answers {
         bool is_store_away;
         uint64_t back_us; /* as in RetentionCase */
         uint64_t ttl_us;
+        uint64_t routes_digest; /* the last ip_route_digest(); 0 while no name depends on it */
+        uint64_t routes_due_us; /* when it is compared next */
 };
 
 /* Make Answers.work run at this time or earlier; 0 = in the next turn, UINT64_MAX = no need. */

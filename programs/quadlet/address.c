@@ -66,8 +66,9 @@ static int inspect(const char *kind, const char *name, const char *format, Buf *
         return r > 0 ? -ESRCH : r;
 }
 
-/* Do other machines have the same addresses? That holds for podman's own network and ranges, and for a
- * bridge from a .network file. A network that an admin has given another range may be routed. */
+/* May other machines have the same addresses? That holds for podman's own network and ranges, and for a
+ * bridge from a .network file. A network that an admin has given another range counts as routed.
+ * If one of the former is routed after all, the other machines see that in their routing tables. */
 static bool is_on_bridge(const Started *started) {
         _cleanup_(buf_done) Buf facts = buf_make(PODMAN_OUTPUT_MAX_BYTES);
 

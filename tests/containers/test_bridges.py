@@ -47,6 +47,12 @@ class Bridges(PodmanTest):
         self.await_page(one, "quiet")
         self.assertIsNone(self.find(two, "quiet"))
 
+        # An admin routes the default bridge of m1, which m2 does not use.
+        two.exec("ip", "route", "add", "10.88.0.0/16", "via", one.address).ok()
+        wait_for(lambda: self.find(two, "quiet") == self.find(one, "quiet"), 30, "m2 gets the container's own address")
+        two.exec("ip", "route", "del", "10.88.0.0/16").ok()
+        wait_for(lambda: self.find(two, "quiet") is None, 30, "the address has gone with the route")
+
         published = self.find(two, "shop")
         self.assertRegex(published, one.address + r":6[1-4]\d{3}")
         self.assertIn(self.registry.machine.exec("curl", "-s", "--max-time", "9", f"http://{published}/").rc, (7, 55, 56), "a stranger is refused")
