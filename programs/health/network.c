@@ -33,12 +33,16 @@ static bool asks_for_domain(const Checked *unit) {
                       F_OK) == 0;
 }
 
+static const char *host_of(const Checked *unit) {
+        return *unit->probe.redirect ? unit->probe.redirect : unit->spec.check.host;
+}
+
 static void report(Checked *unit, ProbeOutcome outcome, const char *what) {
         const HealthCheck *check = &unit->spec.check;
         char host[128] = "";
 
         if (asks_for_domain(unit))
-                (void)snprintf(host, sizeof(host), " (Host: %.100s)", check->host);
+                (void)snprintf(host, sizeof(host), " (Host: %.100s)", host_of(unit));
         probe_report(unit, outcome, "%s%s%.100s%s: %s",
                      check->kind == HEALTH_CHECK_HTTP ? "GET http://" : "connect to ",
                      target_of(unit).text, check->argument, host, what);
@@ -57,6 +61,25 @@ static void end_by_errno(Checked *unit, int error) {
 }
 
 /* The reply */
+
+static void connect_first(Checked *unit);
+
+/* An application that sends clients to its canonical name, such as the one with "www.", does so before
+ * it does any work. So it is asked again under that name. Returns whether the probe goes on. */
+static bool follow_redirect(Checked *unit, const ReplyStatus *status, bool has_ended) {
+        Probe *probe = &unit->probe;
+        int r;
+
+        if (status->code / 100 != 3 || *probe->redirect || !asks_for_domain(unit))
+                return false;
+        r = reply_find_host(status->text, probe->buffer + probe->n_bytes, unit->spec.check.argument,
+                            probe->redirect, sizeof(probe->redirect));
+        if (r == -EAGAIN)
+                return !has_ended && probe->n_bytes < PROBE_BUFFER_BYTES;
+        if (r > 0)
+                connect_first(unit);
+        return r > 0;
+}
 
 static void read_reply(Checked *unit) {
         Probe *probe = &unit->probe;
@@ -77,8 +100,12 @@ static void read_reply(Checked *unit) {
         }
 
         r = probe->buffer ? reply_parse(probe->buffer, probe->n_bytes, &status) : -EAGAIN;
+        if (r == 0 && follow_redirect(unit, &status, n == 0))
+                return;
         if (r == 0) {
-                const bool passes = status.code >= 200 && status.code < 400;
+                /* The name of a redirect may be another site's, which the unit rightly refuses. */
+                const bool passes = status.code >= 200 &&
+                                    status.code < (*probe->redirect ? 500 : 400);
 
                 probe_quote(unit, (size_t)(status.text - probe->buffer),
                             passes ? 0 : status.n_bytes, text);
@@ -100,8 +127,7 @@ static void send_request(Checked *unit) {
         int r = buf_printf(&request,
                            "GET %s HTTP/1.1\r\nHost: %s\r\n%sUser-Agent: fleet-health\r\n"
                            "Accept: */*\r\nConnection: close\r\n\r\n",
-                           unit->spec.check.argument,
-                           is_for_domain ? unit->spec.check.host : target.text,
+                           unit->spec.check.argument, is_for_domain ? host_of(unit) : target.text,
                            is_for_domain ? "X-Forwarded-Proto: https\r\n" : "");
 
         if (r == 0 && send(probe->fd, request.data, request.n_bytes, MSG_NOSIGNAL) < 0)
@@ -217,9 +243,15 @@ static AddressList find_address(const Checked *unit) {
         return address_list_parse(is_container ? "" : loopback, check->port);
 }
 
+static void connect_first(Checked *unit) {
+        const int r = connect_to(unit, &unit->probe.address, PROBE_CONNECTING);
+
+        if (r < 0)
+                on_refused(unit, -r);
+}
+
 void network_begin(Checked *unit) {
         const AddressList found = find_address(unit);
-        int r;
 
         if (found.n_items == 0) {
                 probe_close(&unit->probe, PROBE_IDLE);
@@ -227,9 +259,8 @@ void network_begin(Checked *unit) {
                 return;
         }
         unit->probe.address = found.items[0];
-        r = connect_to(unit, found.items, PROBE_CONNECTING);
-        if (r < 0)
-                on_refused(unit, -r);
+        *unit->probe.redirect = '\0';
+        connect_first(unit);
 }
 
 void network_expire(Checked *unit, uint64_t waited_ms) {

@@ -64,14 +64,15 @@ typedef struct Probe {
         /* Called once with the outcome, perhaps before network_begin() or command_begin() returns. */
         void (*done)(Checked *unit, ProbeOutcome outcome, const char *text);
         LoopIo io;
-        int fd;            /* owned; the socket or the FIFO; or -1 */
-        char *buffer;      /* owned; PROBE_BUFFER_BYTES, once something was read */
-        size_t n_bytes;    /* the number of bytes in `buffer` */
-        Address address;   /* the first address that the probe tries */
-        int error;         /* the errno of the connection to `address` */
-        sd_bus_slot *slot; /* owned; the probe's pending D-Bus call, or NULL */
-        uint32_t job;      /* systemd's job for the command; 0 = none known */
-        pid_t pid;         /* the command's PID; 0 = it has not started */
+        int fd;                           /* owned; the socket or the FIFO; or -1 */
+        char *buffer;                     /* owned; PROBE_BUFFER_BYTES, once something was read */
+        size_t n_bytes;                   /* the number of bytes in `buffer` */
+        Address address;                  /* the first address that the probe tries */
+        int error;                        /* the errno of the connection to `address` */
+        char redirect[DOMAIN_HOST_BYTES]; /* the host name of its second request, or empty */
+        sd_bus_slot *slot;                /* owned; the probe's pending D-Bus call, or NULL */
+        uint32_t job;                     /* systemd's job for the command; 0 = none known */
+        pid_t pid;                        /* the command's PID; 0 = it has not started */
         uint64_t forked_us;
         int32_t exit_code; /* a CLD_* of waitid(2); 0 = it has not ended */
         int32_t exit_status;

@@ -2,6 +2,9 @@
 
 #include "programs/health/reply.h"
 
+#include <ctype.h>
+#include <strings.h>
+
 #include "lib/base/macro.h"
 
 /* "#" stands for a digit. */
@@ -45,6 +48,43 @@ int reply_parse(const char *bytes, size_t n_bytes, ReplyStatus *ret_status) {
                 if (r < 0 || ret_status->code >= 200 || ret_status->code == 101)
                         return r;
                 bytes = skip_headers(ret_status->text + ret_status->n_bytes + 1, end);
+        }
+        return -EAGAIN;
+}
+
+/* Parses the value of a Location header, such as " https://HOST/PATH\r". */
+static bool parse_location(const char *value, const char *end, const char *path, char *ret_host,
+                           size_t n_host_bytes) {
+        const char *host = memchr(value, '/', (size_t)(end - value)), *rest;
+
+        while (end > value && isspace((unsigned char)end[-1]))
+                end--;
+        if (!host || end - host < 2 || host[1] != '/')
+                return false;
+        host += 2;
+        for (rest = host;
+             rest < end && (isalnum((unsigned char)*rest) || *rest == '.' || *rest == '-');)
+                rest++;
+        if (rest == host || (size_t)(rest - host) >= n_host_bytes ||
+            (size_t)(end - rest) != strlen(path) || memcmp(rest, path, strlen(path)) != 0)
+                return false;
+        memcpy(ret_host, host, (size_t)(rest - host));
+        ret_host[rest - host] = '\0';
+        return true;
+}
+
+int reply_find_host(const char *headers, const char *end, const char *path, char *ret_host,
+                    size_t n_host_bytes) {
+        static const char name[] = "location:";
+
+        for (const char *line = headers, *newline;
+             (newline = memchr(line, '\n', (size_t)(end - line))); line = newline + 1) {
+                if (newline - line <= 1)
+                        return 0;
+                if ((size_t)(newline - line) > strlen(name) &&
+                    strncasecmp(line, name, strlen(name)) == 0)
+                        return parse_location(line + strlen(name), newline, path, ret_host,
+                                              n_host_bytes);
         }
         return -EAGAIN;
 }
