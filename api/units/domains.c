@@ -3,10 +3,74 @@
 /* Keeps the records domains/ in step with the units, and refuses a domain that another service has.
  *
  * Units of one set may share a domain, because an apply that moves the domain from one service to
- * another changes them one after the other. fleetctl has checked that only one keeps it in the end. */
+ * another changes them one after the other. fleetctl has checked that only one keeps it in the end.
+ *
+ * An update may fail, or hand a domain to a service that comes later. So a domain that it drops stays
+ * in the record as an outgoing claim, until the verdict or a request that awaits none. */
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
+
+/* --- dropped domains --- */
+
+static bool drops_claims(const UnitWrite *change) {
+        return change->changes_content && change->record.has_domains &&
+               change->record.healthy_ms > 0;
+}
+
+static bool ends_outgoing_claims(const UnitWrite *change) {
+        return !change->changes_content && !change->is_no_request && change->record.has_domains &&
+               change->was_unconfirmed && change->record.healthy_ms == 0;
+}
+
+static bool has_domain(const DomainClaims *claims, const char *domain) {
+        FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
+                if (streq(claim->domain, domain))
+                        return true;
+        return false;
+}
+
+static int keep_claim(UnitWrite *change, DomainClaim claim) {
+        if (ends_outgoing_claims(change) && !claim.is_outgoing)
+                return domain_claims_add(&change->domains, &claim);
+        /* A content without a verdict, as in a revert, leaves behind only what it has dropped. */
+        if (!drops_claims(change) || claim.is_outgoing != change->was_unconfirmed ||
+            has_domain(&change->domains, claim.domain))
+                return 0;
+        claim.is_outgoing = true;
+        return domain_claims_add(&change->domains, &claim);
+}
+
+static void former_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_DOMAINS, .unit = write_of(call)->changes[i].asked.name };
+}
+
+static int former_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        const Record *record = api_page_record(page);
+
+        if (!record || record->is_bad)
+                return 0;
+        FOREACH_IN_ARRAY (const DomainClaim, claim, record->domains.claims.items,
+                          record->domains.claims.n_items)
+                if (keep_claim(&write_of(call)->changes[i], *claim) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int on_former_claims(ApiCall *call) {
+        return write_commit(write_of(call));
+}
+
+static int read_former_claims(WriteCall *write) {
+        bool must_read = false;
+
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
+                must_read |= drops_claims(change) || ends_outgoing_claims(change);
+        return api_call_fetch(&write->call, must_read ? write->n_changes : 0, former_range,
+                              former_take, on_former_claims);
+}
+
+/* --- rivals --- */
 
 /* The first change whose domain competes with `claim`, or NULL. Skips units in `set`, if given. */
 static const UnitWrite *find_rival(const WriteCall *write, const DomainClaim *claim,
@@ -47,7 +111,7 @@ static int on_sets(ApiCall *call) {
 
         if (write->taken)
                 return refuse(write, find_rival(write, write->taken, NULL), write->taken);
-        return write_commit(write);
+        return read_former_claims(write);
 }
 
 static int read_sets(ApiCall *call) {
@@ -63,7 +127,7 @@ static int take_claims(ApiCall *call, const Record *record) {
         if (own && own->changes_content)
                 return 0;
         FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
-                if (find_rival(write, claim, NULL) &&
+                if (!claim->is_outgoing && find_rival(write, claim, NULL) &&
                     domain_claims_add(&write->contested, claim) < 0)
                         return -ENOMEM;
         return 0;
@@ -73,7 +137,7 @@ static int check_claims(WriteCall *write) {
         const RegistryRange range = { .key.kind = RECORD_DOMAINS, .limit = STORE_PAGE_KEYS };
 
         if (!write->has_claims)
-                return write_commit(write);
+                return read_former_claims(write);
 
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
                 FOREACH_IN_ARRAY (const DomainClaim, claim, change->domains.items,
@@ -139,7 +203,7 @@ void write_put_domains(WriteCall *write, RegistryWrite *txn) {
         FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
                 const RecordKey key = { RECORD_DOMAINS, .unit = change->asked.name };
 
-                if (!change->changes_content)
+                if (!change->changes_content && !ends_outgoing_claims(change))
                         continue;
                 if (change->domains.n_items > 0)
                         registry_write_put(txn,

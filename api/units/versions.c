@@ -191,6 +191,25 @@ static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, Regi
         registry_write_put(txn, &(Record){ key_of(verdict, RECORD_UNIT), .unit = record });
 }
 
+/* Removes the domains that the update has dropped; see domains.c. The record changes only together with
+ * that of the unit, which the transaction compares. */
+static int verdict_on_domains(ApiCall *call, const Record *record) {
+        _cleanup_(domain_claims_done) DomainClaims kept = { 0 };
+        const RecordKey key = key_of(verdict_of(call), RECORD_DOMAINS);
+
+        if (!record || record->is_bad)
+                return api_call_commit(call);
+        FOREACH_IN_ARRAY (const DomainClaim, claim, record->domains.claims.items,
+                          record->domains.claims.n_items)
+                if (!claim->is_outgoing && domain_claims_add(&kept, claim) < 0)
+                        return -ENOMEM;
+        if (kept.n_items == 0)
+                registry_write_delete(&call->write, key);
+        else if (kept.n_items < record->domains.claims.n_items)
+                registry_write_put(&call->write, &(Record){ key, .domains.claims = kept });
+        return api_call_commit(call);
+}
+
 static int verdict_on_unit(ApiCall *call, const Record *unit) {
         VerdictCall *verdict = verdict_of(call);
         RegistryWrite *txn = &call->write;
@@ -208,6 +227,8 @@ static int verdict_on_unit(ApiCall *call, const Record *unit) {
                                       verdict->versions_revision);
         end_watch(verdict, &unit->unit, txn);
         mark_version(verdict, txn);
+        if (unit->unit.has_domains && streq(unit->unit.file, verdict->verdict.hash))
+                return api_call_get(call, key_of(verdict, RECORD_DOMAINS), verdict_on_domains);
         return api_call_commit(call);
 }
 

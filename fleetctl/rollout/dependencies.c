@@ -7,6 +7,7 @@
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/routes.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/domain.h"
@@ -132,8 +133,11 @@ static void bypass(Step *step, const Step *other) {
 }
 
 /* The old service keeps its domain until the new one is healthy. If the new one depends on the old one,
- * as a front end on its back end, it starts with the version that runs. */
+ * as a front end on its back end, it starts with the version that runs. In a swap, or with a unit in
+ * between, the old one has to come first. Then the API keeps its route until the verdict, and it is
+ * reverted if the new one fails. */
 static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
+        *XARRAY_APPEND(step->heirs, step->n_heirs) = (Dependency){ heir };
         FOREACH_STEP (other, rollout)
                 if (other->service == step->service && health_is_up(other->change->health))
                         bypass(heir, other);
@@ -141,13 +145,27 @@ static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
                 add_awaited(step, heir);
 }
 
-static void find_heirs(const Rollout *rollout, Step *step, const DomainClaims *wanted) {
+/* Replaces each domain that nobody wants any more by the wider one that gets its requests, if any. */
+static void widen_dropped(DomainClaims *held, const Routes *wanted) {
+        FOREACH_IN_ARRAY (DomainClaim, claim, held->items, held->n_items) {
+                const char *wider = routes_find_wider(wanted, claim->domain);
+
+                if (!wider || hash_map_get(&wanted->domains, claim->domain))
+                        continue;
+                free_text(claim->domain);
+                claim->domain = xstrdup(wider);
+        }
+}
+
+static void find_heirs(const Rollout *rollout, Step *step, const DomainClaims *wanted,
+                       const Routes *routes) {
         _cleanup_(domain_claims_done) DomainClaims held = { 0 };
         const Change *change = step->change;
 
         if (change->kind != CHANGE_CONTENT || !health_is_up(change->health))
                 return;
         check_oom(domain_claims_read(change->current->options, change->name, &held, NULL));
+        widen_dropped(&held, routes);
         for (size_t i = 0; held.n_items > 0 && i < wanted->n_items; i++) {
                 Step *heir = rollout_find_step(rollout, wanted->items[i].unit);
 
@@ -158,12 +176,14 @@ static void find_heirs(const Rollout *rollout, Step *step, const DomainClaims *w
 
 static void find_domain_moves(const Rollout *rollout) {
         _cleanup_(domain_claims_done) DomainClaims wanted = { 0 };
+        _cleanup_(routes_done) Routes routes = { 0 };
 
         FOREACH_STEP (step, rollout)
                 check_oom(
                         domain_claims_read(step->change->file, step->change->name, &wanted, NULL));
+        must(routes_add(&routes, &wanted, ROUTE_STORED));
         FOREACH_STEP (step, rollout)
-                find_heirs(rollout, step, &wanted);
+                find_heirs(rollout, step, &wanted, &routes);
 }
 
 /* --- units that start together --- */

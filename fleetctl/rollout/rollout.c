@@ -150,6 +150,19 @@ static void skip_blocked(Rollout *rollout) {
         }
 }
 
+/* A service that has given up a domain gets it back if the service that was to take it cannot. */
+static void share_failures_of_heirs(Rollout *rollout) {
+        for (bool any = true; any;) {
+                any = false;
+                FOREACH_STEP (step, rollout)
+                        FOREACH_IN_ARRAY (const Dependency, heir, step->heirs, step->n_heirs)
+                                if (has_succeeded(step) && !step->service->has_failed &&
+                                    has_gone_wrong(heir->step))
+                                        any = step->service->has_failed =
+                                                step->service->is_blameless = true;
+        }
+}
+
 /* Reverts the remaining instances of failed services. Running instances are reverted `n_parallel` at a
  * time, after the failed ones. */
 static void revert_others(Rollout *rollout) {
@@ -461,6 +474,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
 
         count(rollout);
         skip_blocked(rollout);
+        share_failures_of_heirs(rollout);
         count(rollout);
         revert_under_way(rollout, requests);
         revert_others(rollout);

@@ -15,6 +15,7 @@ void step_done(Step *step) {
         copies_done(&step->others);
         unit_versions_done(&step->versions);
         free(step->dependencies);
+        free(step->heirs);
         free(step->global.upto);
 }
 

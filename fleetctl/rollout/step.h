@@ -143,6 +143,8 @@ struct Step {
         Service *service;
         Dependency *dependencies; /* owned array */
         size_t n_dependencies;
+        Dependency *heirs; /* owned array: the steps that take over a domain of this unit */
+        size_t n_heirs;
         StepState state;
         StepRequest request;
         StepRevert revert;

@@ -128,6 +128,11 @@ static void describe_reverted(const Step *step, const RolloutPolicy *policy, boo
                 xbuf_printf(out, "could not take the place of %s, which %s back",
                             change->predecessors.items[0],
                             change->predecessors.n_items == 1 ? "is" : "with the others is");
+        else if (step->service->is_blameless && step->n_heirs > 0)
+                xbuf_printf(
+                        out,
+                        "%s the former version %s again, with its domains, because another unit has failed",
+                        is_one ? "has" : "have", name_former(step, policy).text);
         else if (step->service->is_blameless)
                 xbuf_printf(
                         out,

@@ -2,6 +2,9 @@
 
 #include "lib/model/routes.h"
 
+#include <limits.h>
+#include <stdio.h>
+
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 
@@ -18,6 +21,7 @@ typedef struct Domain {
         Route *routes; /* owned array */
         size_t n_routes;
         bool is_contested; /* by several services */
+        bool is_served;
 } Domain;
 
 void routes_done(Routes *routes) {
@@ -69,19 +73,53 @@ int routes_add(Routes *routes, const DomainClaims *claims, RouteSource source) {
 
                 if (!route)
                         return -ENOMEM;
-                route->sources |= source;
-                route->claim.is_outgoing = route->sources == ROUTE_SERVED;
+                route->sources |= claim->is_outgoing ? ROUTE_DROPPED : source;
+                find_domain(routes, claim)->is_served |= source == ROUTE_SERVED;
+                route->claim.is_outgoing = !(route->sources & ROUTE_STORED);
         }
         return 0;
 }
 
-/* The values of `sources` are in the order of their precedence. */
+/* The higher one wins; see the table in routes.h. */
+static int precedence(const Route *route) {
+        if (route->sources & ROUTE_SERVED)
+                return route->sources & ROUTE_STORED ? 3 : 2;
+        return route->sources & ROUTE_DROPPED ? 1 : 0;
+}
+
 static bool is_displaced(const Domain *domain, const Route *route) {
         for (size_t i = 0; domain->is_contested && i < domain->n_routes; i++)
-                if (domain->routes[i].sources > route->sources &&
+                if (precedence(&domain->routes[i]) > precedence(route) &&
                     are_rivals(domain->routes[i].claim, &route->claim))
                         return true;
         return false;
+}
+
+/* Looks for `text`, and then for it with ever shorter paths, but not for `except`. */
+static const char *find_prefix(const Routes *routes, char *text, const char *except) {
+        for (char *end = text + strlen(text); end; end = strrchr(text, '/')) {
+                const Domain *domain;
+
+                *end = '\0';
+                domain = find_domain(routes, &(DomainClaim){ text });
+                if (domain && domain->n_routes > 0 && !streq(text, except))
+                        return domain->routes[0].claim.domain;
+        }
+        return NULL;
+}
+
+const char *routes_find_wider(const Routes *routes, const char *domain) {
+        char exact[PATH_MAX], wildcard[PATH_MAX];
+
+        (void)snprintf(exact, sizeof(exact), "%s", domain);
+        (void)snprintf(wildcard, sizeof(wildcard), "*%s", domain + strcspn(domain, "./"));
+        return find_prefix(routes, exact, domain) ?: find_prefix(routes, wildcard, domain);
+}
+
+/* DomainClaim.within of a claim that has been added. */
+static const char *find_within(const Routes *routes, const DomainClaim *claim) {
+        return find_domain(routes, claim)->is_served ? NULL
+                                                     : routes_find_wider(routes, claim->domain);
 }
 
 static int compare_routes(const void *left, const void *right) {
@@ -102,15 +140,17 @@ int routes_list(const Routes *routes, DomainClaims *list) {
                         if (!is_displaced(domain, route))
                                 sorted[n++] = *route;
         ARRAY_SORT(sorted, n, compare_routes);
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++) {
+                sorted[i].claim.within = find_within(routes, &sorted[i].claim);
                 if (domain_claims_add(list, &sorted[i].claim) < 0)
                         return -ENOMEM;
+        }
         return 0;
 }
 
 bool routes_may_change(const Routes *routes, const char *unit, const DomainClaims *served) {
         FOREACH_IN_ARRAY (const DomainClaim, claim, served->items, served->n_items)
-                if (!find_route(find_domain(routes, claim), claim))
+                if (!find_route(find_domain(routes, claim), claim) || find_within(routes, claim))
                         return true;
         FOREACH_IN_MAP (const Domain, domain, &routes->domains, node)
                 FOREACH_IN_ARRAY (const Route, route, domain->routes, domain->n_routes)

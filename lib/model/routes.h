@@ -5,7 +5,8 @@
  *
  *   stored and served   is a route
  *   only served         by an old copy; is a route until another service has stored and serves it
- *   only stored         is a route, at which requests wait, unless another service serves the domain
+ *   dropped             by an update without a verdict; is a route until another service serves it
+ *   only stored         is a route, at which requests wait, unless another service has one of the above
  */
 
 #include "lib/base/collections/hash-map.h"
@@ -13,8 +14,9 @@
 
 /* Where a claim was found; flags. */
 typedef enum RouteSource {
-        ROUTE_STORED = 1 << 0, /* in a record domains/ */
-        ROUTE_SERVED = 1 << 1, /* in a record endpoint/ */
+        ROUTE_STORED = 1 << 0,  /* in a record domains/ */
+        ROUTE_SERVED = 1 << 1,  /* in a record endpoint/ */
+        ROUTE_DROPPED = 1 << 2, /* what routes_add() makes of a stored claim that is outgoing */
 } RouteSource;
 
 /* The claims of a cluster. Zeroed means empty. */
@@ -32,6 +34,10 @@ int routes_add(Routes *routes, const DomainClaims *claims, RouteSource source);
 /* Append the routes, sorted by unit, and otherwise in the order in which they were added. Returns 0 or
  * -ENOMEM. */
 int routes_list(const Routes *routes, DomainClaims *list);
+
+/* The domain that would get the requests for `domain` if nobody claimed that: the one with the next
+ * shorter path, or else a wildcard. Borrowed; NULL if there is none. */
+const char *routes_find_wider(const Routes *routes, const char *domain);
 
 /* Could the list change because an endpoint of `unit` now serves `served`, which is empty if the
  * endpoint is gone? If not, `routes` need not be brought up to date. */

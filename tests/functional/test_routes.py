@@ -17,9 +17,11 @@ FAILS_SOON = "[Service]\nTimeoutStartSec=4"
 
 # What `manage.py check --deploy` asks for.
 SETTINGS = """
+import os
 DEBUG = False
 SECRET_KEY = "pUq3vYb8Zk1LwR6tNc0XeJ5hGs9AoD4mFi7KyB2uVx8Ql3TzE6rWn1CgH5jM0dSa"
-ALLOWED_HOSTS = ["blog.test"]
+ALLOWED_HOSTS = [".blog.test"]
+PREPEND_WWW = "WWW" in os.environ
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 SECURE_SSL_REDIRECT = SESSION_COOKIE_SECURE = CSRF_COOKIE_SECURE = SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD = True
 SECURE_HSTS_SECONDS = 3600
@@ -87,6 +89,8 @@ class Routes(RoutesTest):
         apply_pair(entry, 1, 1, BRIEF).ok()
         self.check_own_versions()
         self.check_heir()
+        self.check_swap()
+        self.check_wider_heir()
         self.check_sidecar()
 
     def check_own_versions(self):
@@ -101,6 +105,32 @@ class Routes(RoutesTest):
             self.assertEqual(apply_heir(self.entry, "sick", "WaitFor=owner.service", FAILS_SOON).rc, 1)
             self.assertEqual(self.entry.curl("https://moved.test/").ok(), "owner 1")
             apply_heir(self.entry, 1, "WaitFor=owner.service").ok()
+
+    def check_swap(self):
+        """The owner has to come first, since the heir follows it through a third unit. It is stopped first, too."""
+        entry = self.entry
+
+        def swap(*lines):
+            entry.write("owner", 2, 8092, "Domain=moved.test", folder="moved")
+            entry.write("heir", 2, 8093, "Domain=owner.test", "WaitFor=middle.service", START_FIRST, BRIEF, *lines, folder="moved")
+            entry.write("middle", 1, 8094, "WaitFor=owner.service", folder="moved")
+            return entry.fleetctl("apply", "moved")
+
+        with self.only_pages("owner.test", "owner 1", "owner 2", "heir 2"):
+            self.assertEqual(swap("[Service]", "ExecStartPre=false").rc, 1)
+            entry.wait_for_page("https://owner.test/", "owner 1")
+            entry.wait_for_page("https://moved.test/", "heir 1")
+            swap().ok()
+        entry.wait_for_page("https://moved.test/", "owner 2")
+
+    def check_wider_heir(self):
+        entry = self.entry
+        entry.publish("part", 1, 8095, "Domain=shop.test/api").ok()
+        entry.write("part", 1, 8095)
+        entry.write("whole", "crash", 8096, "Domain=shop.test", folder="part")
+        self.assertEqual(entry.fleetctl("apply", "part").rc, 1)
+        self.assertIn("Domain=shop.test/api", entry.fleetctl("cat", "part.service").ok())
+        entry.wait_for_page("https://shop.test/api", "part 1")
 
     def check_sidecar(self):
         def processes():
@@ -123,10 +153,10 @@ class RealPrograms(RoutesTest):
         self.apply_django(200).ok()
         self.check_grpc()
         self.check_django()
-        # Without X-Forwarded-Proto, the check would get a redirect, and pass.
-        failed = self.apply_django(500, "[Service]\nTimeoutStartSec=10\n")
+        # Without X-Forwarded-Proto, the check would get a redirect, and pass. It follows the one to www.
+        failed = self.apply_django(500, "Domain=www.blog.test\n[Service]\nTimeoutStartSec=10\nEnvironment=WWW=1\n")
         self.assertEqual(failed.rc, 1)
-        self.assertIn("(Host: blog.test)", str(failed))
+        self.assertIn("(Host: www.blog.test)", str(failed))
 
     def install_django(self):
         machine = self.machines[0]

@@ -9,6 +9,7 @@ static const Field claim_fields[] = {
         { "outgoing", MEMBER(DomainClaim, is_outgoing) },
         { "target", MEMBER(DomainClaim, target), FIELD_REQUIRED },
         { "unit", MEMBER(DomainClaim, unit), FIELD_REQUIRED },
+        { "within", MEMBER(DomainClaim, within) },
 };
 const Schema domain_claim_schema = { SCHEMA(DomainClaim, claim_fields), "a domain" };
 

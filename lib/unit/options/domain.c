@@ -21,6 +21,7 @@ void domain_claims_done(DomainClaims *claims) {
                 free_text(claim->domain);
                 free_text(claim->target);
                 free_text(claim->unit);
+                free_text(claim->within);
         }
         free(claims->items);
         *claims = (DomainClaims){ 0 };

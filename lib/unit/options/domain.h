@@ -12,7 +12,9 @@ typedef struct DomainClaim {
         const char *domain; /* "[*.]HOST[/PATH]", with the host in lower case */
         const char *target; /* SRV name of the unit's endpoints, without ".fleet.internal" */
         const char *unit;
-        bool is_outgoing; /* in GET domains: only a copy with a former content has it */
+        bool is_outgoing; /* only a former content of the unit has it */
+        const char
+                *within; /* in GET domains, if nothing serves it: the next wider domain, or NULL */
 } DomainClaim;
 
 /* A list of claims. Zeroed means empty. */

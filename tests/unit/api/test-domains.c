@@ -194,6 +194,37 @@ START_TEST(test_a_domain_stays_with_the_copy_that_serves_it) {
 }
 END_TEST
 
+#define UPDATE_TO(domain) \
+        "{\"replace\":true,\"desiredState\":\"launched\",\"healthyMs\":2000," WITH(domain) "}"
+
+START_TEST(test_a_dropped_domain_stays_until_the_update_has_ended) {
+        Fixture *f = set_up();
+        char verdict[128];
+
+        expect(f, "PUT", UNITS "a.service", "{" WITH("one.test") "}", 201, NULL);
+        expect(f, "PUT", UNITS "a.service", UPDATE_TO("two.test"), 201, NULL);
+        expect(f, "PUT", UNITS "b.service", "{" WITH("one.test") "}", 201, NULL);
+        ck_assert(lists(f, "\"one.test\",\"outgoing\":true") && !lists(f, "b.service"));
+
+        (void)snprintf(verdict, sizeof(verdict), "{\"failed\":false,\"hash\":\"%s\"}",
+                       hash_in(get(f, "/fleet/unit/a.service"), "\"file"));
+        expect(f, "PUT", "/fleet/v1/versions/a.service", verdict, 204, NULL);
+        ck_assert(!lists(f, "outgoing") && lists(f, "two.test") && lists(f, "b.service"));
+
+        /* A stop ends it, too. */
+        expect(f, "PUT", UNITS "a.service", UPDATE_TO("three.test"), 201, NULL);
+        ck_assert(lists(f, "two.test"));
+        expect(f, "PUT", UNITS "a.service", "{\"desiredState\":\"loaded\"}", 204, NULL);
+        ck_assert(!lists(f, "two.test") && lists(f, "three.test"));
+
+        /* A revert leaves nothing of the version that has failed. */
+        expect(f, "PUT", UNITS "a.service", UPDATE_TO("four.test"), 201, NULL);
+        expect(f, "PUT", UNITS "a.service", UPDATE_TO("three.test"), 201, NULL);
+        ck_assert(!lists(f, "outgoing") && lists(f, "three.test"));
+        fixture_free(f);
+}
+END_TEST
+
 /* Stores a content with this check, and returns whether the check will ask for the domain. */
 static bool store_check(Fixture *f, const char *unit, const char *check) {
         _cleanup_(freep) char *record = NULL;
@@ -244,6 +275,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_options_after_a_line_break_count,
+                                       test_a_dropped_domain_stays_until_the_update_has_ended,
                                        test_a_domain_stays_with_the_copy_that_serves_it,
                                        test_a_content_from_before_2_4_keeps_its_check,
                                        test_a_domain_lasts_as_long_as_its_content,
