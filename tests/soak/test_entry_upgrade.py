@@ -10,6 +10,12 @@ from harness import TOP, wait_for
 from joined import JoinedTest
 
 RELEASE_2_3 = "73efdd36"
+EXAMPLE = "/usr/share/doc/fleet/examples/address"
+
+
+def unpack(folder, copy):
+    copy.mkdir()
+    subprocess.run(["tar", "-xC", copy], input=subprocess.check_output(["git", "-C", TOP, "archive", f"{RELEASE_2_3}:{folder}"]), check=True)
 
 
 class EntryUpgrade(JoinedTest):
@@ -21,8 +27,7 @@ class EntryUpgrade(JoinedTest):
         self.addCleanup(entry.close)
         self.addCleanup(entry.remove_secrets)
         copy, own = entry.admin.root / "root/old", entry.folder / "own.pem"
-        copy.mkdir()
-        subprocess.run(["tar", "-xC", copy], input=subprocess.check_output(["git", "-C", TOP, "archive", RELEASE_2_3 + ":units/entry"]), check=True)
+        unpack("units/entry", copy)
         (copy / "local.cfg").write_text("http-response set-header X-Own yes\nlog stdout format raw daemon\noption httplog\n")
         entry.point("shop.test", "new.test")
         entry.apply(folder="/root/old").ok()
@@ -49,3 +54,26 @@ class EntryUpgrade(JoinedTest):
         entry.fleetctl("rollback", "--set=entry").ok()
         self.assertEqual(served(), serial)
         self.assertEqual((entry.count_orders(), entry.count_accounts()), (2, 1))
+
+
+class AddressUpgrade(JoinedTest):
+    n_machines = 2
+    ttl_s = 15
+
+    def test_the_example_of_2_3_with_a_prefix_length_is_replaced(self):
+        entry, address = Entry(self.cluster), "10.77.9.9"
+        self.addCleanup(entry.close)
+        unpack("units/examples/address", entry.admin.root / "root/old")
+        entry.apply("--var", "ACME=none").ok()
+
+        def apply(folder, *flags):
+            result = entry.fleetctl("apply", "--var", f"ADDRESS={address}/16", *flags, folder)
+            for machine in self.machines:
+                self.assertIn(machine.address + "/", machine.exec("ip", "-o", "address").ok())
+            wait_for(lambda: entry.host("curl", "-s", "--max-time", "1", f"http://{address}/").rc == 0, 30, "a machine has the address")
+            return result
+
+        apply("/root/old").ok()
+        self.assertEqual(apply(EXAMPLE, "--var", "ROUTER=0").rc, 1)
+        apply(EXAMPLE).ok()
+        wait_for(lambda: entry.fleetctl("doctor").rc == 0, 30, "doctor finds nothing")
