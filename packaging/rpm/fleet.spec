@@ -45,7 +45,6 @@ Suggests:       haproxy >= 2.6
 Suggests:       python3
 Suggests:       restic
 Suggests:       rsync
-Suggests:       uacme
 Suggests:       podman >= 4.4
 
 %description

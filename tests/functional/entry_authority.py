@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """entry_authority.py ADDRESS PEM: listens on port 14001 in front of pebble, and adds what Let's Encrypt does. It tells the first order to wait, and lists a
-challenge without a token first in every third answer. It prints the time of each order."""
+challenge without a token first. It prints the time of each order."""
 
 import collections
 import http.client
-import itertools
 import json
 import ssl
 import sys
@@ -14,7 +13,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 ADDRESS, PEM = sys.argv[1:]
 RETRY_AFTER_S = 5
 counts = collections.Counter()
-is_first = itertools.cycle([True, False, False])
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -23,7 +21,7 @@ class Handler(BaseHTTPRequestHandler):
         pebble.request(self.command, self.path, body or None, dict(self.headers))
         response = pebble.getresponse()
         body = response.read()
-        if b'"challenges"' in body and b'"pending"' in body and next(is_first):
+        if b'"challenges"' in body and b'"pending"' in body:
             document = json.loads(body)
             document["challenges"].insert(0, {"type": "dns-persist-01", "status": "pending", "url": document["challenges"][0]["url"] + "x"})
             body = json.dumps(document).encode()

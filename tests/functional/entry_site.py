@@ -43,6 +43,7 @@ class Handler(BaseHTTPRequestHandler):
         elif self.path == "/stream":
             self.stream()
         elif self.path == "/wait":
+            released.clear()
             open("/run/site-waits", "w").close()
             released.wait()
             self.answer("released")

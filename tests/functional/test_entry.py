@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/guides/entry.md: Domain=, the entry with Debian's HAProxy and uacme, and UpdateOrder=start-first. tests/soak/entry sends 200 requests a second."""
+"""docs/guides/entry.md: Domain=, the entry with Debian's HAProxy, and UpdateOrder=start-first. tests/soak/entry sends 200 requests a second."""
 
 import json
 import re
@@ -292,10 +292,12 @@ class Settings(OwnCertificateTest):
         self.entry.publish("api", 1, 8081, "Domain=api.example.com shop.example.com/api").ok()
         self.entry.wait_for_page("https://api.example.com/", "api 1")
         self.check_wildcard()
+        self.check_overlap()
         self.check_log()
         self.check_recipes()
         self.check_balancer()
         self.check_closed_ports()
+        self.check_own_sections()
         self.check_https_and_grpc()
 
     def apply_rules(self, text):
@@ -309,6 +311,18 @@ class Settings(OwnCertificateTest):
         self.assertEqual(self.entry.curl("http://any.example.com/", "-L").ok(), "shop 1")
         self.assertEqual(self.entry.curl("https://any.example.com/", "-d", "four").ok(), "4")
         self.assertEqual([self.status(f"https://{host}/", "-k") for host in ("example.com", "a.b.example.com")], ["404", "404"])
+
+    def check_overlap(self):
+        """A service gets a part of another's domain when it first serves, and then keeps it."""
+        entry, urls = self.entry, ("https://big.example.com/", "https://api.example.com/big")
+        entry.write("big", 1, 8082, "Domain=big.example.com api.example.com/big big.test")
+        entry.fleetctl("submit", "big/big.service").ok()
+        wait_for(lambda: self.status("http://big.test/") == "308", what="the entry knows the unit")
+        self.assertEqual([entry.curl(url).ok() for url in urls], ["shop 1", "api 1"])
+        entry.fleetctl("start", "big.service").ok()
+        for url in urls:
+            entry.wait_for_page(url, "big 1")
+        entry.fleetctl("destroy", "big.service").ok()
 
     def check_log(self):
         self.assertEqual(self.status("https://api.example.com/fail"), "500")
@@ -354,6 +368,8 @@ class Settings(OwnCertificateTest):
         for url in "http://office.example.com", "https://office.example.com":
             self.assertEqual(self.forwarded(url, *claims), ["x-forwarded-for: 192.0.2.7", "x-forwarded-port: 443", "x-forwarded-proto: https"])
         self.assertEqual([self.status("http://shop.example.com/"), self.status("http://admin.example.com/", *secure)], ["308", "401"])
+        for sent, client in ("[2001:db8::7]:5123", "2001:db8::7"), ("unknown", "0.0.0.0"), ("unknown, 198.51.100.1", "0.0.0.0"):
+            self.assertIn("x-forwarded-for: " + client, self.forwarded("https://shop.example.com", "-H", "X-Forwarded-For: " + sent))
         for scheme, status in ("http", "308"), ("https", "403"):
             stranger = self.machines[1].exec("curl", "-ski", "-H", "Host: office.example.com", *claims, f"{scheme}://{self.door.address}/").ok()
             self.assertEqual(stranger.split()[1], status)
@@ -378,6 +394,14 @@ print(secure.makefile().read())"""
             wait_for(lambda: self.status("https://admin.example.com/") == "401", what="the former rules are in force")
         self.apply_rules(f"tcp-request connection reject unless {{ src {OUTSIDE} }}\nfrontend own from entry\n bind :81\n").ok()
         self.door.exec("systemctl", "reload", "entry.service").ok()
+
+    def check_own_sections(self):
+        self.assertEqual(self.apply_rules("defaults service-later\n timeout server 1m\n").rc, 1, "it lacks `from services`")
+        self.apply_rules("use_backend old if { hdr(host) old.example.com }\nuse_backend _http._tcp.gone if { path /gone }\n"
+                         "backend old\n server old ipv4@localhost:8080\n"
+                         f"defaults service-api from services\n http-request deny if {{ src {OUTSIDE} }}\n").ok()
+        self.assertEqual(self.entry.curl("https://old.example.com/").ok(), "shop 1")
+        self.assertEqual([self.status("https://api.example.com/", *words) for words in ((), ("-d", "x"))], ["403", "403"])
 
     def check_https_and_grpc(self):
         entry, here = self.entry, "MachineMetadata=hostname=m1"
@@ -410,6 +434,9 @@ class Connections(OwnCertificateTest):
         self.home = self.machines[1]
         self.publish("shop", 8080)
         self.check_replaced_proxy()
+        self.check_routes_by_host()
+        self.check_new_rules()
+        self.check_restart()
         self.check_stop()
         self.check_dead_machine()
 
@@ -433,6 +460,45 @@ class Connections(OwnCertificateTest):
             self.publish("other", 8080)
             send("GET /")
             self.assertEqual(receive(), "200 shop 1")
+
+    def check_routes_by_host(self):
+        """No domain has a path or a wildcard here, so the proxy has its short rules."""
+        self.entry.publish("other", 1, 8080, "Domain=other.example.com www.example.com", "MachineMetadata=hostname=m2").ok()
+        self.entry.wait_for_page("https://www.example.com/", "other 1")
+        for sent, name, unit in ("shop", "shop", "shop"), ("www", "www", "other"), ("Other", "other", "other"):
+            self.assertEqual(self.status("https://shop.example.com/fail", "--http1.1", "-H", f"Host: {sent}.example.com"), "500")
+            wait_for(lambda: f'status=500 host="{name}.example.com" service={unit} method=GET' in self.journal(), what=sent + " is logged")
+        self.assertEqual([self.status("https://shop.example.com/", "--http1.1", "-H", "Host: " + host) for host in ("shop.example.com/x", "x")], ["400", "404"])
+        self.assertEqual(self.status("https://shop.example.com/", *(f"-HX-{i}: 1" for i in range(200)), "-H", "Host: x", "--http1.1"), "404")
+
+    def check_new_rules(self):
+        """A kept connection of a replaced process passes the present rules, once, and with the client's address."""
+        marks = f"tcp-request connection reject unless {{ src {OUTSIDE} }}\nhttp-request add-header X-Rule %[src]-%[ssl_fc]-"
+        for rules, expected in (marks + "a\n", [OUTSIDE + "-1-a"]), (marks + "b\n", [OUTSIDE + "-1-b"]), ("", []):
+            with self.entry.kept_connection("shop.example.com") as (send, receive):
+                send("GET /")
+                receive()
+                (self.door.root / "root/local.cfg").write_text(rules)
+                self.apply("LOCAL=/root").ok()
+                send("GET /headers")
+                self.assertEqual(re.findall(r'x-(?:rule|forwarded-for): ([^"]*)', receive()), [*expected, OUTSIDE])
+
+    def check_restart(self):
+        entry, before = self.entry, self.entry.processes_of("entry")
+        with entry.visitors(RATE, "shop.example.com") as outcome:
+            with entry.kept_connection("other.example.com") as (send, receive):
+                self.begin_long_request(send)
+                entry.fleetctl("restart", "--no-block", "entry.service").ok()
+                wait_for(lambda: self.door.show("entry.service", "SubState") == "stop", what="the old proxy is stopping")
+                self.assertEqual(entry.curl("https://shop.example.com/slow/5").ok(), "shop 1")
+                self.assertEqual(entry.curl("https://shop.example.com/", "-d", "four").ok(), "4")
+                entry.curl("https://other.example.com/release").ok()
+                self.assertEqual(receive(), "200 released")
+            wait_for(lambda: self.door.show("entry.service", "ActiveState") == "active", 30, "the new proxy runs")
+            self.door.exec("systemctl", "reload", "entry.service").ok()
+        self.assertEqual(outcome["failures"], [])
+        self.assertNotEqual(entry.processes_of("entry"), before)
+        wait_for(lambda: not self.door.exec("systemctl", "list-units", "--no-legend", "fleet-entry-temporary-*").ok(), what="the temporary proxy has ended")
 
     def check_stop(self):
         """The stop also removes the decrypted certificates, as a boot does."""

@@ -1,38 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Orders one certificate with uacme. The proxies answer the challenge by themselves."""
+"""Orders one certificate by ACME (RFC 8555). The proxies answer the challenge by themselves."""
 
-import contextlib
+import base64
+import email.message
 import email.utils
 import enum
 import http.client
 import json
-import os
-import pwd
 import re
 import secrets
 import ssl
-import subprocess
-import tempfile
 import threading
 import time
-from pathlib import Path
-from typing import Any, Iterator, Optional
+import urllib.error
+import urllib.request
+from typing import NamedTuple, Optional
 
-from common import BINDING, Failure, thumbprint
+import jose
+from common import BINDING, Failure, encode, public_key, thumbprint
+from jose import Document
 
 PROBE_TIMEOUT_S = 5
+REQUEST_TIMEOUT_S = 30
 ORDER_TIMEOUT_S = 180
-SPACING_S = 0.25  # each run of uacme looks the account up, and Let's Encrypt admits 5 such requests a second
+POLL_S = 1
+SPACING_S = 0.25  # between the beginnings of two orders
 RETRY_AFTER_MAX_S = 7 * 86400
-CHALLENGE_TRIES = 10
+RESPONSE_MAX_BYTES = 1 << 20
+NONCE_TRIES = 10
+ERROR = "urn:ietf:params:acme:error:"
 
 
 class Cause(enum.Enum):
     VALIDATION = enum.auto()  # the authority has tried the challenge in vain
-    UNKNOWN_CHALLENGE = enum.auto()
     BUSY = enum.auto()  # the authority as a whole
     NO_ACCOUNT = enum.auto()
-    HAS_ACCOUNT = enum.auto()
     OTHER = enum.auto()
 
 
@@ -42,46 +44,146 @@ class Refusal(Failure):
         self.cause, self.retry_after_s, self.has_order = cause, retry_after_s, has_order
 
 
-def read_retry_after(headers: str) -> float:
+def read_retry_after(value: str) -> float:
     """The header has seconds or a date."""
-    found = re.search(r"^retry-after:[ \t]*(.*?)\s*$", headers, re.MULTILINE | re.IGNORECASE)
-    if not found:
-        return 0
     try:
-        seconds = int(found[1]) if found[1].isdigit() else email.utils.parsedate_to_datetime(found[1]).timestamp() - time.time()
+        seconds = int(value) if value.strip().isdigit() else email.utils.parsedate_to_datetime(value).timestamp() - time.time()
     except (TypeError, ValueError):
         return 0
     return max(0, min(seconds, RETRY_AFTER_MAX_S))
 
 
-def read_document(text: str) -> dict[str, Any]:
-    try:
-        return dict(json.JSONDecoder().raw_decode(text, text.index("{"))[0])
-    except ValueError:
-        return {}
+class Response(NamedTuple):
+    status: int
+    headers: email.message.Message
+    body: bytes
+
+    def document(self) -> Document:
+        """Empty if the body is something else, such as the error page of a CDN."""
+        try:
+            return dict(json.loads(self.body))
+        except (TypeError, ValueError):
+            return {}
+
+    def retry_after_s(self) -> float:
+        return read_retry_after(self.headers.get("Retry-After", ""))
 
 
-def read_refusal(trace: str) -> Refusal:
-    """uacme has one exit status for all failures, so the cause comes from the authority's last response in its trace."""
-    headers, _, body = trace.rpartition(": HTTP headers")[2].partition(": HTTP body")
-    status = int((re.findall(r"^HTTP/\S+ (\d+)", headers, re.MULTILINE) or ["0"])[-1])
-    document = read_document(body)
-    problem = document["error"] if isinstance(document.get("error"), dict) else document
-    own_words = [line for line in trace.splitlines() if line.startswith("uacme: ")][-2:]
-    why, cause = str(problem.get("detail") or "; ".join(own_words) or "uacme has failed"), Cause.OTHER
-    if document.get("status") == "invalid" and "finalize" not in document:
-        cause = Cause.VALIDATION
-    elif any("token" not in challenge for challenge in document.get("challenges", [])):
-        why, cause = "the authority lists a kind of challenge first that this uacme cannot skip; install uacme 1.8 or later", Cause.UNKNOWN_CHALLENGE
-    elif status == 503:
+def read_refusal(response: Response) -> Refusal:
+    problem, cause = response.document(), Cause.OTHER
+    if response.status == 503:
         cause = Cause.BUSY
-    elif problem.get("type") == "urn:ietf:params:acme:error:accountDoesNotExist":
+    elif problem.get("type") == ERROR + "accountDoesNotExist":
         cause = Cause.NO_ACCOUNT
-        if re.search(r'"externalAccountRequired":\s*true', trace):
-            why = f"the authority needs an external account binding; store KEYID:KEY as the secret {BINDING}"
-    elif status == 200 and document.get("status") == "valid":
-        cause = Cause.HAS_ACCOUNT
-    return Refusal(why, cause, read_retry_after(headers), '"finalize"' in trace)
+    return Refusal(str(problem.get("detail") or f"the authority answers with HTTP status {response.status}"), cause, response.retry_after_s())
+
+
+def member(document: Document, name: str) -> str:
+    if not isinstance(document.get(name), str):
+        raise Refusal(f'the answer of the authority lacks "{name}"; check that ACME is the URL of an ACME directory')
+    return str(document[name])
+
+
+def explain(document: Document) -> str:
+    """Why an order or an authorization is not valid."""
+    details = [one["error"].get("detail") for one in (document, *document.get("challenges", [])) if one.get("error")]
+    return str(next(filter(None, details), f"the authority gives the order the status {document.get('status')}"))
+
+
+def read_binding(text: str) -> tuple[str, bytes]:
+    found = re.fullmatch(r"([^\s:]+):([A-Za-z0-9_+/-]+)=*", text.strip())
+    if not found or len(found[2]) % 4 == 1:
+        raise Refusal(f"the secret {BINDING} must be KEYID:KEY, with the key in base64 as the authority gave it")
+    return found[1], base64.urlsafe_b64decode(found[2] + "==")
+
+
+class Session:
+    """The requests of one registration or order. All methods raise Refusal."""
+
+    def __init__(self, server: str, key: bytes, account_url: str = "") -> None:
+        self.account_url, self._key, self._nonce = account_url, key, ""
+        self._schemes = "https://", server.partition("//")[0] + "//"
+        self._deadline_s = time.monotonic() + ORDER_TIMEOUT_S
+        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self._context.load_default_certs()
+        self.directory = self._check(self._send("GET", server)).document()
+
+    def _send(self, method: str, url: str, body: Optional[bytes] = None) -> Response:
+        if not url.startswith(self._schemes):
+            raise Refusal(f"the authority refers to {url!r}, which is no HTTPS URL")
+        headers = {"User-Agent": "fleet-entry", **({"Content-Type": "application/jose+json"} if body else {})}
+        try:
+            try:
+                answer = urllib.request.urlopen(urllib.request.Request(url, body, headers, method=method), timeout=REQUEST_TIMEOUT_S, context=self._context)
+            except urllib.error.HTTPError as refused:
+                answer = refused
+            with answer:
+                response = Response(answer.status, answer.headers, answer.read(RESPONSE_MAX_BYTES))
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            raise Refusal(f"{url} cannot be reached ({getattr(error, 'reason', error)})") from error
+        self._nonce = response.headers.get("Replay-Nonce", "")
+        return response
+
+    @staticmethod
+    def _check(response: Response) -> Response:
+        if response.status >= 300:
+            raise read_refusal(response)
+        return response
+
+    def post(self, url: str, payload: Optional[Document] = None) -> Response:
+        """Without a payload, it only reads."""
+        signer: Document = {"kid": self.account_url} if self.account_url else {"jwk": public_key(self._key)}
+        for _ in range(NONCE_TRIES):
+            if not self._nonce:
+                self._check(self._send("HEAD", member(self.directory, "newNonce")))
+            response = self._send("POST", url, json.dumps(jose.sign(self._key, {"nonce": self._nonce, "url": url, **signer}, payload)).encode())
+            if response.document().get("type") != ERROR + "badNonce":
+                break
+        return self._check(response)
+
+    def log_in(self, payload: Document) -> None:
+        self.account_url = self.post(member(self.directory, "newAccount"), payload).headers.get("Location", "")
+
+    def poll(self, url: str, last: Response) -> Document:
+        """Read an order or authorization until the authority has done its part. `last` may say when to begin."""
+        pause_s = last.retry_after_s()
+        while time.monotonic() < self._deadline_s:
+            # A last look comes at the deadline in any case, since giving up leads to a whole new order.
+            time.sleep(max(0, min(pause_s, self._deadline_s - time.monotonic())))
+            last = self.post(url)
+            if last.document().get("status") not in ("pending", "processing"):
+                return last.document()
+            pause_s = max(POLL_S, last.retry_after_s())
+        raise Refusal(f"the authority has not finished the order within {ORDER_TIMEOUT_S} s", retry_after_s=pause_s)
+
+    def authorize(self, url: str) -> None:
+        response = self.post(url)
+        authorization = response.document()
+        if authorization.get("status") == "pending":
+            challenge = next((one for one in authorization.get("challenges", []) if one.get("type") == "http-01"), None)
+            if not challenge:
+                raise Refusal("the authority offers no HTTP challenge for this name")
+            if challenge.get("status") != "processing":
+                response = self.post(member(challenge, "url"), {})
+            authorization = self.poll(url, response)
+        if authorization.get("status") != "valid":
+            raise Refusal(explain(authorization), Cause.VALIDATION if authorization.get("status") == "invalid" else Cause.OTHER)
+
+    def complete(self, created: Response, host: str) -> bytes:
+        """Take a new order to its end. Return the key and the chain."""
+        url, key = created.headers.get("Location", ""), jose.make_key()
+        for authorization in created.document().get("authorizations", []):
+            self.authorize(authorization)
+        order = self.poll(url, created)
+        if order.get("status") != "ready":
+            raise Refusal(explain(order))
+        order = self.poll(url, self.post(member(order, "finalize"), {"csr": encode(jose.make_certificate_request(key, host))}))
+        if order.get("status") != "valid":
+            raise Refusal(explain(order))
+        chain = self.post(member(order, "certificate")).body
+        if not chain.rstrip().endswith(b"-----END CERTIFICATE-----"):
+            raise Refusal("the authority has sent no complete certificate")
+        return key + chain
 
 
 class Account:
@@ -90,6 +192,7 @@ class Account:
     def __init__(self, server: str, contact: str, key: bytes, binding: Optional[str]) -> None:
         self.server, self.contact, self.key, self.binding = server, contact, key, binding
         self.thumbprint = thumbprint(key)
+        self._url = ""
         self._spacing = threading.Lock()
         self._busy_at_s = 0.0
 
@@ -115,72 +218,40 @@ class Account:
 
     def register(self) -> None:
         """Create the account, or update its contact. Raises Refusal."""
-        flags = []
+        session, contact = Session(self.server, self.key), {"contact": ["mailto:" + self.contact]}
+        try:
+            session.log_in({"onlyReturnExisting": True})
+            session.post(session.account_url, contact)
+        except Refusal as refusal:
+            if refusal.cause is not Cause.NO_ACCOUNT:
+                raise
+            session.log_in({"termsOfServiceAgreed": True, **contact, **self._bind(session.directory)})
+        self._url = session.account_url
+
+    def _bind(self, directory: Document) -> Document:
         if self.binding is not None:
-            found = re.fullmatch(r'([^\s:"\\]+):([A-Za-z0-9_+/-]+)=*', self.binding.strip())
-            if not found:
-                raise Refusal(f"the secret {BINDING} must be KEYID:KEY, with the key in base64 as the authority gave it")
-            flags = ["--eab", found[1] + ":" + found[2].replace("+", "-").replace("/", "_")]
-        with self._folder() as folder:
-            try:
-                self._uacme(folder, *flags, "new", self.contact)
-            except Refusal as refusal:
-                if refusal.cause is not Cause.HAS_ACCOUNT:
-                    raise
-                self._uacme(folder, "update", self.contact)
+            name, secret = read_binding(self.binding)
+            return {"externalAccountBinding": jose.sign_with_secret(secret, {"kid": name, "url": member(directory, "newAccount")}, public_key(self.key))}
+        if (directory.get("meta") or {}).get("externalAccountRequired"):
+            raise Refusal(f"the authority needs an external account binding; store KEYID:KEY as the secret {BINDING}", Cause.NO_ACCOUNT)
+        return {}
 
     def order(self, host: str) -> bytes:
         """Return a new key and its chain. Raises Failure."""
-        with self._folder() as folder:
-            for n_left in reversed(range(CHALLENGE_TRIES)):
-                try:
-                    # The default is P-384, with which OpenSSL 3.0 takes about 40 times as long to sign a handshake.
-                    self._uacme(folder, "--bits", "256", "--hook", "/bin/sh", "issue", host)
-                    break
-                except Refusal as refusal:
-                    # Before 1.8, uacme gives up at a challenge without a token. Authorities shuffle the list, and nothing has been validated yet.
-                    if refusal.cause is not Cause.UNKNOWN_CHALLENGE or n_left == 0:
-                        raise
-            return read_as_nobody(folder / "private" / host / "key.pem") + read_as_nobody(folder / host / "cert.pem")
-
-    @contextlib.contextmanager
-    def _folder(self) -> Iterator[Path]:
-        with tempfile.TemporaryDirectory() as name:
-            folder = Path(name)
-            (folder / "private").mkdir(mode=0o700)
-            (folder / "private/key.pem").write_bytes(self.key)
-            # uacme runs "HOOK begin TYPE ...". With the shell as the hook, no file has to be executable.
-            (folder / "begin").write_text('test "$1" = http-01\n')
-            (folder / "done").touch()
-            (folder / "failed").touch()
-            for path in [*folder.rglob("*"), folder]:
-                os.chown(path, pwd.getpwnam("nobody").pw_uid, -1)
-            yield folder
-
-    def _uacme(self, folder: Path, *words: str) -> None:
-        queued_s = time.monotonic()
+        queued_s, created = time.monotonic(), None
         with self._spacing:
             time.sleep(SPACING_S)
         if self._busy_at_s > queued_s:
             raise Refusal(f"{self.server} is busy")
-        nobody = pwd.getpwnam("nobody")
         try:
-            subprocess.run(["uacme", "-vvv", "--acme-url", self.server, "--confdir", folder, "--type", "EC", "--yes", *words], cwd=folder, user=nobody.pw_uid,
-                           group=nobody.pw_gid, extra_groups=[], stdin=subprocess.DEVNULL, capture_output=True, timeout=ORDER_TIMEOUT_S, check=True)
-        except FileNotFoundError as error:
-            raise Refusal("uacme is not installed on this machine") from error
-        except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-            refusal = read_refusal((error.stderr or b"").decode(errors="replace"))
-            if isinstance(error, subprocess.TimeoutExpired):
-                refusal.args = (f"{self.server} has not finished the order within {ORDER_TIMEOUT_S} s ({refusal})",)
+            session = Session(self.server, self.key, self._url)
+            if not session.account_url:
+                session.log_in({"onlyReturnExisting": True})
+                self._url = session.account_url
+            created = session.post(member(session.directory, "newOrder"), {"identifiers": [{"type": "dns", "value": host}]})
+            return session.complete(created, host)
+        except Refusal as refusal:
+            refusal.has_order = created is not None
             if refusal.cause is Cause.BUSY:
                 self._busy_at_s = time.monotonic()
-            raise refusal from None
-
-
-def read_as_nobody(path: Path) -> bytes:
-    """uacme could have left a link to a file of root's."""
-    with open(path, "rb") as file:
-        if os.fstat(file.fileno()).st_uid != pwd.getpwnam("nobody").pw_uid:
-            raise Failure(f"uacme has not written {path.name}")
-        return file.read()
+            raise

@@ -11,7 +11,8 @@ from typing import NamedTuple, Optional
 
 from acme import Account, Cause, Refusal
 from cluster import NO_DIGEST, REST_S, Listing, Next, call, fetch_secret, read_listing, run_on_changes
-from common import ACCOUNT, BINDING, ORDERED, OWN, Certificate, Failure, decrypt, hosts_of, read_certificate, replace_file, report_faults, run
+from common import ACCOUNT, BINDING, ORDERED, OWN, Certificate, Failure, decrypt, hosts_of, read_certificate, replace_file, report_faults
+from jose import make_key
 from pauses import DAY_S, ERROR_PAUSES_S, MINUTE_S, ORDERS_MAX, ORDERS_WINDOW_S, PROBE_PAUSES_S, Attempt, Pauses, doubled
 from settings import read_authority, read_balancer
 
@@ -106,9 +107,9 @@ class Keeper:
         certificate = self.ordered(host)
         return certificate.expires - time.time() if certificate else 0
 
-    def without_own(self, hosts: list[str]) -> list[str]:
+    def without_own(self, hosts: list[str], or_expiring: bool = False) -> list[str]:
         """The proxies prefer a valid ordered certificate to one with an incomplete chain, so that one is still renewed."""
-        own = [one for one in self.certificates(OWN).values() if one.is_in_force()]
+        own = [one for one in self.certificates(OWN).values() if one.is_in_force() and not (or_expiring and time.time() >= warning_time(one))]
         return [host for host in hosts if not any(one.covers(host) and (one.has_chain or self.left_s(host) <= 0) for one in own)]
 
     def is_due(self, host: str) -> bool:
@@ -130,7 +131,7 @@ class Keeper:
             self.pauses, self.account = Pauses(settings, order_times=self.pauses.order_times), None
         if ACCOUNT not in listing.versions and self.authority.server != "none":
             self.account, self.pauses.is_registered, self.pauses.not_before_s = None, False, time.time() + SPREAD_S
-            call("PUT", "secrets/" + ACCOUNT, run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256"))
+            call("PUT", "secrets/" + ACCOUNT, make_key())
 
     def open_account(self, listing: Listing) -> Account:
         """The key is used once the store has returned it, so that it is the one that the proxies have."""
@@ -242,9 +243,9 @@ class Keeper:
         began_s = time.time()
         self.read_stored(listing)
         self.follow_settings(listing)
-        hosts = self.without_own(hosts_of(listing.domains))
-        lacking = list(filter(self.is_due, hosts))
-        due = [host for host in lacking if self.authority.server != "none" and not host.startswith("*")]
+        hosts = self.without_own(hosts_of(listing.domains), or_expiring=True)  # so that the successor is there in time
+        lacking = list(filter(self.is_due, self.without_own(hosts)))
+        due = [host for host in hosts if self.is_due(host) and self.authority.server != "none" and not host.startswith("*")]
         # A domain that comes and goes keeps its pause.
         kept = {host: one for host, one in self.pauses.attempts.items()
                 if host in due or host in self.ordering or (host not in hosts and one.next_s > began_s)}
@@ -254,8 +255,8 @@ class Keeper:
             self.begin_due(listing, due)
         self.remove_unused(hosts)
 
-        faults = [f"the certificate in the secret {name} {'expires' if one.expires > began_s else 'expired'} at {date(one.expires)}; replace or remove it"
-                  for name, one in self.certificates(OWN).items() if began_s >= warning_time(one)]
+        faults = [f"the certificate or its issuer in the secret {name} {'expires' if one.expires > began_s else 'expired'} at {date(one.expires)}; "
+                  "replace or remove it" for name, one in self.certificates(OWN).items() if began_s >= warning_time(one)]
         moments = [at_s for one in self.certificates("").values() for at_s in (one.begins, renewal_time(one), warning_time(one), one.expires) if at_s > began_s]
         return faults + list(map(self.describe, lacking)), min([began_s + REST_S, *moments, *map(self.pauses.next_s, due)]) - time.time()
 

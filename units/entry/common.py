@@ -132,14 +132,23 @@ def decrypted_path(name: str, secret: Secret) -> Path:
     return DECRYPTED / f"{name}.{secret['version']}.pem"
 
 
-def has_chain(path: Path) -> bool:
-    """Is the certificate's issuer in the file, or trusted by this machine, or the certificate itself? Only clients may have a private root."""
-    others = re.findall(rb"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", path.read_bytes(), re.DOTALL)[1:]
-    for trusted in ["-partial_chain", "-CAfile", "/dev/stdin"], ["-CAfile", str(path)], ["-trusted_first"]:
-        with contextlib.suppress(Failure):
-            run("openssl", "verify", "-no_check_time", *trusted, str(path), stdin=b"\n".join(others) + b"\n")
-            return True
+def is_signed(path: Path, *trusted: str, stdin: bytes = b"") -> bool:
+    with contextlib.suppress(Failure):
+        run("openssl", "verify", "-no_check_time", *trusted, str(path), stdin=stdin)
+        return True
     return False
+
+
+def read_dates(text: bytes) -> tuple[float, float]:
+    begins, expires = (ssl.cert_time_to_seconds(date.decode()) for date in re.findall(rb"^not(?:Before|After)=(.*)$", text, re.MULTILINE))
+    return begins, expires
+
+
+def find_issuers(path: Path) -> list[tuple[float, float]]:
+    """Return the validity of each certificate in the file that has signed the first."""
+    others = re.findall(rb"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", path.read_bytes(), re.DOTALL)[1:]
+    only_stdin = "-partial_chain", "-trusted", "/dev/stdin"
+    return [read_dates(run("openssl", "x509", "-noout", "-dates", stdin=other)) for other in others if is_signed(path, *only_stdin, stdin=other)]
 
 
 def read_certificate(path: Path) -> Certificate:
@@ -152,16 +161,24 @@ def read_certificate(path: Path) -> Certificate:
     names = re.findall(r"dns:([^,\s]+)", text.lower())
     if not names:
         raise Failure("the certificate has no host name as a subject alternative name")
-    begins, expires = (ssl.cert_time_to_seconds(date) for date in re.findall(r"^not(?:Before|After)=(.*)$", text, re.MULTILINE))
-    return Certificate(names, begins, expires, has_chain(path))
+    (begins, expires), issuers = read_dates(text.encode()), find_issuers(path)
+    if issuers:
+        # Clients accept it only while its issuer is valid, too.
+        return Certificate(names, max(begins, min(one[0] for one in issuers)), min(expires, max(one[1] for one in issuers)), True)
+    # It may be its own issuer, or that is trusted by this machine. Only clients may have a private root.
+    return Certificate(names, begins, expires, is_signed(path, "-CAfile", str(path)) or is_signed(path, "-trusted_first"))
+
+
+def encode(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+def public_key(account_key: bytes) -> dict[str, str]:
+    """Of a P-256 key, as a JSON Web Key. In DER it ends with the two coordinates."""
+    point = run("openssl", "pkey", "-pubout", "-outform", "DER", stdin=account_key)[-64:]
+    return {"crv": "P-256", "kty": "EC", "x": encode(point[:32]), "y": encode(point[32:])}
 
 
 def thumbprint(account_key: bytes) -> str:
-    """Of a P-256 key, as RFC 7638 defines it. The public key ends with the two coordinates."""
-
-    def encode(data: bytes) -> str:
-        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-    point = run("openssl", "pkey", "-pubout", "-outform", "DER", stdin=account_key)[-64:]
-    members = {"crv": "P-256", "kty": "EC", "x": encode(point[:32]), "y": encode(point[32:])}
-    return encode(hashlib.sha256(json.dumps(members, separators=(",", ":")).encode()).digest())
+    """As RFC 7638 defines it."""
+    return encode(hashlib.sha256(json.dumps(public_key(account_key), separators=(",", ":")).encode()).digest())

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes HAProxy's configuration from the copy that sync.py keeps on this machine. It needs neither fleetd nor the store."""
 
+import re
 import socket
 import sys
 from collections import Counter, defaultdict
@@ -15,6 +16,10 @@ FILES = Path(__file__).parent
 SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
 # By the name of the port. As with plain HTTP, a service is known by its address, so its certificate is not verified.
 PROTOCOLS = {"_https": " ssl verify none no-check-ssl sni req.fhdr(host),field(1,:),lower,rtrim(.)", "_grpc": " proto h2"}
+# As in routes.cfg.
+HANDOVER = b"""    use_backend successor-h2 if entry_is_replaced { req.fhdr(content-type) -m beg application/grpc }
+    use_backend successor if entry_is_replaced
+"""
 
 
 def find_thumbprint(state: State, faults: list[str]) -> str:
@@ -41,10 +46,34 @@ def find_routes(state: State) -> dict[str, str]:
     return {prefix: ":".join(sorted(names)) for prefix, names in targets.items()}
 
 
-def print_backend(name: str, n_units: Counter[str], local: Local) -> str:
+def routes_by_host(routes: dict[str, str], local: Local) -> bool:
+    """Does the host alone choose the backend? routes.cfg has shorter rules for that."""
+    return not local.has_rules() and not any(prefix.count("/") > 1 or prefix.startswith("*") or "_grpc." in name for prefix, name in routes.items())
+
+
+def find_sole_hosts(routes: dict[str, str]) -> dict[str, str]:
+    """Return the host of each backend that has only one route."""
+    n_routes = Counter(routes.values())
+    return {name: prefix.partition("/")[0] for prefix, name in routes.items() if n_routes[name] == 1}
+
+
+def list_backends(routes: dict[str, str], local: Local) -> list[str]:
+    """What local.cfg names always has a backend. So its settings are tested when they are applied, and no change of a domain makes them invalid."""
+    names = {*routes.values(), *local.backends()}
+    return sorted(names | {"_http._tcp." + service for service in local.services() - {name.rpartition(".")[2] for name in names}})
+
+
+def print_rules(local: Local) -> bytes:
+    """A replaced process skips an admin's rules, so its requests must reach the new process before an admin's use_backend can take them."""
+    return re.sub(rb"(?m)^(?=[ \t]*use_backend\s)", HANDOVER, local.rules)
+
+
+def print_backend(name: str, n_units: Counter[str], local: Local, notes_host: bool) -> str:
     targets = name.split(":")
     defaults = next(filter(local.has_defaults, ("service-" + target.rpartition(".")[2] for target in targets)), "services")
     text = f"backend {name} from {defaults}\n"
+    if notes_host:
+        text += "    http-request set-var(txn.entry_host) req.fhdr(host)\n"
     for number, target in enumerate(targets):
         n_servers = max(SERVERS_MIN, 1 << n_units[target].bit_length())
         protocol = PROTOCOLS.get(target.partition(".")[0], "")
@@ -59,7 +88,7 @@ def print_head(state: State, digest: str, local: Local, faults: list[str]) -> st
     for name, port in ("HTTP", 80), ("HTTPS", 443):
         head += f"    setenv ENTRY_{name} 0.0.0.0:{port}" + (f",[::]:{port}\n" if has_ipv6() else "\n")
     flags = {"HAS_BALANCER": bool(state["balancer"]["ranges"]), "EXPECTS_PROXY": state["balancer"]["sends_proxy"], "HAS_RULES": local.has_rules(),
-             "HAS_LOG": local.has_log()}
+             "HAS_LOG": local.has_log(), "ROUTES_BY_HOST": routes_by_host(find_routes(state), local)}
     # The master keeps its environment across reloads.
     return head + "".join(f"    setenv ENTRY_{name} 1\n" if is_set else f"    unsetenv ENTRY_{name}\n" for name, is_set in flags.items())
 
@@ -67,9 +96,13 @@ def print_head(state: State, digest: str, local: Local, faults: list[str]) -> st
 def print_config(state: State, digest: str, local: Local, faults: list[str]) -> bytes:
     # A service counts once for each of its units, whatever the number of its domains.
     units = Counter(target for target, _ in {(claim["target"], claim["unit"]) for claim in state["domains"]})
-    backends = (print_backend(name, units, local).encode() for name in sorted(set(find_routes(state).values())))
-    return b"\n".join([print_head(state, digest, local, faults).encode(), (FILES / "haproxy.cfg").read_bytes(), local.rules,
-                       (FILES / "routes.cfg").read_bytes(), local.sections + b"\n", *backends])
+    routes = find_routes(state)
+    noting_host = set(routes.values()) - set(find_sole_hosts(routes)) if routes_by_host(routes, local) else set()
+    backends = (print_backend(name, units, local, name in noting_host).encode() for name in list_backends(routes, local))
+    # An admin's sections get the last defaults. Those for services resolve only fleet's names.
+    defaults = b"" if b".fleet.internal" in local.sections else b"defaults entry-local from entry-backends"
+    return b"\n".join([print_head(state, digest, local, faults).encode(), (FILES / "haproxy.cfg").read_bytes(), print_rules(local),
+                       (FILES / "routes.cfg").read_bytes(), defaults, local.sections + b"\n", *backends])
 
 
 def write_lines(name: str, lines: list[str]) -> None:
@@ -84,6 +117,8 @@ def main() -> None:
 
     routes = find_routes(state)
     write_lines("routes", [f"{prefix} {routes[prefix]}" for prefix in sorted(routes, reverse=True)])
+    write_lines("host-routes", [f"{prefix[:-1]} {name}" for prefix, name in routes.items()])
+    write_lines("sole-hosts", [f"{name} {host}" for name, host in find_sole_hosts(routes).items()])
     write_lines("hosts", hosts_of(state["domains"]))
     write_lines("trusted", state["balancer"]["ranges"])
     usable = unpack_all(state, faults)

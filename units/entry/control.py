@@ -9,6 +9,7 @@ import sys
 import time
 from typing import Callable
 
+import handover
 import proxy
 from common import Failure
 
@@ -44,13 +45,25 @@ def reload() -> None:
 
 
 def has_requests(worker: int) -> bool:
-    """The ports are closed during the wait, so it is not for idle connections, or for WebSockets and streams that may never end."""
+    """A stop does not wait for idle connections, or for WebSockets and streams that may never end."""
     ages = re.findall(r" fe=https? .* age=(\d+)s ", proxy.ask_worker(worker, "show sess"))
     return any(int(age_s) < REQUEST_S for age_s in ages)
 
 
+def hand_over(current: int) -> bool:
+    """In a restart, have a temporary proxy serve the ports. Return whether it does."""
+    try:
+        if not handover.is_restarting():
+            return False
+        handover.start_temporary()
+    except Failure as error:
+        print(f"Cannot start a temporary proxy, so the ports are closed during the restart: {error}")
+        return False
+    return wait_until(lambda: proxy.current_worker() not in (current, None), LOAD_S)
+
+
 def stop() -> None:
-    """Close the ports, and let requests finish. Then systemd ends what is left. haproxy.cfg explains proc.stop."""
+    """Give up the ports, and let requests finish. Then systemd ends what is left. routes.cfg explains proc.stop."""
     current, workers = proxy.current_worker(), proxy.list_workers()
     if not current:
         return
@@ -58,6 +71,13 @@ def stop() -> None:
     def is_idle() -> bool:
         # A proxy of fleet 2.3 has no master socket. It exits with its last connection.
         return not any(map(has_requests, workers)) if workers else not os.path.exists(f"/proc/{current}")
+
+    if current in workers and hand_over(current):
+        os.kill(current, signal.SIGUSR1)
+        # Each kept connection ends with its next answer. Those that are in use get the time for that.
+        if not wait_until(lambda: not proxy.list_workers(), NOTICE_S):
+            wait_until(is_idle, 2 * REQUEST_S)
+        return
 
     for worker in workers:
         proxy.ask_worker(worker, f"set var proc.stop str({'serve' if worker == current else 'close'})")

@@ -28,6 +28,15 @@ class Local(NamedTuple):
     def has_defaults(self, name: str) -> bool:
         return name.encode() in re.findall(rb"^[ \t]*defaults[ \t]+(\S+)", self.sections, re.MULTILINE)
 
+    def services(self) -> set[str]:
+        """Those with settings of their own."""
+        return {name.decode() for name in re.findall(rb"^[ \t]*defaults[ \t]+service-([a-z0-9-]+)(?!\S)", self.sections, re.MULTILINE)}
+
+    def backends(self) -> set[str]:
+        """The entry's backends that it names."""
+        names = re.findall(rb"(?:_backend[ \t]+|\()(_[a-z0-9-]+\._tcp(?:\.[a-z0-9-]+)+)", self.rules + self.sections)
+        return {name.decode() for name in names}
+
 
 def globals_first(text: bytes) -> bytes:
     """Move an admin's `global` sections up to the entry's. Newer versions of HAProxy refuse some of their settings after any other section."""

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import proxy
 from cluster import NO_DIGEST, REST_S, Listing, Next, fetch_secret, read_listing, run_on_changes
-from common import OWN, PROXY, STATE, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
+from common import OWN, PROXY, STATE, Claim, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
 from settings import read_balancer
 from stalled import Stalled
 
@@ -26,6 +26,19 @@ def current_key() -> str:
         return ""  # the domains are served all the same
 
 
+def choose_claims(listed: list[Claim], former: list[Claim]) -> list[Claim]:
+    """A new domain takes no requests from a wider one before it is served. Once it has been, it keeps them, even while its service is down.
+    The store does not know what has been served before, so that is decided here."""
+    routed = {claim["domain"] for claim in former}
+    wider = {claim["domain"]: str(claim.get("within")) for claim in listed if claim.get("within")}
+
+    def must_wait(domain: str) -> bool:
+        return domain not in routed and domain in wider and (wider[domain] in routed or must_wait(wider[domain]))
+
+    # Without the other members, whose changes need no reload.
+    return [Claim(domain=claim["domain"], target=claim["target"], unit=claim["unit"]) for claim in listed if not must_wait(claim["domain"])]
+
+
 def take_listing(state: State, listing: Listing, key: str) -> None:
     """Raises Failure, and then changes nothing."""
     secrets, former = {}, {}
@@ -37,7 +50,7 @@ def take_listing(state: State, listing: Listing, key: str) -> None:
             former[name] = state["former"].get(name, [])
             if known["version"] != version:
                 former[name] = [one for one in [*former[name], known] if decrypted_path(name, one).exists()]
-    state["domains"], state["secrets"] = listing.domains, secrets
+    state["domains"], state["secrets"] = choose_claims(listing.domains, state["domains"]), secrets
     state["former"] = {name: values for name, values in former.items() if values}
 
 

@@ -4,7 +4,9 @@
 import email.utils
 import os
 import re
+import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from pathlib import Path
@@ -13,11 +15,14 @@ from unittest import mock
 FOLDER = Path(__file__).resolve().parents[3] / "units/entry"
 sys.path.insert(0, str(FOLDER))
 import settings  # noqa: E402
-from acme import Cause, Refusal, read_refusal, read_retry_after  # noqa: E402
-from common import Certificate, Failure  # noqa: E402
+from acme import Cause, Refusal, Response, read_refusal, read_retry_after  # noqa: E402
+from certificates import Keeper, Stored  # noqa: E402
+from common import Certificate, Failure, read_certificate  # noqa: E402
+from jose import unpack_signature  # noqa: E402
 from keys import Unpacked, list_certificates  # noqa: E402
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
+from sync import choose_claims  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
 
@@ -42,16 +47,15 @@ class Scripts(unittest.TestCase):
         for left_s in 0, 1000:
             self.assertEqual(set(pauses_s(Refusal("", Cause.BUSY, 900), left_s)), {900})
         for value, seconds in ("120", 120), (email.utils.formatdate(time.time() + 3600, usegmt=True), 3600), ("soon", 0), ("9" * 30, 7 * DAY_S):
-            self.assertAlmostEqual(read_retry_after(f"HTTP/2 429\r\nRetry-After: {value}\r\n"), seconds, delta=30)
+            self.assertAlmostEqual(read_retry_after(value), seconds, delta=30)
 
-    def test_the_last_response_gives_the_cause(self):
-        for status, body, cause in ((200, '{"status": "invalid", "error": {"detail": "refused"}}', Cause.VALIDATION),
-                                    (200, '{"status": "invalid", "finalize": "x"}', Cause.OTHER),
-                                    (200, '{"status": "pending", "challenges": [{"type": "new"}]}', Cause.UNKNOWN_CHALLENGE),
-                                    (503, "<html>{", Cause.BUSY), (429, '{"status": 429}', Cause.OTHER)):
-            trace = "".join(f"uacme: acme_post: HTTP headers:\nHTTP/2 {one[0]}\r\n\r\nuacme: acme_post: HTTP body:\n{one[1]}\n"
-                            for one in ((200, '{"status": "valid"}'), (status, body)))
-            self.assertEqual(read_refusal(trace).cause, cause, body)
+    def test_the_response_gives_the_cause(self):
+        for status, body, cause in ((400, b'{"type": "urn:ietf:params:acme:error:accountDoesNotExist"}', Cause.NO_ACCOUNT),
+                                    (503, b"<html>{", Cause.BUSY), (429, b'{"status": 429}', Cause.OTHER), (500, b"7", Cause.OTHER)):
+            self.assertEqual(read_refusal(Response(status, {}, body)).cause, cause, body)
+
+    def test_short_and_padded_numbers_of_a_signature_get_one_size(self):
+        self.assertEqual(unpack_signature(bytes.fromhex("3044 021f" + "11" * 31 + "0221 00" + "ff" * 32)).hex(), "00" + "11" * 31 + "ff" * 32)
 
     def test_each_variable_of_the_entry_is_checked(self):
         def read(**values):
@@ -72,6 +76,28 @@ class Scripts(unittest.TestCase):
         usable = [one("own.bare", "a.test b.test x.w.test", False), one("own.wild", "*.w.test"), one("acme.a", "a.test"), one("acme.b", "b.test", left_s=-1),
                   one("acme.y", "y.w.test")]
         self.assertEqual(list_certificates(usable), ["own.wild", "acme.a", "own.bare b.test"])
+
+    def test_a_certificate_expires_with_its_issuer(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name, *flags in ("issuer", "-days", "1"), ("leaf", "-days", "30", "-CA", "issuer"):
+                subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", name, "-out", name, "-subj", "/CN=" + name,
+                                "-addext", "subjectAltName=DNS:a.test", *flags], cwd=folder, check=True, capture_output=True)
+            leaf = Path(folder, "leaf")
+            leaf.write_text(leaf.read_text() + Path(folder, "issuer").read_text().partition("END PRIVATE KEY-----\n")[2])
+            self.assertAlmostEqual(read_certificate(leaf).expires, time.time() + DAY_S, delta=600)
+
+    def test_the_successor_of_an_own_certificate_is_ordered_in_time(self):
+        with mock.patch.dict(os.environ, GOOD):
+            keeper = Keeper()
+        keeper.stored = {"entry.own." + host: Stored("1", Certificate([host], 0, time.time() + days * DAY_S, True), False)
+                         for host, days in (("soon.test", 20), ("late.test", 22))}
+        self.assertEqual(keeper.without_own(["soon.test", "late.test"], or_expiring=True), ["soon.test"])
+
+    def test_a_domain_that_is_not_served_takes_nothing_new_and_loses_nothing(self):
+        wide, api, deep = ({"domain": domain, "target": "t", "unit": "u"} for domain in ("a.test", "a.test/api", "a.test/api/2"))
+        listed = [wide, api | {"within": "a.test"}, deep | {"within": "a.test/api"}]
+        for former, chosen in ([wide], [wide]), ([wide, api], [wide, api]), ([], [wide, api, deep]):
+            self.assertEqual(choose_claims(listed, former), chosen)
 
     def test_global_sections_come_first_unless_they_are_conditional(self):
         conditional = b"backend b\n.if 0\nglobal\n three\n.endif\n"
