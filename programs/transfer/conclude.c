@@ -48,6 +48,24 @@ int job_check_installable(const Job *job, Diag *diag) {
         return r;
 }
 
+/* After a boot, a disk with a staging folder may be mounted late. The units could not start without it
+ * anyway. */
+static int check_stages_mounted(const Job *job, Diag *diag) {
+        json_t *stage;
+        size_t i;
+
+        json_array_foreach (job->stages, i, stage) {
+                _cleanup_(location_close) Location location = { 0 };
+                const char *path = json_string_value(json_object_get(stage, "path")) ?: "";
+
+                if (json_is_true(json_object_get(stage, "inside")) &&
+                    (location_open(&location, path, false, diag) < 0 || !location.is_mount_point))
+                        return diag_set(diag, -ENODEV, "the disk of %s is not mounted; mount it",
+                                        path);
+        }
+        return 0;
+}
+
 /* A copy that is left over costs only space, so it does not hold up the end. Those inside mount
  * points must go before the units start; the others should not delay them. */
 static void remove_stages(Job *job, bool are_inside) {
@@ -84,10 +102,14 @@ static int write_notes(const Job *job, uint32_t id, Diag *diag) {
 
         (void)notes_read(path.text, notes);
         json_object_foreach (job->names, name, place) {
-                const Folder folder = folder_examine(json_string_value(place) ?: "");
+                const Folder folder = folder_examine(
+                        json_string_value(json_object_get(place, "path")) ?: "");
 
                 notes_remove(notes, name);
                 notes_add(notes, name, &folder);
+                if (notes_get(notes, name))
+                        notes_get(notes, name)->mounter = (Mounter)manifest_number(place,
+                                                                                   "mounter");
         }
         r = notes_write(path.text, notes);
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path.text, strerror(-r)) : 0;
@@ -134,8 +156,10 @@ static int report_end(Job *job, TransferStage stage, Diag *diag) {
 }
 
 static int complete(Job *job, Diag *diag) {
-        int r = job->phase == JOB_INSTALLED ? 0 : install(job, diag);
+        int r = check_stages_mounted(job, diag);
 
+        if (r == 0 && job->phase != JOB_INSTALLED)
+                r = install(job, diag);
         r = r ?: job_save(job, diag);
         if (r == 0)
                 remove_stages(job, true);
@@ -198,6 +222,14 @@ int job_conclude(Job *job, const char *why, Diag *diag) {
         if (r > 0)
                 return job_is_source(job) ? services_retire(job, diag) : complete(job, diag);
 
+        r = check_stages_mounted(job, diag);
+        if (r < 0) {
+                set_why(job,
+                        path_of("%s; but first: %s", why ?: "it has failed", diag->message).text);
+                if (!transfer_has_ended(&job->record))
+                        (void)report_end(job, TRANSFER_FAILED, &(Diag){ 0 });
+                return r;
+        }
         remove_stages(job, true);
         r = services_release(job, diag);
         remove_stages(job, false);

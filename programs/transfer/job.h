@@ -57,6 +57,7 @@ typedef struct Place {
         uint64_t needed_bytes; /* there */
         Tree first, last;      /* at the source: before the first copy, and before the last */
         Path foreign_mount;    /* at the source: see mounts_check_source() */
+        Mounter mounter;       /* by the notes of this machine, or else of the source */
 } Place;
 
 /* How far a job has got. */
@@ -83,7 +84,7 @@ typedef struct Job {
         JobPhase phase;
         json_t *stages; /* [{"number", "path", "inside"}]: the staging folders */
         json_t *holds;  /* the IDs of the data on which no unit may start */
-        json_t *names;  /* the names of the places, and of the folders in them, with their paths */
+        json_t *names;  /* {NAME: {"path", "mounter"}}: the places, and the folders in them */
         json_t *stale;  /* the IDs of the stale copies that the new one replaces */
 } Job;
 
@@ -142,7 +143,7 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount", "labels"}}. */
+ * "mount", "mounter", "labels"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -195,7 +196,7 @@ int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag 
 int mounts_check_source(const Job *job, Place *place, Diag *diag);
 
 /* Fail if a mount could hide a new copy, or a part of it. `foreign_mount` is the source's, or NULL. */
-int mounts_check_target(const Job *job, const Place *place, const char *foreign_mount, Diag *diag);
+int mounts_check_target(const Job *job, Place *place, const char *foreign_mount, Diag *diag);
 
 /* former.c: what a mount point had before. No unit may run on it meanwhile. */
 

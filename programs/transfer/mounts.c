@@ -4,9 +4,11 @@
  * above and in a place have to be settled before anything is copied. */
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <mntent.h>
 #include <sys/stat.h>
 
+#include "lib/base/system/state.h"
 #include "programs/transfer/job.h"
 
 static bool is_mounted(const char *path) {
@@ -55,43 +57,40 @@ static int check_configured_mounted(const char *folder, Diag *diag) {
         return 0;
 }
 
-/* data_unit_read() leaves out such folders. The unit may not be loaded here, so it gets a copy. */
-static int check_not_mounted_by(const Unit *unit, const Place *place, Diag *diag) {
-        const DataArguments arguments = { .service = unit->name,
-                                          .units_directory = WORK_DIRECTORY,
-                                          .quadlet_directory = WORK_DIRECTORY,
-                                          .state_root = "/var/lib" };
-        _cleanup_(freep) DataUnit *checked = need_pointer(calloc(1, sizeof(*checked)));
-        _cleanup_(buf_done) Buf text = buf_make(OUTPUT_MAX_BYTES);
+/* Fails if the unit mounts the place, and has not done so now. Takes `mounter` from the notes, if this
+ * machine has any. */
+static int check_own_mount(const Job *job, Place *place, Diag *diag) {
+        const TransferPart *part = &job->record.parts[place->i_part];
+        _cleanup_(freep) Notes *notes = need_pointer(calloc(1, sizeof(*notes)));
+        const DataItem *item = &place->item;
 
-        if (*place->item.name != '/' || quadlet_kind(unit->name) != QUADLET_NONE)
+        (void)notes_read(path_of("%s/%" PRIu32, state_path(STATE_DATA).text, part->id).text, notes);
+        if (!notes_get(notes, item->name))
                 return 0;
-        need(unit_file_print(unit->options, &text));
-        if (!strstr(text.data, "ExecStartPre="))
-                return 0;
-        need(file_write(path_of(WORK_DIRECTORY "/%s", unit->name).text, text.data, text.n_bytes,
-                        0600));
-        if (data_unit_read(&arguments, checked) < 0)
-                return 0;
-        for (size_t i = 0; i < checked->n_items; i++)
-                if (streq(checked->items[i].name, place->item.name))
-                        return 0;
-        return diag_set(
-                diag, -ENODEV,
-                "%s mounts %s in ExecStartPre=, so its data is there only while it runs; mount the disk in /etc/fstab instead",
-                unit->name, place->item.name);
+        place->mounter = notes_get(notes, item->name)->mounter;
+        if (notes_lack_own_mount(notes, item->name, &item->folder))
+                return diag_set(
+                        diag, -ENODEV,
+                        "the disk of %s is not mounted; mount it, or start %s if that does so",
+                        item->name, part->unit);
+        return 0;
 }
 
 int mounts_check_source(const Job *job, Place *place, Diag *diag) {
+        const char *unit = job->record.parts[place->i_part].unit;
         Path *mount = &place->foreign_mount;
+        int r = check_own_mount(job, place, diag);
+        const bool is_own = place->mounter >= MOUNTER_START_PRE;
 
-        if (place->item.folder.content != FOLDER_FILLED) {
-                const int r = check_not_mounted_by(&job->units[place->i_part], place, diag)
-                                      ?: check_configured_mounted(place->item.path, diag);
-
-                if (r < 0)
-                        return r;
-        }
+        if (r == 0 && place->item.folder.content != FOLDER_FILLED)
+                r = check_configured_mounted(place->item.path, diag);
+        if (r < 0)
+                return r;
+        if (is_own && job_is_source(job))
+                return diag_set(
+                        diag, -ENODEV,
+                        "%s mounts %s itself, which would hide the copy; mount the disk in /etc/fstab instead, then unload and start the unit",
+                        unit, place->item.name);
         /* podman decides where a volume is. */
         *mount = path_of("%s", *place->item.name == '/' ? place->item.path : "");
         while (*mount->text && !is_mounted(mount->text))
@@ -99,7 +98,7 @@ int mounts_check_source(const Job *job, Place *place, Diag *diag) {
         if (*mount->text) {
                 char real[PATH_MAX];
 
-                if (!realpath(mount->text, real) || is_configured(real))
+                if (!realpath(mount->text, real) || (!is_own && is_configured(real)))
                         *mount->text = '\0';
         }
         return 0;
@@ -126,13 +125,19 @@ static int check_none_inside(const char *table, const char *folder, Diag *diag) 
         return r;
 }
 
-int mounts_check_target(const Job *job, const Place *place, const char *foreign_mount, Diag *diag) {
+int mounts_check_target(const Job *job, Place *place, const char *foreign_mount, Diag *diag) {
         _cleanup_(location_close) Location location = { 0 };
         int r = 0;
 
-        FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
+        FOREACH_IN_ARRAY (Place, other, job->places, job->n_places)
                 if (r == 0 && (other == place || place_find_outer(job, other)))
-                        r = check_not_mounted_by(&job->units[other->i_part], other, diag);
+                        r = check_own_mount(job, other, diag);
+        if (r == 0 && foreign_mount && !is_mounted(foreign_mount) &&
+            place->mounter >= MOUNTER_START_PRE)
+                return diag_set(
+                        diag, -ENODEV,
+                        "the unit mounts a disk at %s, which would hide the copy; mount that disk here first",
+                        foreign_mount);
         if (r == 0 && foreign_mount && !is_mounted(foreign_mount))
                 return diag_set(
                         diag, -ENODEV,

@@ -213,7 +213,7 @@ static int expose(Place *place, Diag *diag) {
 int places_expose(Job *job, Diag *diag) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 const Place *outer = place_find_outer(job, place);
-                int r = check_present(job, place, diag) ?: mounts_check_source(job, place, diag);
+                int r = mounts_check_source(job, place, diag) ?: check_present(job, place, diag);
 
                 if (r == 0 && place->item.folder.content != FOLDER_MISSING)
                         r = outer ? check_inner(place, outer, diag) : expose(place, diag);
@@ -292,7 +292,7 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                 if (place->is_copied)
                         need(json_object_set_new(
                                 manifest, place->item.name,
-                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*}", "number",
+                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*,s:i}", "number",
                                           (json_int_t)place->number, "file", place->is_file,
                                           "bytes", (json_int_t)tree->bytes, "holeBytes",
                                           (json_int_t)tree->hole_bytes, "changedHoles",
@@ -300,7 +300,8 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                                           is_service ? tree_name_owners(tree) : NULL, "mount",
                                           *place->foreign_mount.text ? place->foreign_mount.text
                                                                      : NULL,
-                                          "labels", place->labels)));
+                                          "labels", place->labels, "mounter",
+                                          (int)place->mounter)));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;
@@ -440,14 +441,17 @@ static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
         if (!*item->path || item->folder.content == FOLDER_UNCHECKED)
                 return diag_set(diag, -EINVAL, "%s is no folder or file that root can replace",
                                 item->name);
+        place->mounter = (Mounter)MIN(manifest_number(entry, "mounter"), MOUNTER_START);
         r = mounts_check_target(job, place, json_string_value(json_object_get(entry, "mount")),
                                 diag);
         if (r < 0)
                 return r;
         place->is_file = json_is_true(json_object_get(entry, "file"));
         FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
-                need(json_object_set_new(job->names, other->item.name,
-                                         json_string(other->item.path)));
+                need(json_object_set_new(
+                        job->names, other->item.name,
+                        json_pack("{s:s,s:i}", "path", other->item.path, "mounter",
+                                  (int)(place_find_outer(job, other) ?: other)->mounter)));
         return 0;
 }
 

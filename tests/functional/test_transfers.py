@@ -142,6 +142,19 @@ class Backups(TransferTest):
         back_up(self.cluster, "script")
         self.assert_fails("must stay mounted", "restore", "script")
         await_idle(self.cluster)
+        wait_for(lambda: self.m2.is_active("script.service"), WAIT_S)
+        self.assert_fails("mounts /srv/shown itself", "move", "script")
+        self.assert_fails("mount that disk here first", "restore", "script", "--to=m3")
+        self.cluster.fleetctl("stop", "script").ok()
+        wait_for(lambda: not (self.m2.root / "srv/shown/rows").exists(), WAIT_S)
+        (self.m2.root / "srv/shown/stray").touch()
+        for verb in "backup", "restore":
+            self.assert_fails("the disk of /srv/shown is not mounted", verb, "script")
+        self.m2.exec("sh", "-ec", "rm /srv/shown/stray /srv/real/rows; sh /srv/attach").ok()
+        self.data("restore", "script").ok()
+        self.m2.exec("umount", "/srv/shown").ok()
+        self.cluster.fleetctl("start", "script").ok()
+        wait_for((self.m2.root / "srv/shown/rows").exists, WAIT_S)
 
     def test_a_unit_on_its_own_disk_sees_nothing_of_a_restore_after_a_wipe(self):
         self.mount_disk(self.m2, "/srv/above", "4m")
@@ -161,6 +174,21 @@ class Backups(TransferTest):
         self.assertIn("too full", self.data("restore", "disk", good).ok())
         self.assertRegex((self.m2.root / "tmp/seen").read_text(), r"\.fleet-replaced-.*/large")
         self.assertEqual(list(folder.parent.glob(".fleet-*")), [])
+
+    def test_a_power_cut_during_a_restore_leaves_nothing_in_a_mount_point(self):
+        self.m2.exec("sh", "-ec", "cd /srv; mkdir cut cut-disk; touch cut-disk/rows; mount --bind cut-disk cut").ok()
+        self.start_on_m2({"cut.service": service(service_lines=["ExecStartPre=sh -c 'ls -A /srv/cut >/run/seen'"], fleet_lines=["DataPath=/srv/cut"])})
+        back_up(self.cluster, "cut")
+        wrap(self.m2, "restic", 'case "$*" in *--target*) rm "$0"; touch /run/downloads; sleep infinity;; esac')
+        with ThreadPoolExecutor(1) as pool:
+            restore = pool.submit(self.data, "restore", "cut")
+            wait_for((self.m2.root / "run/downloads").exists, WAIT_S)
+            self.m2.power_off()
+            self.m2.power_on()
+            self.assertEqual(restore.result().rc, 1)
+        self.m2.exec("mount", "--bind", "/srv/cut-disk", "/srv/cut").ok()
+        wait_for(lambda: self.m2.is_active("cut.service"), WAIT_S)
+        self.assertEqual((self.m2.root / "run/seen").read_text(), "rows\n")
 
     def test_a_restore_starts_a_unit_that_has_failed_or_lacks_its_data(self):
         self.start_on_m2({"ill.service": service(service_lines=["StateDirectory=ill", "ExecStartPre=test ! -e %S/ill/bad", "ExecStartPre=touch %S/ill/rows"],
@@ -325,7 +353,7 @@ class Moves(TransferTest):
         self.start_on_m2(units)
         before = self.assert_each_active_once(units)
 
-        self.assert_fails("mounts /srv/own in ExecStartPre=", "move", "own")
+        self.assert_fails("mounts /srv/own itself", "move", "own")
         self.assert_fails("comes from a disk at /srv/manual", "move", "manual")
         self.assert_fails("contains the mount point /srv/nested/log", "move", "nested")
         self.assert_fails("the disk of /srv/late is not mounted", "move", "late")
@@ -334,7 +362,7 @@ class Moves(TransferTest):
         self.m3.exec("systemctl", "daemon-reload").ok()
         self.assert_fails("the disk of /srv/late is not mounted", "move", "late")
         self.m2.exec("umount", "/srv/own").ok()
-        self.assert_fails("mounts /srv/own in ExecStartPre=", "backup", "own")
+        self.assert_fails("the disk of /srv/own is not mounted", "backup", "own")
         self.assertEqual(self.assert_each_active_once(units), before)
         self.mount_disk(self.m3, "/srv/late", "1m")
         late = self.m3.root / "srv/late"
