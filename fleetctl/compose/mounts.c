@@ -224,7 +224,7 @@ static void translate_tmpfs(Container *container, const Mount *mount) {
         const char *size = secrets_bare_text(container->project, node_get(settings, "size"));
         const char *mode = node_mode(document, node_get(settings, "mode"));
 
-        container_add(container, IN_CONTAINER, "Tmpfs=%s:%s%s%s%s%s",
+        container_add(container, IN_CONTAINER, "Tmpfs=%s:%s%s%s%s%s,notmpcopyup",
                       quote_bare(document, mount->node, mount->target),
                       mount->is_read_only ? "ro" : "rw", size ? ",size=" : "", size ?: "",
                       mode ? ",mode=" : "", mode ?: "");

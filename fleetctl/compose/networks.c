@@ -134,6 +134,14 @@ static void join_network(Container *container, const char *key, Node *entry) {
         container_add(container, IN_CONTAINER, "Network=%s:%s", network, joined);
 }
 
+/* In a container's own network namespace, Docker lets any user listen on a port below 1024. */
+static void allow_low_ports(Container *container) {
+        static const char name[] = "net.ipv4.ip_unprivileged_port_start";
+
+        if (!node_find(node_find(container->node, "sysctls"), name))
+                container_add(container, IN_CONTAINER, "Sysctl=%s=0", name);
+}
+
 void networks_translate(Container *container) {
         Document *document = container->document;
         Node *networks = node_entries(document, node_get(container->node, "networks"));
@@ -160,4 +168,6 @@ void networks_translate(Container *container) {
                 join_network(container, "default", NULL);
         FOREACH_CHILD (entry, networks)
                 join_network(container, entry->key, entry);
+        if (!container->joined && !streq(mode, "host"))
+                allow_low_ports(container);
 }

@@ -76,8 +76,9 @@ void process_translate_image(Container *container) {
                         "\"%.200s\" is not the name of an image: correct it, or set its variables",
                         name);
 
-        if (STREQ_ANY(policy, "always", "never"))
-                container_add(container, IN_CONTAINER, "Pull=%s", policy);
+        /* Compose's "always" pulls at "up". Pull=always would need the registry after each crash. */
+        if (streq_optional(policy, "never"))
+                container_add(container, IN_CONTAINER, "Pull=never");
         else if (!STREQ_ANY(policy, "missing", "if_not_present"))
                 node_ignore(document, pull, "'fleetctl lock' looks for new images");
 }

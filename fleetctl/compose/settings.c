@@ -22,6 +22,19 @@ static void add_list(Container *container, Node *node, const char *option) {
                 add_value(container, item, option);
 }
 
+/* Docker's tmpfs begins empty, whereas podman would copy the image's files into it. */
+static void add_tmpfs(Container *container, Node *node, const char *option) {
+        FOREACH_CHILD (item, node_expect(container->document, node, NODE_LIST)) {
+                const char *value = secrets_bare_text(container->project, item);
+
+                if (value && strstr(value, "tmpcopyup"))
+                        container_add(container, IN_CONTAINER, "%s=%s", option, value);
+                else if (value)
+                        container_add(container, IN_CONTAINER, "%s=%s%cnotmpcopyup", option, value,
+                                      strchr(value, ':') ? ',' : ':');
+        }
+}
+
 static void add_if_true(Container *container, Node *node, const char *line) {
         if (node_boolean(container->document, node, false))
                 container_add(container, IN_CONTAINER, "%s", line);
@@ -154,7 +167,7 @@ static const struct {
         { "mac_address", add_value, "--mac-address" },
         { "init", add_if_true, "RunInit=true" },
         { "read_only", add_if_true, "ReadOnly=true" },
-        { "tmpfs", add_list, "Tmpfs" },
+        { "tmpfs", add_tmpfs, "Tmpfs" },
         { "shm_size", add_value, "ShmSize" },
         { "cap_add", add_list, "AddCapability" },
         { "cap_drop", add_list, "DropCapability" },

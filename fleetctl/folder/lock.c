@@ -130,21 +130,22 @@ static void add_volumes(const Folder *folder, const FolderUnit *unit, const char
                 name = must_have(image_volume_name(image_volumes_prefix(unit->file), path));
                 value = xformat("%s:%s", name, path);
                 must(unit_file_add(unit->file, "Container", "Volume", value));
-                keep_peers_local(folder, unit);
         }
 }
 
 bool lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
         _cleanup_(strlist_done) StrList lock = { 0 };
+        const bool has_lock = lock_read(path, &lock, ret_faults);
 
-        if (!lock_read(path, &lock, ret_faults))
-                return false;
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 _cleanup_(freep) char *image = image_of_unit(unit->name, unit->file);
 
                 if (image && image_volumes_prefix(unit->file))
                         add_volumes(folder, unit, image, &lock);
-                if (!lock_is_possible(image))
+                /* Also without a lock: a drop-in may name the volume. */
+                if (image_volumes_prefix(unit->file) && unit_data_is_local(unit->file))
+                        keep_peers_local(folder, unit);
+                if (!has_lock || !lock_is_possible(image))
                         continue;
                 if (lock_find(&lock, image))
                         set_image(unit, image, lock_find(&lock, image));
@@ -153,7 +154,7 @@ bool lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
                                    "fleet.lock lacks its Image=: run 'fleetctl lock %s'", path);
         }
         faults_sort(&folder->warnings);
-        return true;
+        return has_lock;
 }
 
 void lock_warn_of_moving_tags(const char *path, Folder *folder) {

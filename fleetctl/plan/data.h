@@ -27,3 +27,8 @@ int data_check_renames(const Intent *intent, Diag *diag);
 
 /* data-notes.c: set the `data_notes` of the changes. Call it after data_find_renames(). */
 void data_add_notes(Intent *intent);
+
+/* --- image-volumes.c */
+
+/* Append "PATH: fault" for each change that would leave a volume of ImageVolumes= behind. Pure. */
+void data_check_image_volumes(const Intent *intent, StrList *ret_faults);

@@ -17,6 +17,7 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/contents.h"
+#include "fleetctl/plan/data.h"
 #include "fleetctl/plan/values.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
@@ -162,6 +163,8 @@ static int compare(const Cli *cli, Intent *intent) {
         if (faults.n_items == 0)
                 (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
                                    &faults);
+        if (faults.n_items == 0)
+                data_check_image_volumes(intent, &faults);
         if (faults.n_items == 0)
                 check_domains(cli->client, intent, &faults);
         if (faults.n_items == 0 && contents_spare_jobs(cli->client, intent, &diag) < 0)

@@ -326,10 +326,29 @@ void task_inspect(const Task *task) {
                         (void)inspect(task, &task->sources[i], NULL);
 }
 
+/* May podman replace the image after fleet has inspected it? */
+static bool updates_itself(const Source *source) {
+        bool pulls = has_policy(source, "always") || has_policy(source, "newer") ||
+                     !quadlet_says(source->file, "Container", "AutoUpdate", "");
+
+        FOREACH_OPTION_IN_FORCE (option, source->file, source->section, "PodmanArgs")
+                for (const char *at = option->value; (at = strstr(at, "--pull"));) {
+                        at += strlen("--pull");
+                        at += strspn(at, "= \t\"'");
+                        pulls |= begins_with(at, "always") || begins_with(at, "newer");
+                }
+        return pulls &&
+               !strchr(unit_file_get_last(source->file, source->section, "Image") ?: "", '@');
+}
+
 /* Returns as inspect(). */
 static int provide_image(const Task *task, const Source *source, Diag *diag) {
         int r;
 
+        if (must_keep_volumes(task, source) && updates_itself(source))
+                return diag_set(
+                        diag, -EBADMSG,
+                        "a restart may pull an image with a VOLUME that ImageVolumes= does not keep: remove the pull policy or AutoUpdate=, and update with 'fleetctl lock FOLDER'");
         if (!has_policy(source, "always")) {
                 r = inspect(task, source, diag);
                 if (r == 0 || r == -EBADMSG)

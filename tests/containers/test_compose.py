@@ -99,6 +99,11 @@ class Compose(OracleTest):
         apply().ok()
         assert_kept()
 
+        write(machine, "/root/units/queue/container.d/pull.conf", "[Container]\nPull=always\n")
+        refused = apply()
+        self.assertIn("a restart may pull", refused.out + refused.err)
+        assert_kept()
+
     def test_a_revert_returns_to_the_locked_image(self):
         machine = self.machine
 

@@ -205,6 +205,51 @@ class Translating(ImportTest):
         self.assertEqual([line for line in web if line.startswith("Volume=")], ["Volume=app_web.var.my_rows:/var/my rows"])
         self.assertIn("Data=local", db)
 
+    def test_apply_leaves_no_volume_of_an_image_behind(self):
+        def prepare(text, lock="docker.io/library/nginx:1 /data\n"):
+            self.file("compose.yaml", text)
+            self.say("import --force compose.yaml app")
+            self.file("app/fleet.lock", lock)
+
+        def assert_refused():
+            self.assertIn("add Volume=app_web.data:/data", self.say("apply app", 1))
+
+        prepare(WEB)
+        self.say("apply app")
+        prepare(WEB, lock="")
+        assert_refused()
+        for text in WEB.replace(":1", ":2"), WEB + "    volumes: ['/srv/a:/data']\n", WEB.replace("web", "site"):
+            prepare(text)
+            assert_refused()
+        self.file("app/app-site.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
+        self.say("plan --prune=all app")
+        shutil.rmtree(Path(self.directory, "app/app-site.container.d"))
+        for text in WEB + "    volumes: [/data]\n", WEB + "  second: {image: 'nginx:1'}\n":
+            prepare(WEB)
+            prepare(text)
+            self.say("plan app")
+        prepare(WEB, lock="")
+        self.say("destroy app-web.container")
+        self.say("apply app")
+
+    def test_a_volume_in_a_drop_in_keeps_the_project_on_its_machine(self):
+        self.translate("depends_on: [db]", rest="  db: {image: a}\n")
+        self.file("app/app-web.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
+        self.say("apply app")
+        self.assertEqual(self.cluster.option(self.cluster.units["app-db.container"], "X-Fleet", "Data"), "local")
+
+    def test_a_restart_pulls_nothing(self):
+        self.assertRegex(self.translate("pull_policy: always"), "pull_policy.*fleetctl lock")
+        self.assertEqual(self.values("Pull"), [])
+
+    def test_low_ports_and_tmpfs_are_as_under_docker(self):
+        start = "net.ipv4.ip_unprivileged_port_start="
+        for line, values in ("user: app", [start + "0"]), (f"sysctls: [{start}80]", [start + "80"]), ("network_mode: host", []):
+            self.translate(line)
+            self.assertEqual(self.values("Sysctl"), values)
+        self.translate("volumes: [{type: tmpfs, target: /a}]", "tmpfs: [/b, '/c:size=1m', '/d:tmpcopyup']")
+        self.assertEqual(self.values("Tmpfs"), ["/a:rw,notmpcopyup", "/b:notmpcopyup", "/c:size=1m,notmpcopyup", "/d:tmpcopyup"])
+
     def test_a_second_import_leaves_no_data_behind(self):
         text = WEB + "    volumes: ['rows:/a', /b, '${DIR:-./c}:/c']\nvolumes: {rows: {name: fixed}}\n"
         self.file("compose.yaml", text)
