@@ -207,6 +207,19 @@ static int quote_mount_paths(const Source *source, UnitFile *file) {
         return 0;
 }
 
+/* systemd restarts a container without fleetd, and anybody may have pulled its tag since. */
+static int add_recheck(const Task *task, UnitFile *file) {
+        _cleanup_(freep) char *command = NULL;
+        char hash[UNIT_HASH_BYTES];
+
+        unit_text_hash(task->sources->text, strlen(task->sources->text), hash);
+        command = text_format("%s recheck %s \"%s\" \"%s\" %s", FLEET_QUADLET, task->name,
+                              task->quadlet_directory, task->files_directory, hash);
+        if (!command || task_replace(&command, "\\", "\\\\") < 0)
+                return -ENOMEM;
+        return unit_file_add(file, "Service", "ExecStartPre", command);
+}
+
 int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         char input[PATH_MAX], files[PATH_MAX];
         QuadletName room;
@@ -228,6 +241,8 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
                 r = quote_mount_paths(source, file);
         if (r == 0 && !quadlet_is_resource(source->kind))
                 r = kill_if_exclusive(source, file);
+        if (r == 0 && source == task->sources && task->needs_recheck)
+                r = add_recheck(task, file);
         if (r == 0)
                 r = adapt_service_names(task, source, file);
         if (r < 0 || !source->is_installed_here)

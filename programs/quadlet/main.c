@@ -8,6 +8,7 @@
  *   explain   find what podman said when the unit failed to start
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this
+ *   recheck   fail if the image has gained a VOLUME that would be lost; the service runs this, too
  *
  * Units share networks, so whatever changes them or their services happens under one lock.
  */
@@ -36,6 +37,7 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
         _cleanup_(freep) char *sources = NULL;
         int r = read_sources(task, &sources, diag);
 
+        task->needs_recheck = r == 0 && task_needs_recheck(task);
         if (r == 0)
                 r = task_own_secrets(task, diag);
         if (r == 0)
@@ -115,6 +117,45 @@ static void report(const Task *task, int error, Diag *diag) {
         (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
 }
 
+/* Like read_sources(), for the version with this hash. Preparing the next version replaces the sources,
+ * even if that one is then refused. So each start leaves a copy for the later ones. */
+static int read_loaded_sources(Task *task, const char *loaded_hash, char **ret_sources) {
+        char paths[2][PATH_MAX], hash[UNIT_HASH_BYTES];
+        const char *copy = task_join(task->quadlet_directory, task->name, "started", paths[1]);
+        size_t n_bytes;
+
+        (void)task_join(task->quadlet_directory, task->name, generated_sources, paths[0]);
+        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
+                _cleanup_(freep) char *bytes = NULL;
+                _cleanup_(task_done) Task found = *task;
+
+                if (file_read(paths[i], UNIT_FILE_MAX_BYTES, &bytes, &n_bytes) < 0 ||
+                    task_parse(&found, bytes, n_bytes, NULL) < 0)
+                        continue;
+                unit_text_hash(found.sources->text, strlen(found.sources->text), hash);
+                if (!streq(hash, loaded_hash))
+                        continue;
+                if (paths[i] != copy)
+                        (void)file_write(copy, bytes, n_bytes, 0600);
+                *ret_sources = TAKE(bytes);
+                return task_parse(task, *ret_sources, n_bytes, NULL);
+        }
+        return -ENOENT;
+}
+
+/* Returns the exit code. Only a definite finding stops the start. */
+static int recheck(Task *task, const char *loaded_hash) {
+        _cleanup_(freep) char *sources = NULL;
+        Diag diag = { 0 };
+
+        if (read_loaded_sources(task, loaded_hash, &sources) < 0 ||
+            task_pull(task, &diag) != -EBADMSG)
+                return 0;
+        make_plain(diag.message);
+        (void)fprintf(stderr, "Error: %s\n", diag.message);
+        return 1;
+}
+
 int main(int argc, char **argv) {
         Diag diag = { 0 };
         _cleanup_(task_done) Task task = { 0 };
@@ -126,6 +167,12 @@ int main(int argc, char **argv) {
                         (void)fprintf(stderr, "Cannot record the address of %s in %s: %s\n",
                                       argv[4], argv[2], strerror(-r));
                 return r < 0;
+        }
+        if (argc == 6 && streq(argv[1], "recheck")) {
+                task = (Task){ .name = argv[2],
+                               .quadlet_directory = argv[3],
+                               .files_directory = argv[4] };
+                return recheck(&task, argv[5]);
         }
         if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "inspect", "explain", "remove") ||
             unit_name_check(argv[2], NULL) < 0) {

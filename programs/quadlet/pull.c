@@ -326,6 +326,17 @@ void task_inspect(const Task *task) {
                         (void)inspect(task, &task->sources[i], NULL);
 }
 
+static bool has_digest(const Source *source) {
+        return strchr(unit_file_get_last(source->file, source->section, "Image") ?: "", '@');
+}
+
+bool task_needs_recheck(const Task *task) {
+        for (size_t i = 0; i < task->n_sources; i++)
+                if (must_keep_volumes(task, &task->sources[i]) && !has_digest(&task->sources[i]))
+                        return true;
+        return false;
+}
+
 /* May podman replace the image after fleet has inspected it? */
 static bool updates_itself(const Source *source) {
         bool pulls = has_policy(source, "always") || has_policy(source, "newer") ||
@@ -337,8 +348,7 @@ static bool updates_itself(const Source *source) {
                         at += strspn(at, "= \t\"'");
                         pulls |= begins_with(at, "always") || begins_with(at, "newer");
                 }
-        return pulls &&
-               !strchr(unit_file_get_last(source->file, source->section, "Image") ?: "", '@');
+        return pulls && !has_digest(source);
 }
 
 /* Returns as inspect(). */

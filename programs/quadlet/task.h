@@ -36,6 +36,7 @@ typedef struct Task {
         const char *quadlet_directory, *units_directory, *link_directory, *files_directory;
         Source sources[1 + QUADLET_NAMED_MAX]; /* the unit's own comes first */
         size_t n_sources;
+        bool needs_recheck; /* task_needs_recheck(), if the service is generated to be run */
 } Task;
 
 /* task.c */
@@ -106,6 +107,9 @@ int task_check_container_name(const Task *task, Diag *diag);
 
 /* Pull the images that are missing, and check the volumes of the unit's own (volumes.c). */
 int task_pull(const Task *task, Diag *diag);
+
+/* Does the unit have ImageVolumes=, and an image whose tag may move on the machine? Pure. */
+bool task_needs_recheck(const Task *task);
 
 /* Only call volumes_report(), if the image is there. */
 void task_inspect(const Task *task);

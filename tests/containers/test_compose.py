@@ -104,6 +104,14 @@ class Compose(OracleTest):
         self.assertIn("a restart may pull", refused.out + refused.err)
         assert_kept()
 
+        (machine.root / "root/units/queue/container.d/pull.conf").unlink()
+        machine.exec("systemctl", "restart", "queue-db").ok()
+        podman(machine, "pull", self.registry.push("queue:1", volumes=["/data", "/more"]))
+        self.assertEqual(machine.exec("systemctl", "restart", "queue-db").rc, 1)
+        machine.fleetctl("lock", "queue").ok()
+        apply().ok()
+        assert_kept()
+
     def test_a_revert_returns_to_the_locked_image(self):
         machine = self.machine
 
