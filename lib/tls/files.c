@@ -147,18 +147,31 @@ static int take_authority(X509 *certificate, int index, void *userdata) {
         return X509_STORE_add_cert(userdata, certificate) == 1 ? 0 : -ENOMEM;
 }
 
-static int parse_crls(BIO *bio, const char *what, const char *path, STACK_OF(X509_CRL) * crls,
-                      Diag *diag) {
+/* Does the file have more than `n_read` CRLs? OpenSSL takes one that is indented, or in DER form, for a
+ * comment. The latter always has a zero byte, before its signature. */
+static bool has_skipped_crl(const PemFile *file, int n_read) {
+        static const char begin[] = "-----BEGIN X509 CRL";
+        int n = 0;
+
+        for (const char *line = file->text; line; line = strchr(line, '\n')) {
+                line += strspn(line, " \t\n");
+                n += strncmp(line, begin, strlen(begin)) == 0;
+        }
+        return n > n_read || strlen(file->text) + 1 < file->n_bytes;
+}
+
+static int parse_crls(const PemFile *file, const char *what, const char *path,
+                      STACK_OF(X509_CRL) * crls, Diag *diag) {
         X509_CRL *crl;
 
-        while ((crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL)))
+        while ((crl = PEM_read_bio_X509_CRL(file->bio, NULL, NULL, NULL)))
                 if (sk_X509_CRL_push(crls, crl) <= 0) {
                         X509_CRL_free(crl);
                         return -ENOMEM;
                 }
         /* Skipping a damaged CRL would admit the certificates that it revokes. */
-        if (!is_at_end())
-                return refuse_pem(diag, false, what, path, "usable CRL");
+        if (!is_at_end() || has_skipped_crl(file, sk_X509_CRL_num(crls)))
+                return refuse_pem(diag, false, what, path, "usable CRL in PEM form");
 
         ERR_clear_error();
         return 0;
@@ -177,7 +190,7 @@ int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls
                 return r;
 
         (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-        return BIO_reset(file.bio) == 1 ? parse_crls(file.bio, what, path, crls, diag) : -ENOMEM;
+        return BIO_reset(file.bio) == 1 ? parse_crls(&file, what, path, crls, diag) : -ENOMEM;
 }
 
 static int take_expiry(X509 *certificate, int index, void *userdata) {

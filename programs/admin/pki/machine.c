@@ -8,6 +8,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/env.h"
+#include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/record/cluster.h"
 #include "programs/admin/pki/authority.h"
@@ -71,14 +72,34 @@ bool machine_certificate_names(const char *host) {
                strlist_has(&hosts, host);
 }
 
+/* Does the file consist of this authority and of CRLs that an admin has added? Writing it anew would
+ * admit what they revoke. A CRL that is damaged or in DER form stays too: fleetd reports it, and admits
+ * nobody. */
+static bool has_crls_beside(StateFile file, const char *authority) {
+        enum { CA_FILE_MAX_BYTES = 1024 * 1024 };
+        static const char marker[] = "CERTIFICATE-----";
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes, n_markers = 0;
+
+        if (!authority || file_read(state_path(file).text, CA_FILE_MAX_BYTES, &text, &n_bytes) < 0)
+                return false;
+        for (const char *at = text; (at = strstr(at, marker)); at++)
+                n_markers++;
+        return n_markers == 2 && strstr(text, authority) &&
+               (strstr(text, "X509 CRL-----") || strlen(text) + 1 < n_bytes);
+}
+
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
         char pin[PKI_DIGEST_BYTES + 1];
         const struct {
                 StateFile file;
                 const char *text;
+                bool is_kept;
         } files[] = {
-                { STATE_MACHINES_CA, grant->machines_ca },
-                { STATE_PEOPLE_CA, grant->people_ca },
+                { STATE_MACHINES_CA, grant->machines_ca,
+                  has_crls_beside(STATE_MACHINES_CA, grant->machines_ca) },
+                { STATE_PEOPLE_CA, grant->people_ca,
+                  has_crls_beside(STATE_PEOPLE_CA, grant->people_ca) },
                 { STATE_MACHINE_KEY, key },
                 { STATE_MACHINE_CERTIFICATE, grant->certificate },
                 { STATE_PIN, pin },
@@ -94,7 +115,7 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
                 r = keyring_install(state_path(STATE_SECRETS_KEY).text, grant->keyring,
                                     strlen(grant->keyring), diag);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
-                if (files[i].text)
+                if (files[i].text && !files[i].is_kept)
                         r = state_write(files[i].file, files[i].text, diag);
         return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
 }

@@ -304,7 +304,7 @@ class Tls(EndpointTest):
 
     def test_a_damaged_crl(self):
         lines = Path(self.authority.crl(self.client[0])).read_text().splitlines(keepends=True)
-        for damaged in (lines[:2] + lines[3:], lines[:-1], lines[:1] + lines[-1:], lines[:2] + ["?"] + lines[2:]):
+        for damaged in (lines[:2] + lines[3:], lines[:-1], lines[:1] + lines[-1:], lines[:2] + ["?"] + lines[2:], ["0\3\0binary"]):
             path = self.joined(self.authority.pem)
             Path(path).write_text(Path(path).read_text() + "".join(damaged))
             self.assertIn("unable to read the CRLs in %s: the file is damaged" % path, self.complaint("https://127.0.0.1:1", "--ca-file=" + path))

@@ -218,6 +218,9 @@ START_TEST(test_crl_scope) {
                    "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n");
         ck_assert_int_eq(try_to_listen(&p, "good", "damaged", &diag), -EINVAL);
         ck_assert_ptr_nonnull(strstr(diag.message, "is damaged, or holds no usable CRL"));
+        join_files("indented", "ca", "other",
+                   "  -----BEGIN X509 CRL-----\n  AAAA\n  -----END X509 CRL-----\n");
+        ck_assert_int_eq(try_to_listen(&p, "good", "indented", &diag), -EINVAL);
         tear_down(&p);
 }
 END_TEST

@@ -144,6 +144,16 @@ class Authority(unittest.TestCase):
         self.daemon.refusal = 503, "no store"
         self.assertEqual(self.join(), f"EAGAIN: the authority at {self.address} cannot answer now: no store\n")
 
+    def test_a_renewal_keeps_crls_but_no_other_authority(self):
+        self.join()
+        path = self.top / "member/pki/people-ca.pem"
+        own, other = path.read_text(), path.with_name("machines-ca.pem").read_text()
+        crl = "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"
+        for before, after in (own + crl, own + crl), (other + crl, own), (own + other + crl, own):
+            path.write_text(before)
+            self.renew("--force")
+            self.assertEqual(path.read_text(), after)
+
     def test_wrong_tokens_are_limited_but_renewals_go_on(self):
         self.join()
         answers = [self.join("guesser", self.token("6" * 32)) for _ in range(22)]
