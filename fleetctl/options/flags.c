@@ -239,6 +239,13 @@ int flag_assign(const Flag *flag, const char *value, Options *options, Diag *dia
         return 0;
 }
 
+/* As in "-n50" and "-ocat". Only a number or an output format may follow the letter, so a mistyped
+ * "-name" stays an error. */
+static bool has_attached_value(const char *name) {
+        return isdigit((unsigned char)name[1]) || STREQ_ANY(name, "ocat", "otable", "overbose") ||
+               begins_with(name, "ojson") || begins_with(name, "oshort");
+}
+
 /* Parses the flag at parse->words[*at], and advances `*at` past the flag and its value. */
 static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrList *words,
                      Diag *diag) {
@@ -250,8 +257,7 @@ static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrLi
         const Flag *flag;
 
         flag = flag_find(parse, name, n_bytes, is_short);
-        /* As in "-n50". Only a number may follow the letter, so a mistyped "-name" stays an error. */
-        if (!flag && is_short && isdigit((unsigned char)name[1])) {
+        if (!flag && is_short && has_attached_value(name)) {
                 flag = flag_find(parse, name, 1, true);
                 flag = flag && flag->kind != FLAG_BOOL ? flag : NULL;
                 value = name + 1;

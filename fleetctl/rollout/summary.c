@@ -107,7 +107,9 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
                 xbuf_printf(out, "%s not %s", verb, step_is_accepted(step) ? "started" : "created");
         else
                 xbuf_printf(out, "%s left alone, with %s version %s", verb,
-                            streq(change->replaces, change->becomes) ? "the" : "the former",
+                            policy->is_take_back || streq(change->replaces, change->becomes)
+                                    ? "the"
+                                    : "the former",
                             name_present(step, policy).text);
         if (step->failure == WAIT_END_TIMEOUT)
                 xbuf_append_string(out, ": a run of it has not ended");
@@ -136,7 +138,7 @@ static void describe_reverted(const Step *step, const RolloutPolicy *policy, boo
         else if (step->service->is_blameless)
                 xbuf_printf(
                         out,
-                        "%s the former version %s again, because a unit that it depends on has failed, or systemd has stopped it",
+                        "%s the former version %s again, because a unit that it depends on has failed, or systemd has stopped it or could not load it",
                         is_one ? "has" : "have", name_former(step, policy).text);
         else if (step->failure == WAIT_END_NONE ||
                  (change->workload == WORKLOAD_SERVICE &&

@@ -230,9 +230,12 @@ static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
 static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
         _cleanup_(buf_done) Buf place = xbuf_make();
         const char *why = result->why ?: "waits";
+        const char *verb = begins_with(why, "its ") ? "waits: "
+                                                    : ""; /* most reasons have their own */
 
         if (is_news(unit->item, why))
-                text_print_line(stderr, "Unit %s%s %s", result->name, where(result, &place), why);
+                text_print_line(stderr, "Unit %s%s %s%s", result->name, where(result, &place), verb,
+                                why);
         unit->item->has_waited |= is_waiting_for_others(result->why);
         set_state(wait, unit, wait_for_is_blocked(result->why) ? AWAITED_BLOCKED : AWAITED_OPEN);
 }

@@ -98,13 +98,13 @@ static Round roll_forward(Update *update, Round last) {
 }
 
 /* Returns as take_back(). */
-static int roll_back(Update *update) {
+static int roll_back(Update *update, bool is_repeated) {
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Diag diag = { 0 };
         const int r = plan(update, &deployment, deployment_find_way_back, &diag);
 
         if (r == 0)
-                return take_back(update, &deployment.intent);
+                return take_back(update, &deployment.intent, is_repeated);
         (void)update_fail(update, "Cannot take the deployment back", r, &diag);
         return r;
 }
@@ -119,7 +119,7 @@ static int fail(Update *update) {
                 return update_fail(update, "Stopped", r, &diag);
         /* Give up once a round gains nothing: the former version fails too. */
         for (size_t i = 0; i < ROUNDS_MAX; i++) {
-                r = roll_back(update);
+                r = roll_back(update, i > 0);
                 if (update_is_handed_over(update))
                         return EXIT_FAILED;
                 if (r == 0 || r == n_left)

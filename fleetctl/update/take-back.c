@@ -77,7 +77,7 @@ static int fail(Update *update, int error, const Diag *diag) {
         return note_error(update, error, diag);
 }
 
-int take_back(Update *update, Intent *intent) {
+int take_back(Update *update, Intent *intent, bool is_repeated) {
         _cleanup_(rollout_result_done) RolloutResult result = { 0 };
         RolloutPolicy policy = update_policy(update);
         Diag diag = { 0 };
@@ -90,8 +90,12 @@ int take_back(Update *update, Intent *intent) {
                 return 0;
 
         take_back_spare_jobs(&intent->changes);
-        (void)puts("Returning to the versions that have passed:");
-        intent_print(update->cli, intent);
+        if (is_repeated)
+                (void)puts("Trying again with the units that have not returned.");
+        else {
+                (void)puts("Returning to the versions that have passed:");
+                intent_print(update->cli, intent);
+        }
         policy.is_take_back = policy.is_proven = true;
         policy.runs = RUNS_ARE_LEFT;
         policy.n_canaries = 0;
@@ -243,7 +247,7 @@ void take_back_rest(Update *update, const Intent *intent) {
         r = has_jobs ? read_complete(&rest, &diag) : 0;
         r = r ?: find_rest(&rest, &diag);
         update_beat_while_reading(update, false);
-        if (r == 0 && take_back(update, &rest.back) >= 0)
+        if (r == 0 && take_back(update, &rest.back, false) >= 0)
                 r = secret_take_back(update, &diag);
         if (r < 0)
                 (void)fail(update, r, &diag);

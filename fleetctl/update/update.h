@@ -163,8 +163,9 @@ int secret_update(Cli *cli, const char *name, const Buf *value);
 /* --- take-back.c: the second rollout of an update that has failed. */
 
 /* Give the units of `intent->cluster` the contents of `intent->folder`, and run no job. Returns the
- * number of units that had other contents, or a negative errno. Prints what happens. */
-int take_back(Update *update, Intent *intent);
+ * number of units that had other contents, or a negative errno. Prints what happens, and the plan
+ * unless `is_repeated`. */
+int take_back(Update *update, Intent *intent, bool is_repeated);
 
 /* After the rollout of `intent` has failed and reverted its services: return its failed jobs to the
  * set's last complete release, and the copies that earlier updates left untried to their last versions

@@ -601,6 +601,19 @@ START_TEST(test_a_superseded_update_ends_its_release_at_once) {
 }
 END_TEST
 
+START_TEST(test_a_return_that_fails_is_announced_once) {
+        static const char heading[] = "Returning to the versions";
+
+        set_up();
+        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 2);
+        *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT_EARLIER(1);
+        EXPECT_SAID("Trying again");
+        ck_assert_ptr_null(strstr(strstr(shop.output, heading) + 1, heading));
+        site_done(site);
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_half_failed_apply_refuses_deployments,
@@ -626,6 +639,7 @@ int main(int argc, char **argv) {
                 test_a_failing_deployment_loses_its_owner_after_each_write,
                 test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write,
                 test_a_superseded_update_ends_its_release_at_once,
+                test_a_return_that_fails_is_announced_once,
         };
 
         is_traced = argc > 1 && streq(argv[1], "trace");

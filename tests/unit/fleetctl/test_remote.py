@@ -269,6 +269,7 @@ class Journal(RemoteTest):
             ("", "[--no-pager] [--lines=10] [--output=short]"),
             ("--lines=3 --output json", "[--no-pager] [--lines=3] [--output=json]"),
             ("-n 3 -o json", "[--no-pager] [--lines=3] [--output=json]"),
+            ("-ocat", "[--no-pager] [--lines=10] [--output=cat]"),
             ("-n50 -o json", "[--no-pager] [--lines=50] [--output=json]"),
             ("-f", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
             ("--f", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
