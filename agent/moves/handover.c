@@ -16,7 +16,7 @@
  * successor's machine is lost, the leader places the unit on another machine, or on this one again,
  * which then gets an assignment. While the store is unreachable, the unit keeps running.
  *
- * When a drain or a rebalance moves the unit, a copy that is up waits until its successor has
+ * In a drain, a rebalance or while this machine leaves, a copy that is up waits until its successor has
  * answered and has been up for its healthy period. If the leader watches the move
  * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
  * would never take such a move back.
@@ -31,7 +31,7 @@
  * A global unit has no placement. While the machine was away for long, its assignment here may have
  * been removed (engine/failure/failover.h); the leader writes it again when it sees the machine
  * return. So a machine that has just returned also reads the unit's own record, and keeps a unit that
- * is to run for a while.
+ * is to run for a while. The same holds for a unit that fitted on no other machine meanwhile.
  *
  * Assignment and placement change in one transaction, so whatever is read after the assignment was
  * deleted is at least as new as that deletion.
@@ -52,6 +52,7 @@ typedef enum HandoverPlace {
         PLACE_UNDECIDED, /* there is no record */
         PLACE_UNREADABLE,
         PLACE_NOWHERE,
+        PLACE_WANTED, /* nowhere, but the leader has not taken it off this machine, and seeks one */
         PLACE_MACHINE, /* on base.machine */
 } HandoverPlace;
 
@@ -68,7 +69,7 @@ typedef struct Handover {
         HandoverPlace place;
         HandoverWatch watch;
         bool is_to_run;  /* the unit's own record, if we read it, says that it is to run */
-        bool is_planned; /* a drain or rebalancing moves it */
+        bool is_planned; /* the leader moves it: PlacementRecord.from */
         bool is_over;    /* the wait for a new assignment here (COMEBACK_US) has ended */
         bool must_end;   /* base.machine waits for our copy to stop, or will not run the unit */
         bool is_awaited; /* base.machine waits for our copy to stop */
@@ -197,7 +198,8 @@ static bool may_get_its_assignment(const Handover *handover) {
 
         if (unit->agent->lease && unit->put_revision > unit->agent->member_revision)
                 return false;
-        return handover->place == PLACE_UNDECIDED && handover->is_to_run && !handover->is_over;
+        return (handover->place == PLACE_UNDECIDED || handover->place == PLACE_WANTED) &&
+               handover->is_to_run && !handover->is_over;
 }
 
 static void handover_await_assignment(Handover *handover) {
@@ -207,12 +209,12 @@ static void handover_await_assignment(Handover *handover) {
         agent_wait_say(&handover->base, "runs on: whether it stays here is not decided yet");
 }
 
-static void handover_explain(Handover *handover) {
+static void handover_explain(Handover *handover, AgentMove move) {
         const char *what = "does not run it yet";
 
         if (is_here(handover))
                 what = "is to have it again";
-        else if (handover->base.unit->move == AGENT_MOVE_STUCK)
+        else if (move == AGENT_MOVE_STUCK)
                 what = "cannot run it";
         else if (handover->health[EXPECT_START] == HEALTH_PROVISIONAL)
                 what = "has not run it for its healthy period yet";
@@ -253,8 +255,11 @@ static void handover_check(Handover *handover) {
                  (!is_here(handover) && move == AGENT_MOVE_OVER))
                 handover_relieve(handover, was_relieved);
         else {
-                handover->base.unit->move = move == AGENT_MOVE_STUCK ? move : AGENT_MOVE_OPEN;
-                handover_explain(handover);
+                /* While the move lasts, the leader may still find another successor. */
+                handover->base.unit->move = move == AGENT_MOVE_STUCK && !handover->is_planned
+                                                    ? move
+                                                    : AGENT_MOVE_OPEN;
+                handover_explain(handover, move);
         }
 }
 
@@ -268,6 +273,11 @@ static void on_comeback_over(LoopTimer *timer) {
                 handover_check(handover);
 }
 
+static bool may_be_placed_here(const Agent *agent, const PlacementRecord *placement) {
+        return agent->stay == AGENT_STAYS && placement->why && !placement->home &&
+               !strlist_has(&placement->left, agent->machine);
+}
+
 static void on_placement(Handover *handover, const Record *record) {
         const char *machine = record->is_deleted ? NULL : record->placement.machine;
         char *copy;
@@ -276,6 +286,8 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->place = PLACE_UNREADABLE;
         else if (record->is_deleted)
                 handover->place = PLACE_UNDECIDED;
+        else if (!machine && may_be_placed_here(handover->base.unit->agent, &record->placement))
+                handover->place = PLACE_WANTED;
         else
                 handover->place = machine ? PLACE_MACHINE : PLACE_NOWHERE;
         handover->generation = record->is_deleted ? 0 : record->placement.generation;

@@ -20,6 +20,7 @@
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
+#include "agent/moves/wait.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
@@ -27,6 +28,9 @@
 static bool unit_has_no_successor(const AgentUnit *unit) {
         if (agent_has_job(unit))
                 return false;
+        /* It stays only for other units, which count for themselves. */
+        if (agent_wait(unit) && agent_wait(unit)->is_relieved)
+                return true;
         return unit->assignment_state == AGENT_ASSIGNMENT_KNOWN ? unit->assignment.is_leaving
                                                                 : unit->move == AGENT_MOVE_STUCK;
 }

@@ -7,7 +7,8 @@
  *   it has an assignment on machine N instead  done once state/N/<unit> runs or answers that assignment
  *   it has no assignment                      done
  *
- * Assignments on machines that are also leaving do not count.
+ * Assignments on machines that are also leaving do not count. While the leader may still replace a
+ * successor that has failed or is in its healthy period (engine/drain/moves.h), the wait goes on.
  */
 
 #include "agent/moves/takeover.h"
@@ -16,6 +17,7 @@
 
 #include "agent/core/plan.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/health.h"
 #include "lib/registry/follow.h"
 
 enum { MACHINE_BYTES = 64 };
@@ -34,6 +36,8 @@ typedef struct TakeoverUnit {
         char successor[MACHINE_BYTES]; /* the other machine with an assignment; "" = none */
         uint64_t generation;           /* of that assignment */
         char started[MACHINE_BYTES];   /* the last other machine to start it or try to; "" = none */
+        bool is_moving;                /* its placement has `from` */
+        bool is_in_doubt;              /* the successor has failed, or is in its healthy period */
 } TakeoverUnit;
 
 struct Takeover {
@@ -72,6 +76,9 @@ static void on_other_state(TakeoverUnit *unit, const Record *record) {
 
         if (record->is_deleted || record->is_bad)
                 return;
+        if (streq(unit->successor, record->key.machine))
+                unit->is_in_doubt = state->is_provisional ||
+                                    health_judge(state, EXPECT_STABLE).health == HEALTH_FAILED;
         if (agent_progress(state->active) > 0 ||
             (!state->waits && state->generation > 0 && state->generation >= unit->generation))
                 (void)snprintf(unit->started, sizeof(unit->started), "%s", record->key.machine);
@@ -85,7 +92,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Takeover *takeover = container_of(follow, Takeover, follow);
         TakeoverUnit *unit = container_of_optional(hash_map_get(&takeover->units, record->key.unit),
                                                    TakeoverUnit, node);
-        const bool is_own = streq(record->key.machine, takeover->machine);
+        const bool is_own = streq_optional(record->key.machine, takeover->machine);
 
         if (record->key.kind == RECORD_SCHEDULE && is_own)
                 on_own_assignment(takeover, unit, record);
@@ -93,6 +100,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 return;
         else if (record->key.kind == RECORD_SCHEDULE)
                 on_other_assignment(unit, record);
+        else if (record->key.kind == RECORD_PLACEMENT)
+                unit->is_moving = !record->is_deleted && !record->is_bad && record->placement.from;
         else
                 on_other_state(unit, record);
         note_change(takeover);
@@ -126,7 +135,8 @@ bool takeover_is_done(const Takeover *takeover) {
                 if (unit->own_assignment == OWN_ASSIGNMENT_UNDECIDED)
                         return false;
                 if (unit->own_assignment == OWN_ASSIGNMENT_GONE && *unit->successor &&
-                    !streq(unit->successor, unit->started))
+                    (!streq(unit->successor, unit->started) ||
+                     (unit->is_moving && unit->is_in_doubt)))
                         return false;
         }
         return takeover_is_ready(takeover);
@@ -138,6 +148,7 @@ int takeover_new(Takeover **ret_takeover, Registry *registry, const char *machin
                                                .on_record = on_record,
                                                .on_synced = on_synced };
         static const RegistryFollowKey keys[] = { { .key = { .kind = RECORD_SCHEDULE } },
+                                                  { .key = { .kind = RECORD_PLACEMENT } },
                                                   { .key = { .kind = RECORD_STATE } } };
         Takeover *takeover = calloc(1, sizeof(*takeover));
         uint64_t seed;

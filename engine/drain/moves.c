@@ -82,10 +82,12 @@ static void move_free(Move *move) {
         timer_clear(&move->confirmation);
         list_remove(&move->node);
         move->moves->n_moves--;
+        strlist_done(&move->tried);
         free(move);
 }
 
-static int move_new(Moves *moves, const ClusterUnit *unit) {
+/* `before` is the move whose successor this one replaces, or NULL. It loses its list of tries. */
+static int move_new(Moves *moves, const ClusterUnit *unit, Move *before) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_synced = on_synced };
@@ -110,6 +112,11 @@ static int move_new(Moves *moves, const ClusterUnit *unit) {
                 .is_update = unit->wanted->former,
                 .is_exclusive = unit->requirements && unit->requirements->exclusive,
         };
+        if (before) {
+                move->from.was_up = before->from.was_up;
+                move->tried = before->tried;
+                before->tried = (StrList){ 0 };
+        }
         memcpy(move->unit, unit->name, strlen(unit->name) + 1);
         list_append(&moves->all, &move->node);
         moves->n_moves++;
@@ -133,12 +140,25 @@ static bool is_current(const Move *move) {
                streq_optional(unit->wanted->machine, move->to.machine->id);
 }
 
+/* Frees a move that is not current. If the unit only has another successor, watches that one. */
+static int move_replace(Move *move) {
+        const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
+        int r = 0;
+
+        if (unit && streq_optional(unit->wanted->from, move->from.machine->id))
+                r = move_new(move->moves, unit, move);
+        move_free(move);
+        return r;
+}
+
 int moves_watch(Moves *moves) {
         int r = 0;
 
         FOREACH_IN_LIST_SAFE (Move, move, &moves->all, node)
-                if (!is_current(move))
-                        move_free(move);
+                if (r == 0 && !is_current(move))
+                        r = move_replace(move);
+        if (r < 0)
+                return r;
         FOREACH_IN_LIST_SAFE (ClusterUnitExtra, moving, &moves->cluster->moving, moving_node) {
                 ClusterUnit *unit = moving->unit;
 
@@ -146,7 +166,7 @@ int moves_watch(Moves *moves) {
                 if (!cluster_find_machine(moves->cluster, unit->wanted->from))
                         cluster_end_move(moves->cluster, unit);
                 else if (!moves_find(moves, unit))
-                        r = move_new(moves, unit);
+                        r = move_new(moves, unit, NULL);
                 if (r < 0)
                         break;
         }
@@ -200,10 +220,19 @@ static bool may_return(const Move *move) {
         return !move->is_return && !move->is_update;
 }
 
+/* Should it go on to a third machine instead, since the old one is leaving or gone? */
+static bool must_go_on(const Move *move) {
+        return may_return(move) && !move->from.machine->is_present;
+}
+
+static bool is_meant_to_run(const ClusterUnit *unit) {
+        return fit_is_placeable(unit) && unit->record.desired == JOB_STATE_LAUNCHED &&
+               !unit->file->runs_once;
+}
+
 /* Does the new copy replace a copy that ran, and was meant to keep running? */
 static bool must_run(const Move *move, const ClusterUnit *unit) {
-        return move->from.was_up && may_return(move) && fit_is_placeable(unit) &&
-               unit->record.desired == JOB_STATE_LAUNCHED && !unit->file->runs_once;
+        return move->from.was_up && may_return(move) && is_meant_to_run(unit);
 }
 
 /* Why the new copy cannot replace the old one, or NULL. */
@@ -248,7 +277,10 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
         why = why_failed(move, unit);
         if (why)
                 *ret_why = why;
-        if (!from->has_state && why && must_run(move, unit) && from->machine->is_present)
+        /* A shutdown may have stopped the old copy before it was seen to be up. */
+        if (why && must_go_on(move) && is_meant_to_run(unit))
+                return MOVE_FAILED;
+        if (!from->has_state && why && must_run(move, unit))
                 return MOVE_FAILED;
         if (!from->has_state)
                 return is_unsettled(move, unit) ? MOVE_OPEN : MOVE_OVER;
@@ -308,6 +340,58 @@ static int take_back(Moves *moves, const Move *move) {
         return r < 0 ? r : group_move(&group, moves->cluster, home);
 }
 
+/* Finds a machine that the group has not failed on yet; or NULL. */
+static int find_next(const Move *move, const Group *group, ClusterMachine **ret_machine) {
+        Candidates candidates;
+        int r;
+
+        *ret_machine = NULL;
+        if (move->tried.n_items + 1 >= MOVE_TRIES_MAX || group->why_broken ||
+            !group->machine->is_present || group_pinned_unit(group))
+                return 0;
+
+        candidates_init(&candidates, move->moves->cluster);
+        r = target_find_away(&candidates, group, &move->tried, ret_machine);
+        candidates_done(&candidates);
+        return r;
+}
+
+/* The placement keeps its `from`, and the next successor waits until the failed one is gone. */
+static int replace_successor(Moves *moves, ClusterUnit *unit, const ClusterMachine *failed,
+                             ClusterMachine *next) {
+        Move *move = moves_find(moves, unit);
+        Cluster *cluster = moves->cluster;
+
+        if (move && strlist_add(&move->tried, failed->id) < 0)
+                return -ENOMEM;
+        if (cluster_want_assignment(cluster, unit, next, cluster_find_assignment(unit, next)) < 0)
+                return -ENOMEM;
+        cluster_unwant_assignment(cluster, cluster_find_assignment(unit, failed));
+        return cluster_want_placement(cluster, unit, next->id, NULL);
+}
+
+static int go_on(Moves *moves, const Move *move) {
+        ClusterMachine *next;
+        Group group;
+        int r;
+
+        if (!group_find(&group, moves->cluster, move->unit))
+                return 0;
+        r = find_next(move, &group, &next);
+        if (r < 0)
+                return r;
+
+        log_unit(LOG_WARNING, move->unit, "%s does not run on machine %s, and %s: %s", move->unit,
+                 cluster_machine_name(group.machine).text,
+                 next ? "is tried on another" : "no other is left to try", move->why);
+        for (size_t i = 0; r == 0 && i < group.n_units; i++)
+                if (next)
+                        r = replace_successor(moves, group.units[i], group.machine, next);
+                else
+                        cluster_end_move(moves->cluster, group.units[i]);
+        return r;
+}
+
 int moves_turn(Moves *moves) {
         int r = moves_watch(moves);
         Group group;
@@ -323,7 +407,7 @@ int moves_turn(Moves *moves) {
                                          cluster_find_unit(moves->cluster, move->unit));
                         r = report_ended(moves, move);
                 } else if (move->stage == MOVE_FAILED && may_return(move) && is_current(move))
-                        r = take_back(moves, move);
+                        r = must_go_on(move) ? go_on(moves, move) : take_back(moves, move);
         }
         return r < 0 ? r : moves_watch(moves);
 }

@@ -4,14 +4,19 @@
 /* Supervises the moves of drains and rebalancing (PlacementRecord.from). The agents do the work: the
  * new one starts the unit and confirms that it stays up, then the old one stops it. The leader watches
  * the unit's two states, and ends the move, or moves the unit back if the new copy (the successor)
- * fails. A new leader finds the moves in the placements. */
+ * fails. A new leader finds the moves in the placements.
+ *
+ * The units of a leaving machine move in the same way. They cannot move back, so they go on to the next
+ * machine. When none is left to try, the move ends, which tells the old agent to wait no longer. */
 
-#include "engine/view/cluster.h"
+#include "engine/view/cluster-wanted.h"
 #include "lib/model/health.h"
 #include "lib/registry/follow.h"
 
 enum {
-        MOVES_MAX = 256, /* most moves in progress at once */
+        /* Most machines that are tried for one unit. Each try may interrupt the unit, and a unit that
+         * is itself at fault fails everywhere. */
+        MOVE_TRIES_MAX = 3,
         MOVE_WHY_BYTES = 512,
         /* How long a move waits for the new copy to come up once the old copy is gone, or for the new
          * machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period is
@@ -60,6 +65,7 @@ typedef struct Move {
         LoopTimer confirmation; /* by when the new copy must no longer be provisional */
         MovePeriod period;
         MoveCopy from, to;
+        StrList tried;            /* IDs of the machines on which earlier successors have failed */
         MoveStage stage;          /* the stage of the unit's group, as of moves_turn() */
         char why[MOVE_WHY_BYTES]; /* the reason for `stage`; may be empty */
         bool is_return;

@@ -8,12 +8,7 @@
 
 #include "engine/schedule/placement.h"
 
-enum {
-        MOVED_LISTED = 2 * OPERATION_PARALLEL_MAX,
-        /* Most machines that a drain tries for one unit. Each try may interrupt the unit, and a unit
-         * that is itself at fault fails everywhere. */
-        DRAIN_TRIES_MAX = 3,
-};
+enum { MOVED_LISTED = 2 * OPERATION_PARALLEL_MAX };
 
 /* One call of operation_advance(). */
 typedef struct Advance {
@@ -45,7 +40,7 @@ bool operation_owns(const Operation *operation, const Move *move) {
                 return streq(move->from.machine->id, operation->machine) ||
                        streq(move->to.machine->id, operation->machine);
         return operation->verb != OPERATION_PREVIEW && operation->phase == OPERATION_RUNNING &&
-               !home->machine->is_drained && !move->is_update;
+               !home->machine->is_drained && !home->machine->is_leaving && !move->is_update;
 }
 
 static ProgressUnit entry_of(const Move *move, ProgressState state) {
@@ -187,7 +182,7 @@ static int drain_group(Advance *advance, const Group *group) {
         r = list_tried(advance->operation, group, &tried);
         if (r < 0)
                 return r;
-        if (advance->operation->stuck.n_more > 0 || tried.n_items >= DRAIN_TRIES_MAX)
+        if (advance->operation->stuck.n_more > 0 || tried.n_items >= MOVE_TRIES_MAX)
                 return list_stuck(advance, group);
         return move_away(advance, group, &tried);
 }

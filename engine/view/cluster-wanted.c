@@ -586,6 +586,26 @@ static bool goes_to(const Cluster *cluster, const ClusterUnit *unit, const char 
         return assignment && !assignment->is_stored;
 }
 
+static bool has_room_for_move(const Cluster *cluster) {
+        size_t n = 0;
+
+        FOREACH_IN_LIST (const ClusterUnitExtra, moving, &cluster->moving, moving_node)
+                if (++n == MOVES_MAX)
+                        return false;
+        return true;
+}
+
+/* A unit that is taken off a leaving machine moves as in a drain, so that its successor is watched. */
+static void begin_move_if_leaving(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next) {
+        const ClusterMachine *from = cluster_find_machine(cluster, unit->stored.machine);
+        const ClusterMachine *to = cluster_find_machine(cluster, next->machine);
+
+        if (!from || !from->is_leaving || !has_room_for_move(cluster))
+                return;
+        next->from = from->id;
+        assignment_watch_successor(cluster_find_assignment(unit, to), false);
+}
+
 /* Copies the unit's current move and the time of its last one into `next`. If `next` has no machine,
  * the old copy that was waiting for the new one stops too, so its machine is added to `left`. */
 static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next) {
@@ -603,7 +623,8 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
                 next->from = known->from;
                 next->former = known->former;
                 next->is_return = known->is_return;
-        }
+        } else if (!known->from && goes_to(cluster, unit, next->machine))
+                begin_move_if_leaving(cluster, unit, next);
         return 0;
 }
 

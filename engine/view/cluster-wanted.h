@@ -51,6 +51,8 @@ int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine
  * unless the unit has local data. */
 bool cluster_stays_where_found(const ClusterUnit *unit);
 
+enum { MOVES_MAX = 256 /* most moves in progress at once */ };
+
 /* Move the unit of this wanted assignment to another machine, where it starts before it stops here
  * (PlacementRecord.from). `former` is as in PlacementRecord. May free the assignment. Returns 0 or
  * -ENOMEM. */

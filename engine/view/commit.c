@@ -200,6 +200,8 @@ static const char *cause_of(const Cluster *cluster, const ClusterUnit *unit) {
                 return "its machine refused it; ";
         if (list_node_is_linked(&before->unhealthy_node))
                 return "its machine was unhealthy; ";
+        if (unit->wanted->from)
+                return "it could not run on its new machine; ";
         return "it no longer fitted on its machine; ";
 }
 

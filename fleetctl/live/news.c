@@ -50,6 +50,8 @@ static const char *why_moved_from(const Picture *picture, const char *machine, c
                 return "is gone";
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine))
                 return "is drained";
+        if (known->kind == EVENT_LEAVING)
+                return "is leaving";
         if (event->is_ordered && state && request &&
             state->generation < picture_update(request)->generation)
                 return "has the old version";
@@ -57,8 +59,6 @@ static const char *why_moved_from(const Picture *picture, const char *machine, c
                 return state && verdict_of_state(picture, state).health == GROUP_FAILING
                                ? "could not run it"
                                : "had more than its share";
-        if (known->kind == EVENT_LEAVING)
-                return "is leaving";
         return known->why ? "is unhealthy" : "no longer fits";
 }
 

@@ -28,7 +28,7 @@ MUTATIONS = [
      "tests/unit/engine/test-operations", "a unit rests for an hour"),
     ("instance-crowds-itself", "engine/schedule/group.c", "n_own += group->units[i]->family == family;", "n_own = 0;",
      "tests/unit/engine/test-operations", "an instance that moves does not count against its own rack"),
-    ("drain-retries-for-ever", "engine/drain/operation-step.c", " || tried.n_items >= DRAIN_TRIES_MAX", "",
+    ("drain-retries-for-ever", "engine/drain/operation-step.c", " || tried.n_items >= MOVE_TRIES_MAX", "",
      "tests/sim/test-drain", "a drain tries three machines for a unit"),
     ("new-leader-forgets-moves", "engine/view/cluster-wanted.c", "next->from = known->from;", "",
      "tests/sim/test-drain", "a new leader keeps the pace of a drain"),

@@ -11,6 +11,7 @@
 
 static const char plain[] = "[Service]\nExecStart=/bin/true\n";
 static const char slow[] = "[X-Fake]\nStartDelayMs=3000\nStopDelayMs=2000\n";
+static const char no_period[] = "[X-Fleet]\nHealthyFor=0\n";
 static const char everywhere[] = "[X-Fleet]\nGlobal=true\n[X-Fake]\nStopDelayMs=2000\n";
 
 static bool is_on(const Sim *sim, size_t machine, const char *unit) {
@@ -72,11 +73,13 @@ static size_t run_unit(Sim *sim, const char *unit, const char *text) {
  * the machine leads or not. When it returns, it gets units again. */
 START_TEST(test_handing_over) {
         for (uint64_t seed = 0; seed < 12; seed++) {
+                char text[256];
                 Sim sim;
                 size_t i;
 
                 set_up(&sim, seed, 3);
-                i = run_unit(&sim, "a.service", seed % 2 ? slow : plain);
+                (void)snprintf(text, sizeof(text), "%s%s", seed % 2 ? slow : plain, no_period);
+                i = run_unit(&sim, "a.service", text);
                 if (seed % 3 == 0)
                         i = leader_of(&sim);
                 sim_leave(&sim, i);
@@ -101,8 +104,9 @@ START_TEST(test_a_shutdown_awaits_the_successor_of_a_socket_and_not_its_stop) {
         size_t i;
 
         set_up(&sim, 1, 2);
-        i = run_unit(&sim, "a.socket",
-                     "[Socket]\nAccept=yes\n[X-Fake]\nStartDelayMs=3000\nStopDelayMs=60000\n");
+        i = run_unit(
+                &sim, "a.socket",
+                "[Socket]\nAccept=yes\n[X-Fake]\nStartDelayMs=3000\nStopDelayMs=60000\n[X-Fleet]\nHealthyFor=0\n");
         agent_expect_shutdown(sim.machines[i].agent);
         sim_leave(&sim, i);
         wait_left(&sim, i, "a.socket", 5000);
@@ -468,6 +472,82 @@ START_TEST(test_store_is_served_for_the_next_successor) {
 }
 END_TEST
 
+/* a.service and its companion run on machine 0. Of four other machines, `n_bad` start nothing. */
+static void set_up_bad_machines(Sim *sim, size_t n_bad) {
+        set_up(sim, 1, 5);
+        ck_assert_uint_eq(run_unit(sim, "a.service", plain), 0);
+        run_unit(sim, "b.service", "[X-Fleet]\nMachineOf=a.service\n");
+        for (size_t i = 1; i <= n_bad; i++)
+                fake_machine_fail_starts(sim->machines[i].fake, true);
+}
+
+START_TEST(test_three_machines_are_tried) {
+        for (size_t n_bad = 1; n_bad <= 3; n_bad++) {
+                Sim sim;
+
+                set_up_bad_machines(&sim, n_bad);
+                sim_leave(&sim, 0);
+                wait_left(&sim, 0, n_bad < 3 ? "a.service" : NULL, 15000);
+                rig_run_ms(&sim.rig, 60000);
+                ck_assert_str_eq(sim_state(&sim, 4, "a.service"), "");
+                ck_assert_uint_eq(sim_copies(&sim, "a.service"), n_bad < 3);
+                ck_assert_uint_eq(sim_copies(&sim, "b.service"), n_bad < 3);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+START_TEST(test_a_successor_that_ends_in_its_healthy_period_is_replaced) {
+        Sim sim;
+
+        set_up_bad_machines(&sim, 0);
+        sim_leave(&sim, 0);
+        rig_run_ms(&sim.rig, 1500);
+        ck_assert(is_on(&sim, 1, "a.service"));
+        fake_machine_unit_exit(sim.machines[1].fake, "a.service", true);
+        ck_assert_uint_le(wait_left(&sim, 0, "a.service", 10000), 4000);
+        ck_assert(is_on(&sim, 2, "a.service"));
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_store_is_served_while_other_machines_are_tried) {
+        Serving serving;
+        Sim sim;
+
+        set_up_bad_machines(&sim, 2);
+        fake_machine_unit_stop(sim.machines[0].fake, "b.service");
+        shut_down_serving(&sim, 0, &serving);
+        rig_wait(&sim.rig, 15000, is_taken_over, &serving);
+        ck_assert(is_on(&sim, 3, "a.service"));
+        takeover_free(serving.takeover);
+        sim_done(&sim);
+}
+END_TEST
+
+/* While its machine is cut off, the unit moves to the others, which then refuse it. */
+START_TEST(test_the_only_copy_survives_the_return_of_its_machine) {
+        for (uint64_t seed = 0; seed < 8; seed++) {
+                Sim sim;
+                size_t i;
+
+                set_up(&sim, seed, 3);
+                i = run_unit(&sim, "a.service",
+                             "[Service]\nRestart=on-failure\n[X-Fleet]\nTryElsewhere=true\n");
+                for (size_t k = 0; k < 3; k++)
+                        fake_machine_fail_starts(sim.machines[k].fake, k != i);
+                sim_cut(&sim, i, true);
+                rig_run_ms(&sim.rig, 90000);
+                ck_assert_ptr_null(strstr(rig_get(&sim.rig, "placement/a.service"), "\"machine\""));
+                sim_cut(&sim, i, false);
+                rig_run_ms(&sim.rig, 90000);
+                ck_assert(is_on(&sim, i, "a.service"));
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[i].fake, "a.service"), 1);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_handing_over,
@@ -485,6 +565,10 @@ int main(void) {
                 test_unloaded_meanwhile,
                 test_store_is_served_until_successors_have_started,
                 test_store_is_served_for_the_next_successor,
+                test_three_machines_are_tried,
+                test_a_successor_that_ends_in_its_healthy_period_is_replaced,
+                test_store_is_served_while_other_machines_are_tried,
+                test_the_only_copy_survives_the_return_of_its_machine,
         };
 
         return tests_run("leave", tests, ELEMENTSOF(tests));

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "engine/schedule/placement.h"
+#include "engine/view/cluster-wanted.h"
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"
 
@@ -51,6 +52,10 @@ static void expect_small(Cluster *cluster, size_t n_bytes_before) {
         while (!list_is_empty(&cluster->dirty))
                 ck_assert_int_eq(placement_plan(cluster), 0);
         ck_assert_uint_gt(view_commit(cluster), UNITS / 2);
+        /* The moves off leaving machines end within seconds. */
+        FOREACH_IN_LIST_SAFE (ClusterUnitExtra, moving, &cluster->moving, moving_node)
+                cluster_end_move(cluster, moving->unit);
+        (void)view_commit(cluster);
         ck_assert_uint_eq(cluster->n_explained, 0);
         ck_assert_uint_le((heap_bytes() - n_bytes_before) / UNITS, UNIT_MAX_BYTES);
 }
