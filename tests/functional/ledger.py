@@ -20,7 +20,7 @@ import psycopg2
 from harness import wait_for
 from transfers import FILL, back_up, data, describe, install_tools, set_repository
 
-BIN = sorted(Path("/usr/lib/postgresql").glob("*/bin"))[-1]
+BIN = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/usr/bin"))  # plain scripts/test imports this without PostgreSQL
 ROWS_PER_MB = 860
 _CLONE_NEWNET = 0x40000000
 
