@@ -28,7 +28,7 @@ typedef struct TakeDown {
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         bool waits_by_copy; /* the API reports `target` of a global unit only for a named machine */
-        bool fails_for_lost; /* a copy on a lost machine is an error, not only a warning */
+        bool confirms_stop; /* lost machines get more than a warning: lost_confirm_stop() */
 } TakeDown;
 
 /* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
@@ -176,11 +176,11 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
         r = wait_for_all(cli, &sorted, how, &diag);
-        if (r == 0) {
-                const int lost = lost_check(cli->client, found, &machines, &diag);
-
-                r = how->fails_for_lost ? lost : 0;
-        }
+        if (r == 0 && how->confirms_stop)
+                r = lost_confirm_stop(cli->client, found, &machines,
+                                      cli->options.block_attempts.value * WAIT_ATTEMPT_MS, &diag);
+        else if (r == 0)
+                lost_warn(cli->client, found, &machines);
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -205,7 +205,7 @@ static int run_stop(Cli *cli) {
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
                 .waits_by_copy = true,
-                .fails_for_lost = true,
+                .confirms_stop = true,
         };
 
         return take_down(cli, &how);
@@ -219,9 +219,11 @@ const Command cmd_stop = {
                        "a later start is quick. Waits until they have ended. This also\n"
                        "stops a loaded unit that its timer or socket has started.\n"
                        "\n"
-                       "A lost machine may only be cut off, and keep its copy running. If\n"
-                       "the history knows of such a copy, the exit code is 1, until the\n"
-                       "machine has returned or you remove it.\n",
+                       "A machine that was lost before the command counts as dead: its\n"
+                       "copies get a warning, and the exit code is 0. If one is lost while\n"
+                       "the command waits, the exit code is 1. In both cases, an Exclusive\n"
+                       "unit is instead awaited until its copy is certainly down. Only the\n"
+                       "cluster's history tells the command of earlier losses.\n",
         .examples = { { "Stop web.service until it is started again", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
@@ -246,8 +248,7 @@ const Command cmd_unload = {
                        "stay in the cluster. Waits until they have ended and their\n"
                        "ExecStop= commands have run.\n"
                        "\n"
-                       "A copy on a lost machine gets only a warning. To be sure that\n"
-                       "none is left, run 'fleetctl stop' first.\n",
+                       "A copy on a lost machine gets only a warning.\n",
         .examples = { { "Take web.service off its machine, but keep its unit file",
                         "web.service" } },
         .flags = &down_flags,
@@ -268,7 +269,7 @@ static int run_destroy(Cli *cli) {
                 lost_list_machines(cli->client, &found, &machines);
         code = remove_units(cli, found.units, found.n_units, 0);
         if (code == EXIT_OK && !cli->options.no_block)
-                (void)lost_check(cli->client, &found, &machines, &(Diag){ 0 });
+                lost_warn(cli->client, &found, &machines);
         return code;
 }
 
@@ -281,8 +282,7 @@ const Command cmd_destroy = {
                        "their ExecStop= commands have run. This cannot be undone;\n"
                        "'fleetctl cat UNIT' shows what would be lost.\n"
                        "\n"
-                       "A copy on a lost machine gets only a warning. To be sure that\n"
-                       "none is left, run 'fleetctl stop' first.\n",
+                       "A copy on a lost machine gets only a warning.\n",
         .examples = { { "Stop and delete web.service", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),

@@ -4,6 +4,9 @@
 
 #include "fleetctl/units/lost.h"
 
+#include <stdio.h>
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "lib/base/collections/foreach.h"
@@ -13,6 +16,18 @@
 #include "lib/unit/options/requirements.h"
 
 enum { RECORDING_MS = 1500 }; /* the leader writes the history once a second */
+
+/* The copies that may still run on lost machines. */
+typedef struct Losses {
+        const Found *found;
+        StrList absent; /* the awaited machines that have left the cluster during the command */
+        bool is_unconfirmed;  /* one of those has a copy that may never stop */
+        uint32_t exclusive_s; /* time until all copies of Exclusive units have stopped */
+} Losses;
+
+static void losses_done(Losses *losses) {
+        strlist_done(&losses->absent);
+}
 
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
         _cleanup_(strlist_done) StrList globals = { 0 };
@@ -31,26 +46,26 @@ void lost_list_machines(Client *client, const Found *found, StrList *ret_machine
                         xstrlist_add_once(ret_machines, state->machine_id);
 }
 
-static bool is_any_absent(Client *client, const StrList *machines) {
+static void list_absent(Client *client, const StrList *machines, StrList *ret_absent) {
         _cleanup_(page_done) Page present = { 0 };
 
         if (machines->n_items == 0 ||
             client_list(client, LIST_MACHINES, (ListScope){ .machines = machines }, &present,
                         &(Diag){ 0 }) < 0)
-                return false;
+                return;
         for (size_t i = 0; i < machines->n_items; i++)
                 if (!page_find_machine(&present, machines->items[i]))
-                        return true;
-        return false;
+                        xstrlist_add(ret_absent, machines->items[i]);
 }
 
-static bool is_lasting_loss(const HistoryPage *page, const Event *event) {
-        if (!event->machine || !streq_optional(event->change, "lost"))
-                return false;
-        for (const Event *later = event + 1; later < page->events + page->n_events; later++)
-                if (streq_optional(later->machine, event->machine))
-                        return false;
-        return true;
+/* Returns the machine's last event of these kinds, or NULL. */
+static const Event *find_last(const HistoryPage *page, const char *machine, unsigned kinds) {
+        const Event *last = NULL;
+
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
+                if (streq_optional(event->machine, machine) && (kinds & HISTORY_KIND(event->kind)))
+                        last = event;
+        return last;
 }
 
 /* A state that has expired with the machine, and is older than the history, may have been any. */
@@ -68,22 +83,45 @@ static bool was_running(const HistoryPage *states, const char *unit, const Event
         return runs;
 }
 
-/* The machine of an Exclusive unit begins to stop it before its lease expires. */
-static bool has_stopped_by_itself(const Unit *unit, const Event *loss) {
+/* Returns the time within which an Exclusive unit stops, or 0 for other units. */
+static uint32_t exclusive_stop_s(const Unit *unit) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         uint32_t stop_s;
 
         if (!unit->options)
-                return false;
+                return 0;
         must(requirements_new(&requirements, unit->options, unit->name));
-        return requirements->exclusive && exclusive_stop_time(unit->options, &stop_s, NULL) == 0 &&
-               env_system_wall_s() > loss->at_ms / 1000 + stop_s;
+        return requirements->exclusive && exclusive_stop_time(unit->options, &stop_s, NULL) == 0
+                       ? stop_s
+                       : 0;
 }
 
-static int check_machine(Client *client, const Found *found, const Event *loss, StrList *warnings,
+/* The machine of an Exclusive unit begins to stop it before its lease expires. */
+static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool is_given_up) {
+        const uint64_t now_s = env_system_wall_s(), lost_s = loss->at_ms / 1000 + 1;
+        const uint64_t passed_s = now_s > lost_s ? now_s - lost_s : 0;
+        const uint32_t stop_s = exclusive_stop_s(unit);
+
+        if (stop_s > passed_s) {
+                const uint32_t left_s = stop_s - (uint32_t)passed_s;
+
+                losses->exclusive_s = MAX(losses->exclusive_s, left_s);
+                cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
+                         machine_name(loss->machine, loss->hostname, false).text, left_s);
+        } else if (stop_s == 0 && !is_given_up) {
+                losses->is_unconfirmed |= strlist_has(&losses->absent, loss->machine);
+                cli_warn(
+                        "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
+                        unit->name, machine_name(loss->machine, loss->hostname, false).text,
+                        loss->machine);
+        }
+}
+
+static int check_machine(Client *client, Losses *losses, const Event *loss, bool is_given_up,
                          Diag *diag) {
         _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
         _cleanup_(history_page_done) HistoryPage states = { 0 };
+        const Found *found = losses->found;
         const HistoryQuery query = {
                 .units = &units,
                 .machines = &machines,
@@ -93,49 +131,79 @@ static int check_machine(Client *client, const Found *found, const Event *loss, 
 
         xstrlist_add(&machines, loss->machine);
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                if (!has_stopped_by_itself(unit, loss))
-                        xstrlist_add(&units, unit->name);
-        r = units.n_items > 0 ? client_history(client, &query, &states, diag) : 0;
-        for (size_t i = 0; i < units.n_items; i++)
-                if (was_running(&states, units.items[i], loss))
-                        xstrlist_addf(
-                                warnings,
-                                "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
-                                units.items[i],
-                                machine_name(loss->machine, loss->hostname, false).text,
-                                loss->machine);
+                xstrlist_add(&units, unit->name);
+        r = client_history(client, &query, &states, diag);
+        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
+                if (was_running(&states, unit->name, loss))
+                        note_copy(losses, unit, loss, is_given_up);
         return r;
 }
 
-static int find_warnings(Client *client, const Found *found, StrList *warnings, Diag *diag) {
-        _cleanup_(history_page_done) HistoryPage page = { 0 };
-        const HistoryQuery query = {
-                .kinds = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER) |
-                         HISTORY_KIND(EVENT_EVICTED),
-        };
-        int r = client_history(client, &query, &page, diag);
-
-        strlist_done(warnings);
-        FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
-                if (r == 0 && is_lasting_loss(&page, event))
-                        r = check_machine(client, found, event, warnings, diag);
-        /* A cluster need not keep a history. */
-        return is_transient(r) ? r : 0;
+/* Is there an Exclusive unit that its machine does not report? That may have been lost just now. */
+static bool has_unreported_exclusive(const Found *found) {
+        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
+                if (unit->machine_id && streq_optional(unit->current_state, "inactive") &&
+                    exclusive_stop_s(unit) > 0)
+                        return true;
+        return false;
 }
 
-int lost_check(Client *client, const Found *found, const StrList *awaited, Diag *diag) {
-        _cleanup_(strlist_done) StrList warnings = { 0 };
-        int r = find_warnings(client, found, &warnings, diag);
+/* Fills in `losses`, and prints the warnings. Fails only if a stop depends on the missing answer. */
+static int find_losses(Client *client, const StrList *awaited, Losses *losses, Diag *diag) {
+        const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER);
+        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        bool is_needed;
+        int r;
 
-        /* The history may still lack a loss, a return or a removal. */
-        if (r < 0 || warnings.n_items > 0 || is_any_absent(client, awaited)) {
+        list_absent(client, awaited, &losses->absent);
+        is_needed = losses->absent.n_items > 0 || has_unreported_exclusive(losses->found);
+        if (is_needed)
                 sleep_ms(RECORDING_MS);
-                r = find_warnings(client, found, &warnings, diag);
+        r = client_history(client, &query, &page, diag);
+        FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
+                if (r == 0 && event->machine && streq_optional(event->change, "lost") &&
+                    find_last(&page, event->machine, presence) == event)
+                        r = check_machine(client, losses, event,
+                                          find_last(&page, event->machine, query.kinds) != event,
+                                          diag);
+
+        /* A cluster need not keep a history. Then nothing shows that the machine was shut down. */
+        for (size_t i = 0; i < losses->absent.n_items; i++) {
+                const Event *last = find_last(&page, losses->absent.items[i], presence);
+
+                if (last && last->kind == EVENT_GONE)
+                        continue;
+                losses->is_unconfirmed = true;
+                cli_warn("units may still run on the lost machine %s, until that returns",
+                         losses->absent.items[i]);
         }
-        for (size_t i = 0; i < warnings.n_items; i++)
-                cli_warn("%s", warnings.items[i]);
-        if (warnings.n_items == 0)
+        return is_needed && is_transient(r) ? r : 0;
+}
+
+void lost_warn(Client *client, const Found *found, const StrList *awaited) {
+        _cleanup_(losses_done) Losses losses = { .found = found };
+
+        (void)find_losses(client, awaited, &losses, &(Diag){ 0 });
+}
+
+int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited,
+                      uint64_t timeout_ms, Diag *diag) {
+        _cleanup_(losses_done) Losses losses = { .found = found };
+        const int r = find_losses(client, awaited, &losses, diag);
+        const unsigned wait_ms = losses.exclusive_s * 1000;
+
+        if (losses.is_unconfirmed)
+                return diag_set(diag, -EHOSTDOWN,
+                                "a machine was lost before it confirmed the stop");
+        if (r < 0 || wait_ms == 0)
                 return r;
-        return diag_set(diag, -EHOSTDOWN,
-                        "a lost machine has not confirmed the stop; all others have");
+        if (timeout_ms > 0 && wait_ms > timeout_ms)
+                return diag_set(
+                        diag, -ETIMEDOUT,
+                        "an Exclusive unit may take longer to stop than --block-attempts allows");
+        (void)fprintf(stderr, "Waiting %u s, until the Exclusive units have certainly stopped\n",
+                      losses.exclusive_s);
+        sleep_ms(wait_ms);
+        return 0;
 }
