@@ -14,12 +14,15 @@
  * The start of a revert or rollback (`skips_jobs`) skips every finished job that it would pull in,
  * unless the unit is new on this machine or in this boot.
  *
- * A job that has returned to an earlier content (`has_run`) is skipped as long as its assignment says
- * so. An old migration may refuse the newer schema, and no unit that requires it could start. */
+ * A job that has returned to an earlier content (`has_run`) may be an old migration, which refuses the
+ * newer schema, or may prepare each boot. So systemd runs it if it has not yet run in this boot of this
+ * machine, and skips it from then on. If that run fails, the starts that failed with it are
+ * repeated. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 #include "agent/units/units.h"
+#include "lib/base/log.h"
 #include "lib/unit/needs.h"
 
 /* A job's run for its present request, on this machine. */
@@ -30,15 +33,26 @@ typedef enum OnceRun {
         ONCE_SUCCEEDED,
 } OnceRun;
 
+/* Has a job run in this boot of this machine, with any content and any result? */
+typedef enum OnceBoot {
+        BOOT_UNKNOWN, /* an earlier fleetd has loaded it, and decided whether it is skipped */
+        BOOT_NOT_RUN,
+        BOOT_RUNNING,
+        BOOT_HAS_RUN,
+} OnceBoot;
+
 /* The state of one unit. Its "times" are values of the counter Skipping.n_runs. */
 typedef struct Once {
         uint32_t requested; /* when its request came, or its start got under way */
         uint32_t since;     /* jobs that succeeded after this time are skipped for its start */
         uint32_t succeeded; /* for a job: when it last succeeded */
         OnceRun run : 3;
-        bool is_starting : 1;    /* systemd may have yet to start the units that it requires */
-        bool is_followed : 1;    /* for a job: a unit of its update is starting */
-        bool is_new : 1;         /* it was not on this machine before its request */
+        OnceBoot boot : 3;
+        bool is_excused : 1;  /* for a returned job: its present failure has been handled */
+        bool may_retry : 1;   /* a returned job has failed or lacked its file during this start */
+        bool is_starting : 1; /* systemd may have yet to start the units that it requires */
+        bool is_followed : 1; /* for a job: a unit of its update is starting */
+        bool is_new : 1;      /* it was not on this machine before its request */
         bool is_taken_along : 1; /* scratch of list_pulled() */
         bool is_skipped : 1;     /* for a job: systemd skips its starts */
 } Once;
@@ -54,7 +68,13 @@ typedef struct Skipping {
 DEFINE_UNIT_STATE(once_of, Once, job_once_feature)
 DEFINE_AGENT_STATE(skipping_of, Skipping, job_once_feature)
 
+static bool counts_as_run(const AgentUnit *job) {
+        return job->assignment.has_run && agent_unit_is_to_run(job);
+}
+
 static void set_skipped(const AgentUnit *job, bool is_skipped) {
+        if (counts_as_run(job) && once_of(job)->boot == BOOT_UNKNOWN)
+                return;
         if (once_of(job)->is_skipped != is_skipped)
                 host_skip_starts(job->agent->host, job->name, is_skipped);
         once_of(job)->is_skipped = is_skipped;
@@ -62,7 +82,7 @@ static void set_skipped(const AgentUnit *job, bool is_skipped) {
 
 /* A global job still runs once after a boot, so it is skipped only when its request is done. */
 static bool is_returned(const AgentUnit *job) {
-        return job->assignment.has_run && agent_unit_is_to_run(job) &&
+        return counts_as_run(job) && once_of(job)->boot == BOOT_HAS_RUN &&
                once_of(job)->run != ONCE_BEGUN &&
                (job->job_kind == AGENT_JOB_SINGLE || agent_unit_is_done(job));
 }
@@ -123,7 +143,8 @@ static bool is_settled_job(AgentUnit *unit) {
 }
 
 static void skip_for_start(AgentUnit *job) {
-        if (job->assignment.desired != JOB_STATE_LAUNCHED || !is_settled_job(job))
+        if (job->assignment.desired != JOB_STATE_LAUNCHED || once_of(job)->boot == BOOT_NOT_RUN ||
+            !is_settled_job(job))
                 return;
         once_of(job)->is_followed = skipping_of(job->agent)->has_followed = true;
         set_skipped(job, true);
@@ -215,6 +236,9 @@ static int once_begin(AgentOp *op) {
         Once *once = once_of(unit);
         const bool is_earliest = skipping->n_starting == 0 || once->since < skipping->since;
 
+        if (once->boot == BOOT_UNKNOWN)
+                once->boot = agent_unit_is_present(unit) ? BOOT_HAS_RUN : BOOT_NOT_RUN;
+        once->may_retry = false;
         once->is_new |= op->step == AGENT_STEP_LOAD && !agent_unit_is_present(unit);
         if (!agent_unit_is_to_run(unit) ||
             (!agent_step_starts(op->step) && op->step != AGENT_STEP_STOP))
@@ -239,7 +263,66 @@ static int once_begin(AgentOp *op) {
         return 0;
 }
 
+static void allow_retries(const Agent *agent) {
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                once_of(unit)->may_retry = true;
+}
+
+/* Keeps the failure of a returned job from holding up other units. */
+static void excuse_failure(AgentUnit *job) {
+        Once *once = once_of(job);
+        const bool was_excused = once->is_excused;
+
+        once->is_excused = counts_as_run(job) && agent_unit_has_content(job) &&
+                           (streq(agent_unit_active(job), "failed") ||
+                            host_unit_is_restarting(agent_host_unit(job)));
+        if (!once->is_excused || was_excused)
+                return;
+        if (once->boot != BOOT_HAS_RUN)
+                log_unit(
+                        LOG_WARNING, job->name,
+                        "%s has failed, but counts as having succeeded: the units that require it start anyway. To run it again: fleetctl restart %s",
+                        job->name, job->name);
+        once->boot = BOOT_HAS_RUN;
+        once->run = ONCE_NONE;
+        skip_if_returned(job);
+        allow_retries(job->agent);
+        /* Reopen the request, so that job.c makes systemd forget the failure. */
+        if (job->job_kind == AGENT_JOB_SINGLE && agent_unit_is_done(job)) {
+                job->done_generation = 0;
+                agent_mark(job);
+        }
+}
+
+/* Leaves the request open if the unit may have failed only because of a returned job. */
+static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        Once *once = once_of(unit);
+
+        if (counts_as_run(unit) && (step == AGENT_STEP_UNLOAD || step == AGENT_STEP_LOAD))
+                allow_retries(unit->agent);
+        if (!agent_step_starts(step) || outcome != AGENT_FAILED || !once->is_starting ||
+            unit->assignment.has_run || skipping_of(unit->agent)->n_returned == 0)
+                return false;
+        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
+                excuse_failure(job);
+                once->may_retry |= counts_as_run(job) && job->op;
+        }
+        if (once->may_retry)
+                agent_retry_later(unit);
+        return once->may_retry;
+}
+
+static void note_first_run(const AgentUnit *unit, const HostUnit *host_unit) {
+        Once *once = once_of(unit);
+
+        if (once->boot != BOOT_HAS_RUN && agent_is_running(host_unit->active))
+                once->boot = BOOT_RUNNING;
+        else if (once->boot == BOOT_RUNNING)
+                once->boot = host_unit->was_interrupted ? BOOT_NOT_RUN : BOOT_HAS_RUN;
+}
+
 static void note_success(const AgentUnit *job) {
+        once_of(job)->boot = BOOT_HAS_RUN;
         once_of(job)->run = ONCE_SUCCEEDED;
         once_of(job)->succeeded = ++skipping_of(job->agent)->n_runs;
         decide_on_job(job);
@@ -256,6 +339,7 @@ static void once_request_done(AgentUnit *unit) {
 }
 
 static bool once_update(AgentUnit *unit) {
+        excuse_failure(unit);
         skip_if_returned(unit);
         return true;
 }
@@ -265,6 +349,8 @@ static bool once_update(AgentUnit *unit) {
 static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         const OnceRun run = once_of(unit)->run;
 
+        excuse_failure(unit);
+        note_first_run(unit, host_unit);
         if (streq(host_unit->active, "activating")) {
                 end_start(unit);
                 if (unit->job_kind != AGENT_JOB_NONE && agent_unit_is_to_run(unit) &&
@@ -294,6 +380,9 @@ static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         skipping_of(unit->agent)->n_returned -= former->has_run;
         if (former->generation == unit->assignment.generation)
                 return;
+        if (once->boot == BOOT_UNKNOWN && former->generation > 0 && !former->has_run &&
+            agent_unit_is_present(unit))
+                once->boot = BOOT_HAS_RUN;
         /* An earlier fleetd may have left it skipped. A returned job stays so without a gap. */
         once->is_skipped |= former->generation == 0 && !unit->agent->was_synced;
         if (former->generation > 0 || !unit->assignment.has_run)
@@ -311,6 +400,7 @@ const AgentFeature job_once_feature = {
         .on_host_unit = once_on_host_unit,
         .update = once_update,
         .begin = once_begin,
+        .ended = once_ended,
         .request_done = once_request_done,
         .close = once_clear,
         .free = once_clear,

@@ -38,6 +38,7 @@
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
+#include "lib/host/facts.h"
 
 enum { JOB_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
 
@@ -167,13 +168,31 @@ static bool job_may_have_run(AgentJob *job) {
 }
 
 static void job_resume(AgentJob *job) {
-        const AgentUnit *unit = job->unit;
+        AgentUnit *unit = job->unit;
         const JobEnd end = unit_end(unit);
+        const HostUnit *host_unit = agent_host_unit(unit);
+        bool stays_failed = false;
 
+        /* An update gets the result of one run, since a migration may have failed halfway. A run that
+         * was stopped starts over, and only the host's facts tell the two apart. */
+        if (end == JOB_END_FAILED && unit->assignment.update > 0 && unit->assignment.keeps == 0 &&
+            host_unit && streq(host_unit->active, "failed")) {
+                if (host_unit->awaits_facts) {
+                        job_free(unit);
+                        agent_retry_later(unit);
+                        return;
+                }
+                stays_failed = host_unit_facts(host_unit).result == UNIT_RESULT_EXIT_CODE;
+        }
         /* If this run was never started, a "failed" state stems from the previous request. */
-        if (!job_may_have_run(job) || end == JOB_END_FAILED || job->runs.is_unstarted) {
+        if (!job_may_have_run(job) || (end == JOB_END_FAILED && !stays_failed) ||
+            job->runs.is_unstarted) {
                 job_set_phase(job, JOB_CLAIMED);
                 return;
+        }
+        if (stays_failed) {
+                unit->reached = JOB_STATE_LAUNCHED;
+                agent_set_done(unit, job->generation, "its run has failed while fleetd was down");
         }
         log_unit(LOG_INFO, unit->name, "%s ended while no fleetd ran here", unit->name);
         job_end(job, end);

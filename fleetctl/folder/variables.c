@@ -267,6 +267,26 @@ void variables_finish_unit(Variables *variables, const StrList *own, FolderUnit 
         }
 }
 
+/* Only a warning: such a unit may also install a version, and must then run on the way back. */
+static void warn_of_remaining_oneshots(Folder *folder) {
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
+                _cleanup_(freep) char *prefix = NULL;
+                bool is_deployed = false;
+
+                if (!unit_remains_after_exit(unit->file) ||
+                    !streq_optional(unit_file_get_last(unit->file, "Service", "Type"), "oneshot") ||
+                    unit_file_get_last(unit->file, "Service", "ExecStop"))
+                        continue;
+                prefix = xformat("%s ", service_name(unit->name).text);
+                for (size_t i = 0; i < folder->variables.uses.n_items; i++)
+                        is_deployed |= begins_with(folder->variables.uses.items[i], prefix);
+                if (is_deployed)
+                        faults_add(
+                                &folder->warnings, unit->path,
+                                "with RemainAfterExit=yes it is no job, so a failed deployment or a rollback runs its former version again: remove that line if it is a migration");
+        }
+}
+
 void variables_finish(Folder *folder, StrList *ret_faults) {
         Variables *variables = &folder->variables;
 
@@ -283,4 +303,6 @@ void variables_finish(Folder *folder, StrList *ret_faults) {
         }
         for (size_t i = 0; variables->deployable.n_items > 0 && i < folder->n_units; i++)
                 variables_finish_unit(variables, &(StrList){ 0 }, &folder->units[i]);
+        if (variables->uses.n_items > 0)
+                warn_of_remaining_oneshots(folder);
 }

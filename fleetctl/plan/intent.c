@@ -68,8 +68,11 @@ static int read_folder(Cli *cli, Intent *intent) {
 
 static int finish_variables(Intent *intent, const ReleasesRecord *releases) {
         _cleanup_(strlist_done) StrList faults = { 0 }, warnings = { 0 };
+        const size_t n_printed = intent->folder.warnings.n_items;
 
         values_finish(intent, releases, &faults);
+        for (size_t i = n_printed; i < intent->folder.warnings.n_items; i++)
+                cli_warn("%s", intent->folder.warnings.items[i]);
         values_find_reset(&intent->folder, releases, &warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
                 cli_warn("%s", warnings.items[i]);

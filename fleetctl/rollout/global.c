@@ -172,6 +172,7 @@ static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reac
                 const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
                 unit.starts_once = whole.starts_once;
+                unit.has_run = whole.has_run;
                 unit.healthy_ms = n_reached > global->n_reached ||
                                                   global->phase == GLOBAL_TAKING_BACK
                                           ? whole.healthy_ms

@@ -68,6 +68,21 @@ static Round judge(const Update *update, const Changes *changes) {
         return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
 }
 
+/* Returns -EHOSTDOWN with a message if a service fails although this update has taken it back. */
+static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
+        const Changes *changes = &deployment->intent.changes;
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (number > 0 && change->current->update == number &&
+                    change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
+                    health_is_failing(change->health))
+                        return diag_set(
+                                diag, -EHOSTDOWN,
+                                "%s fails with its former version, too. Deploy a version that works, or remove the cause and deploy the former one",
+                                change->name);
+        return 0;
+}
+
 static Round roll_forward(Update *update, Round last) {
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Intent *intent = &deployment.intent;
@@ -83,6 +98,9 @@ static Round roll_forward(Update *update, Round last) {
         if (update->record.values.n_items == 0 &&
             !release_is_unfinished(deployment.releases.outcome) &&
             changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
+                r = check_taken_back(&deployment, deployment.releases.update, &diag);
+                if (r < 0)
+                        return refuse(update, &deployment.releases, r, &diag);
                 (void)puts("The last deployment has been taken back already, so nothing changes.");
                 return ROUND_COMPLETE;
         }
@@ -97,16 +115,25 @@ static Round roll_forward(Update *update, Round last) {
         return judge(update, &intent->changes);
 }
 
-/* Returns as take_back(). */
+/* Returns as take_back(). If nothing was left to do, it tells the user how the deployment has ended. */
 static int roll_back(Update *update, bool is_repeated) {
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Diag diag = { 0 };
-        const int r = plan(update, &deployment, deployment_find_way_back, &diag);
+        int r = plan(update, &deployment, deployment_find_way_back, &diag);
 
-        if (r == 0)
-                return take_back(update, &deployment.intent, is_repeated);
-        (void)update_fail(update, "Cannot take the deployment back", r, &diag);
-        return r;
+        if (r != 0) {
+                (void)update_fail(update, "Cannot take the deployment back", r, &diag);
+                return r;
+        }
+        r = take_back(update, &deployment.intent, is_repeated);
+        if (r != 0 || update_is_handed_over(update))
+                return r;
+        r = check_taken_back(&deployment, update->record.number, &diag);
+        if (r < 0)
+                (void)cli_fail("The deployment has failed, and %s.", diag_cause(&diag, r));
+        else
+                (void)cli_fail("The deployment has failed, and was taken back.");
+        return 0;
 }
 
 static int fail(Update *update) {
@@ -133,7 +160,7 @@ static int fail(Update *update) {
                                                        : &update->record.services,
                           &result->unfinished));
         if (r == 0)
-                return cli_fail("The deployment has failed, and was taken back.");
+                return EXIT_FAILED;
         return cli_fail(
                 "The deployment has failed, and not all of it could be taken back. Deploy a version that works, or try again: fleetctl deploy --set=%s --rollback",
                 update->record.set);

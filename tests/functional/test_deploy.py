@@ -91,6 +91,12 @@ class Variables(UpdateTest):
             self.assertIn(warning, said)
         self.assertIn("Restart=", self.fleetctl("verify", "--var=WHEN=sometimes", FOLDER, code=1))
 
+    def test_a_migration_that_is_no_job(self):
+        for stop in "", "ExecStop=/bin/true":
+            self.put_folder({"fleet.set": DEPLOYABLE, "a.service": versioned(job(0, service=["Type=oneshot", "RemainAfterExit=yes", stop]))})
+            for command in "verify", "plan":
+                self.assertEqual("it is no job" in self.fleetctl(command, FOLDER), not stop)
+
     def test_a_link_that_still_uses_production(self):
         self.deploy({"db.service": server(1), "web.service": server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"])})
         self.desk.exec("sh", "-ec", f"mkdir -p /root/staging; ln -sf {FOLDER}/web.service /root/staging/staging-web.service").ok()
@@ -102,37 +108,62 @@ class Variables(UpdateTest):
 class ReturnedMigration(UpdateTest):
     n_machines = 2
 
-    def test_it_is_skipped_after_a_restart_a_boot_and_a_move(self):
-        def assert_skipped(machine):
+    def test_it_runs_once_in_a_boot_and_may_fail(self):
+        def assert_up(machine, n_runs):
             self.assert_alive([("web", 1)], [machine], timeout_s=30)
-            self.assertEqual(self.runs_of("migrate"), [1, 2])
+            wait_for(lambda: "failed" not in self.fleetctl("list-units"))
+            self.assertEqual((len(self.runs_of("migrate")), len(self.runs_of("prepare"))), (n_runs, n_runs))
 
         home = self.machines[1]
-        needs = {"unit": ["After=migrate.service", "Requires=migrate.service"], "fleet": ["MachineOf=migrate.service", "HealthyFor=1s"]}
-        files = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0)),
-                 "web.service": versioned(server(0, 'test "$$VERSION" != 2 || exit 1', **needs))}
+        beside = ["MachineOf=migrate.service", "HealthyFor=1s"]
+        needs = {"unit": [f"{key}=migrate.service prepare.service" for key in ("After", "Requires")], "fleet": beside}
+        strict = f"test ! -e {SCRATCH}/newer"
+        files = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, strict)),
+                 "prepare.service": versioned(job(0, "touch /run/prepared", fleet=beside)),
+                 "web.service": versioned(server(0, 'test "$$VERSION" != 2 -a -e /run/prepared || exit 1', **needs))}
         self.fleetctl("drain", self.desk.name)
         self.deploy(files)
         self.fleetctl("deploy", "--set=site", "V=2", code=1)
         self.put_folder({**files, "web.service": server(3, **needs)})
         self.assertNotIn("its start runs", self.fleetctl("plan", FOLDER))
-        self.deploy({**files, "migrate.service": versioned(job(0, unit=["Description=Needs no run"]))})
+        self.deploy({**files, "migrate.service": versioned(job(0, strict, unit=["Description=Needs no run"]))})
+        self.mark("newer")
 
         home.end_daemon()
         home.exec("systemctl", "restart", "web.service").ok()
-        assert_skipped(home)
+        assert_up(home, 2)
         home.begin_daemon()
         self.fleetctl("restart", "web")
-        assert_skipped(home)
+        assert_up(home, 2)
         home.power_off()
         home.power_on()
-        assert_skipped(home)
+        assert_up(home, 3)
+        self.fleetctl("restart", "web")
+        assert_up(home, 3)
         self.fleetctl("undrain", self.desk.name)
         self.fleetctl("drain", "--wait", home.name)
         self.addCleanup(self.fleetctl, "undrain", home.name)
-        assert_skipped(self.desk)
-        self.fleetctl("restart", "migrate")
-        self.assertEqual(sorted(self.runs_of("migrate")), [1, 1, 2])
+        assert_up(self.desk, 4)
+        self.fleetctl("restart", "migrate", code=1)
+
+    def test_no_way_back_runs_a_global_job(self):
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, 'test "$$VERSION" != 3', fleet=["Global=true"]))}, "--var=V=1")
+        self.fleetctl("deploy", "--set=site", "V=3", code=1)
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.fleetctl("deploy", "--set=site", "--rollback")
+        self.assertEqual(sorted(self.runs_of("migrate")), [1, 1, 2, 2, 3])
+
+    def test_a_failure_that_fleetd_has_missed_is_not_repeated(self):
+        home = self.machines[1]
+        self.mark("slow")
+        self.put_folder({"migrate.service": job(1, f"while test -e {SCRATCH}/slow; do sleep 0.1; done; exit 1", fleet=[f"MachineID={home.id}"])})
+        apply = self.begin("apply", FOLDER)
+        wait_for(lambda: "activating" in self.fleetctl("list-units"))
+        home.end_daemon()
+        self.unmark("slow")
+        wait_for(lambda: home.exec("systemctl", "is-failed", "migrate").rc == 0)
+        home.begin_daemon()
+        self.assertEqual((apply.wait(), self.runs_of("migrate")), (1, [1]))
 
 
 class Deployments(UpdateTest):

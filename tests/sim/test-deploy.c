@@ -426,6 +426,25 @@ START_TEST(test_a_rejected_build_reaches_no_further_machine) {
 }
 END_TEST
 
+START_TEST(test_a_former_version_that_fails_too_is_no_success) {
+        FakeProgram works;
+
+        set_up();
+        works = *shop_program(&shop, SHOP_WEB, 1);
+        *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_SAID("fails with its former version, too");
+        for (size_t i = 0; i < 2; i++) {
+                EXPECT(1, "deploy --set=shop --rollback");
+                EXPECT_SAID("fails with its former version, too");
+        }
+        *shop_program(&shop, SHOP_WEB, 1) = works;
+        EXPECT(0, "deploy --set=shop TAG=1");
+        EXPECT_TAGS("11 11 1");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_stop_names_copies_on_lost_machines) {
         static const char *const units[] = { "worker@*", "agent.service" };
 
@@ -444,7 +463,7 @@ START_TEST(test_stop_names_copies_on_lost_machines) {
                 EXPECT(1, "stop %s", units[i]);
                 EXPECT_SAID("may still run on the lost machine");
                 rig_run_ms(&site->sim.rig, i * 3700 * 1000);
-                EXPECT(1, "stop %s", units[1 - i]);
+                EXPECT(0, "stop %s", units[1 - i]);
                 EXPECT_SAID("may still run on the lost machine");
                 EXPECT(0, "%s %s", i == 0 ? "unload" : "destroy", units[1 - i]);
                 EXPECT_SAID("may still run on the lost machine");
@@ -452,13 +471,54 @@ START_TEST(test_stop_names_copies_on_lost_machines) {
 
                 if (i == 1) {
                         follow_advice();
+                        rig_run_ms(&site->sim.rig, 2000);
                         EXPECT(0, "stop %s", units[i]);
+                        ck_assert_ptr_null(strstr(shop.output, "may still run"));
                 }
                 site_cut(site, machine, false);
                 rig_run_ms(&site->sim.rig, 60 * 1000ULL);
                 EXPECT(0, "stop %s", units[i]);
                 ck_assert_ptr_null(strstr(shop.output, "may still run"));
                 ck_assert_uint_eq(shop_find(&shop, SHOP_WORKER, 2), 0);
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_stop_notices_a_loss_without_a_history) {
+        set_up();
+        site_cut(site, shop_find(&shop, SHOP_WORKER, 1), true);
+        EXPECT(1, "stop worker@*");
+        EXPECT(0, "stop worker@*");
+        site_done(site);
+}
+END_TEST
+
+/* The unit cannot move, so no other machine waits for its lock. */
+START_TEST(test_stop_awaits_an_exclusive_unit_on_a_lost_machine) {
+        for (uint64_t before_ms = 0; before_ms <= 30000; before_ms += 30000) {
+                char text[256];
+                uint64_t cut_us;
+
+                set_up();
+                site->sim.keeps_history = true;
+                for (size_t i = 0; i < SITE_MACHINES; i++)
+                        sim_reload(&site->sim, i);
+                (void)snprintf(
+                        text, sizeof(text),
+                        "[Service]\nExecStart=/bin/a\n[X-Fleet]\nExclusive=true\nMachineID=%s\n",
+                        site->sim.machines[1].id);
+                append_to("single.service", text);
+                rig_run_ms(&site->sim.rig, 5000);
+                EXPECT(0, "apply %s", site->folder);
+                site_cut(site, 1, true);
+                cut_us = site->sim.rig.env.now_us;
+                rig_run_ms(&site->sim.rig, before_ms);
+                if (before_ms > 0)
+                        EXPECT(1, "stop --block-attempts=5 single.service");
+                EXPECT(0, "stop single.service");
+                ck_assert_uint_gt(site->sim.rig.env.now_us - cut_us, 180ULL * US_PER_S);
+                EXPECT(0, "stop --block-attempts=5 single.service");
                 site_done(site);
         }
 }
@@ -633,7 +693,10 @@ int main(int argc, char **argv) {
                 test_a_late_job_holds_up_only_its_own_release,
                 test_a_copy_in_its_stop_delay_starts_no_rejected_build,
                 test_a_rejected_build_reaches_no_further_machine,
+                test_a_former_version_that_fails_too_is_no_success,
                 test_stop_names_copies_on_lost_machines,
+                test_stop_notices_a_loss_without_a_history,
+                test_stop_awaits_an_exclusive_unit_on_a_lost_machine,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
                 test_a_failing_deployment_loses_its_owner_after_each_write,
