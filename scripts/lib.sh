@@ -12,7 +12,7 @@ build_packages=("${build_tool_packages[@]}" "${library_packages[@]/%/${DEB_HOST_
 deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
-quick_packages=(python3 check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
+quick_packages=(python3 python3-acme check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
 smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
 test_packages=("${smoke_packages[@]}" redis-server clang clang-tidy libclang-rt-14-dev chromium musl-tools prometheus keepalived tmux
         postgresql openapi-specification python3-django gunicorn nginx-light)

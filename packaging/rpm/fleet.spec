@@ -43,6 +43,7 @@ Recommends:     openssl
 Suggests:       etcd
 Suggests:       haproxy >= 2.6
 Suggests:       python3
+Suggests:       python3-acme >= 2.1
 Suggests:       restic
 Suggests:       rsync
 Suggests:       podman >= 4.4

@@ -10,6 +10,7 @@ from harness import TOP, wait_for
 from joined import JoinedTest
 
 RELEASE_2_3 = "73efdd36"
+LIBRARIES = "/usr/lib/python3/dist-packages"
 EXAMPLE = "/usr/share/doc/fleet/examples/address"
 
 
@@ -29,7 +30,7 @@ class EntryUpgrade(JoinedTest):
         copy, own = entry.admin.root / "root/old", entry.folder / "own.pem"
         unpack("units/entry", copy)
         (copy / "local.cfg").write_text("http-response set-header X-Own yes\nlog stdout format raw daemon\noption httplog\n")
-        entry.point("shop.test", "new.test")
+        entry.point("shop.test", "new.test", "m1.test", "m2.test", "back.test")
         entry.apply(folder="/root/old").ok()
         entry.set_secret("entry.own.one", make_certificate(own, "DNS:own.test"))
         entry.publish("shop", 1, 8080, "Domain=shop.test own.test").ok()
@@ -43,17 +44,36 @@ class EntryUpgrade(JoinedTest):
 
         serial = served()
         self.assertIn("this drops your rules", entry.apply(command="plan").err)
+
+        def orders(host):
+            entry.publish("more", 1, 8081, "Domain=" + host).ok()
+            entry.wait_for_page(f"https://{host}/logged", "more 1", 60)
+
+        # First the machine that orders lacks the library, then the other.
+        [(keeper, _)] = entry.processes_of("entry-certificates")
+        for machine in sorted(self.machines, key=lambda one: one is not keeper):
+            machine.exec("sh", "-ec", f"mkdir -p /root/aside; mv {LIBRARIES}/acme* /root/aside").ok()
+            refused = entry.apply("--var", "LOCAL=/root/old")
+            self.assertEqual(refused.rc, 1)
+            # Without SSH or a login, apply shows only the journal of its own machine.
+            self.assertIn("install python3-acme", refused.err if machine is entry.admin else machine.exec("journalctl", "-u", "entry-sync.service").ok())
+            self.assertEqual(entry.serial("shop.test"), serial)
+            orders(machine.name + ".test")
+            machine.exec("sh", "-ec", f"mv /root/aside/* {LIBRARIES}").ok()
+            entry.apply(folder="/root/old").ok()
+
         # The second machine stands for one whose package is not upgraded yet.
         (self.machines[1].root / "usr/lib/fleet/fleet-entry-watch").unlink()
         entry.apply("--var", "LOCAL=/root/old").ok()
         self.assertEqual(served(), serial)
-        entry.publish("more", 1, 8081, "Domain=new.test").ok()
-        entry.wait_for_page("https://new.test/logged", "more 1")
-        wait_for(lambda: "/logged" in self.machines[1].exec("journalctl", "-u", "entry.service").out, what="the admin's log has all requests")
+        orders("new.test")
+        wait_for(lambda: "new.test/logged" in self.machines[1].exec("journalctl", "-u", "entry.service").out, what="the admin's log has all requests")
 
         entry.fleetctl("rollback", "--set=entry").ok()
         self.assertEqual(served(), serial)
-        self.assertEqual((entry.count_orders(), entry.count_accounts()), (2, 1))
+        self.assertNotIn("client.py", entry.fleetctl("cat", "entry-certificates.service").ok())
+        orders("back.test")
+        self.assertEqual((entry.count_orders(), entry.count_accounts()), (5, 1))
 
 
 class AddressUpgrade(JoinedTest):

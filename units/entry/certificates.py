@@ -9,11 +9,11 @@ from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import NamedTuple, Optional
 
-from acme import Account, Cause, Refusal
+from account import Account, make_key
 from cluster import NO_DIGEST, REST_S, Listing, Next, call, fetch_secret, read_listing, run_on_changes
 from common import ACCOUNT, BINDING, ORDERED, OWN, Certificate, Failure, decrypt, hosts_of, read_certificate, replace_file, report_faults
-from jose import make_key
 from pauses import DAY_S, ERROR_PAUSES_S, MINUTE_S, ORDERS_MAX, ORDERS_WINDOW_S, PROBE_PAUSES_S, Attempt, Pauses, doubled
+from refusal import Cause, Refusal
 from settings import read_authority, read_balancer
 
 RUNTIME = Path("/run/fleet-entry-certificates")

@@ -5,8 +5,8 @@ import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from acme import Cause, Refusal
 from common import replace_file
+from refusal import Cause, Refusal
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86400
 

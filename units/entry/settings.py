@@ -45,10 +45,19 @@ def read_authority() -> Authority:
     return Authority(server, email, read_boolean("PROBE"))
 
 
+def check_library() -> None:
+    """Raise Failure if certificates are to be ordered, and client.py lacks its library."""
+    from importlib import metadata  # slow, and only needed before a start
+
+    if os.environ["ACME"] != "none" and not any(int(one.version.partition(".")[0]) >= 2 for one in metadata.distributions(name="acme")):
+        raise Failure("install python3-acme (2.1 or later) on each machine of the entry; with only your own certificates, add --var ACME=none")
+
+
 if __name__ == "__main__":
     try:
         read_balancer()
-        if "ACME" in os.environ:
+        if "EMAIL" in os.environ:
             read_authority()
+        check_library()
     except Failure as failure:
         sys.exit(str(failure))

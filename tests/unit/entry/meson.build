@@ -1,1 +1,2 @@
 test('entry scripts', python3, args: ['-B', files('test_scripts.py')], suite: 'unit')
+test('entry client', python3, args: ['-B', files('test_client.py')], suite: 'unit')

@@ -15,13 +15,12 @@ from unittest import mock
 FOLDER = Path(__file__).resolve().parents[3] / "units/entry"
 sys.path.insert(0, str(FOLDER))
 import settings  # noqa: E402
-from acme import Cause, Refusal, Response, read_refusal, read_retry_after  # noqa: E402
 from certificates import Keeper, Stored  # noqa: E402
 from common import Certificate, Failure, read_certificate  # noqa: E402
-from jose import unpack_signature  # noqa: E402
 from keys import Unpacked, list_certificates  # noqa: E402
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
+from refusal import Cause, Refusal, read_retry_after  # noqa: E402
 from sync import choose_claims  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
@@ -49,13 +48,13 @@ class Scripts(unittest.TestCase):
         for value, seconds in ("120", 120), (email.utils.formatdate(time.time() + 3600, usegmt=True), 3600), ("soon", 0), ("9" * 30, 7 * DAY_S):
             self.assertAlmostEqual(read_retry_after(value), seconds, delta=30)
 
-    def test_the_response_gives_the_cause(self):
-        for status, body, cause in ((400, b'{"type": "urn:ietf:params:acme:error:accountDoesNotExist"}', Cause.NO_ACCOUNT),
-                                    (503, b"<html>{", Cause.BUSY), (429, b'{"status": 429}', Cause.OTHER), (500, b"7", Cause.OTHER)):
-            self.assertEqual(read_refusal(Response(status, {}, body)).cause, cause, body)
+    def test_only_an_entry_that_orders_needs_the_library(self):
+        def without_packages(*words, **values):
+            return subprocess.run([sys.executable, "-BS", *words], cwd=FOLDER, env=GOOD | values, capture_output=True, text=True).stderr
 
-    def test_short_and_padded_numbers_of_a_signature_get_one_size(self):
-        self.assertEqual(unpack_signature(bytes.fromhex("3044 021f" + "11" * 31 + "0221 00" + "ff" * 32)).hex(), "00" + "11" * 31 + "ff" * 32)
+        self.assertIn("install python3-acme", without_packages("settings.py"))
+        self.assertEqual(without_packages("settings.py", ACME="none"), "")
+        self.assertEqual(without_packages("-c", "import certificates"), "")
 
     def test_each_variable_of_the_entry_is_checked(self):
         def read(**values):
