@@ -3,7 +3,6 @@
 #include "fleetctl/rollout/snapshot.h"
 
 #include "lib/base/collections/array.h"
-#include "lib/model/readiness.h"
 #include "lib/unit/quadlet.h"
 
 int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag) {
@@ -76,23 +75,6 @@ const UnitState *states_find(const Page *states, const char *name, const char *m
                 if (health_is_up(unit_state_health(&states->states[k], EXPECT_START).health))
                         return &states->states[k];
         return &states->states[i];
-}
-
-HealthVerdict unit_state_health(const UnitState *state, Expectation expectation) {
-        /* The API merges the record's `why` and `waits` into `why`, so separate them again. */
-        const bool waits = wait_for_is_reason(state->why) ||
-                           (state->why && begins_with(state->why, "waits ") &&
-                            streq_optional(state->active, "active"));
-        const StateRecord record = { .active = state->active,
-                                     .sub = state->sub,
-                                     .why = state->is_differing || waits ? NULL : state->why,
-                                     .waits = waits && !wait_for_is_at(state->why, WAIT_FOR_EXPIRED)
-                                                      ? state->why
-                                                      : NULL,
-                                     .fell = state->fell,
-                                     .is_stopped = state->is_stopped };
-
-        return health_judge(&record, expectation);
 }
 
 JobState unit_desired(const Unit *unit) {

@@ -4,7 +4,7 @@
 /* The units of the cluster and their states, as they were read at one time. */
 
 #include "fleetctl/client/client.h"
-#include "lib/model/health.h"
+#include "lib/model/entity/state-health.h"
 
 /* Units and their states. A zeroed snapshot is empty. */
 typedef struct Snapshot {
@@ -38,9 +38,6 @@ const UnitState *states_find(const Page *states, const char *name, const char *m
 static inline bool unit_state_is_newer(const UnitState *state) {
         return state->is_differing && state->hash && *state->hash;
 }
-
-/* The health of a state from the API (lib/model/health.h). */
-HealthVerdict unit_state_health(const UnitState *state, Expectation expectation);
 
 /* The desired state of a unit; inactive for NULL, or if it is not known. */
 JobState unit_desired(const Unit *unit);

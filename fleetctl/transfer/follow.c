@@ -9,6 +9,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/transfer/request.h"
 #include "lib/base/env.h"
+#include "lib/model/entity/start-watch.h"
 
 enum {
         MB = 1000 * 1000,
@@ -18,9 +19,6 @@ enum {
         PATIENCE_MS = 60 *
                       1000,  /* for the store, and for a target that is stuck after the switch */
         LINE_MS = 10 * 1000, /* between lines of progress, without a terminal */
-        STEADY_MS = 3000,    /* a service is active before it finds its port taken */
-        START_MS = 600 * 1000,
-        FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
 };
 
 typedef struct Follower {
@@ -29,6 +27,7 @@ typedef struct Follower {
         Progress progress;
         Deadline take, remind, line, stuck;
         bool has_told_stop;
+        bool is_way_back; /* a machine has asked for it, so it is not ours to repeat or give up */
 } Follower;
 
 static int call_patiently(Client *client, ClientCall call, Diag *diag) {
@@ -54,6 +53,17 @@ static int send_request(Follower *follower, Diag *diag) {
                               diag);
 }
 
+static void show_start(Follower *follower, const TransferRecord *now) {
+        const bool is_starting = now->stage == TRANSFER_SWITCHED && now->starts.n_items > 0;
+
+        if (is_starting && !deadline_has_passed(&follower->line))
+                return;
+        if (is_starting)
+                text_print_line(stderr, "Waiting for the start; see: fleetctl why %s",
+                                follower->request->unit);
+        follower->line = deadline_begin(LINE_MS);
+}
+
 static void show(Follower *follower, const TransferRecord *now) {
         char text[64];
 
@@ -65,6 +75,7 @@ static void show(Follower *follower, const TransferRecord *now) {
                                         "Copied %" PRIu64 " MB; stopping %s to copy the rest",
                                         (now->total_bytes + MB - 1) / MB, follower->request->unit);
                 follower->has_told_stop = true;
+                show_start(follower, now);
                 return;
         }
         if (now->done_bytes == 0)
@@ -83,7 +94,8 @@ static void show(Follower *follower, const TransferRecord *now) {
 static int give_up(const Follower *follower, const char *why, Diag *diag) {
         ClientCall call = { "DELETE", "transfers", follower->id };
 
-        if (client_call(follower->request->client, &call, &(Diag){ 0 }) < 0)
+        if (!follower->is_way_back &&
+            client_call(follower->request->client, &call, &(Diag){ 0 }) < 0)
                 return 0;
         return diag_set(diag, -EHOSTDOWN, "%s", why);
 }
@@ -117,31 +129,30 @@ static int judge(Follower *follower, const TransferRecord *now, Diag *diag) {
         if (is_taken)
                 return 0;
         if (!deadline_has_passed(&follower->take))
-                return deadline_has_passed(&follower->remind) ? send_request(follower, diag) : 0;
+                return !follower->is_way_back && deadline_has_passed(&follower->remind)
+                               ? send_request(follower, diag)
+                               : 0;
         why = xformat(
                 "machine %s does not take the request; see there: systemctl status 'fleet-transfer*'",
                 name.text);
         return give_up(follower, why, diag);
 }
 
-int request_run(Request *request, TransferVerb verb, Diag *diag) {
-        Follower follower = { request, .progress = progress_begin("copied", 1),
-                              .line = deadline_begin(LINE_MS),
-                              .stuck = deadline_begin(PATIENCE_MS) };
+static int follow(Follower *follower, Diag *diag) {
+        Request *request = follower->request;
         TransferRecord *now = &request->outcome;
-        int r;
+        int r = 0;
 
-        transfer_record_done(now);
-        transfer_id_make(follower.id);
-        request->asked.verb = verb;
-        r = send_request(&follower, diag);
-        follower.take = deadline_begin(TAKE_MS);
+        follower->progress = progress_begin("copied", 1);
+        follower->line = deadline_begin(LINE_MS);
+        follower->stuck = deadline_begin(PATIENCE_MS);
+        follower->take = deadline_begin(TAKE_MS);
         while (r == 0 && now->stage != TRANSFER_DONE) {
                 (void)fflush(stdout);
                 sleep_ms(POLL_MS);
                 transfer_record_done(now);
                 r = call_patiently(request->client,
-                                   (ClientCall){ "GET", "transfers", follower.id,
+                                   (ClientCall){ "GET", "transfers", follower->id,
                                                  .reads = { &transfer_record_schema, now } },
                                    diag);
                 if (r != 0) {
@@ -149,42 +160,51 @@ int request_run(Request *request, TransferVerb verb, Diag *diag) {
                                         "its outcome is unknown (see later: fleetctl data list)");
                         break;
                 }
-                show(&follower, now);
-                r = judge(&follower, now, diag);
+                show(follower, now);
+                r = judge(follower, now, diag);
         }
-        progress_clear(&follower.progress);
+        progress_clear(&follower->progress);
         for (size_t i = 0; i < now->notes.n_items; i++)
-                text_print_line(verb == TRANSFER_SNAPSHOTS ? stderr : stdout, "%s",
+                text_print_line(request->asked.verb == TRANSFER_SNAPSHOTS ? stderr : stdout, "%s",
                                 now->notes.items[i]);
         return r;
 }
 
-/* Returns 0 if the unit is as it should be, -EAGAIN, or -EIO if it has failed. */
-static int check_unit(const Request *request, const char *name, const char *machine, Diag *diag) {
-        const Unit *unit = snapshot_unit(&request->cluster, name);
-        const UnitState *state = states_find(&request->cluster.states, name, machine);
-        const bool is_job = unit && unit->options && unit_runs_once(unit->options);
-        HealthVerdict verdict;
-        bool is_down;
+int request_run(Request *request, TransferVerb verb, Diag *diag) {
+        Follower follower = { request };
 
-        if (!unit || unit_desired(unit) != JOB_STATE_LAUNCHED)
-                return 0;
-        if (!state)
-                return diag_set(diag, -EAGAIN, "%s", unit->why ?: "its machine has not loaded it");
-        verdict = unit_state_health(state, EXPECT_START);
-        if (health_is_up(verdict.health) || is_job)
-                return 0;
-        /* The list gives the reason of a wait, as for an image, like that of a failure. */
-        is_down = streq_optional(state->active, "failed") ||
-                  streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED ||
-                  state->facts.is_unprepared;
-        return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
+        transfer_record_done(&request->outcome);
+        transfer_id_make(follower.id);
+        request->asked.verb = verb;
+        return send_request(&follower, diag) ?: follow(&follower, diag);
+}
+
+int request_follow_back(Request *request, Diag *diag) {
+        const Deadline deadline = deadline_begin(TAKE_MS);
+        const char *former = request->asked.source;
+        Follower follower = { request, .is_way_back = true };
+
+        start_way_back_id(request->outcome.id ?: "", 0, follower.id);
+        transfer_record_done(&request->outcome);
+        strlist_done(&request->asked.starts);
+        request->asked.source = request->asked.machine;
+        request->asked.machine = former;
+        while (client_call(request->client, &(ClientCall){ "GET", "transfers", follower.id },
+                           &(Diag){ 0 }) < 0) {
+                if (deadline_has_passed(&deadline))
+                        return diag_set(
+                                diag, -ETIMEDOUT,
+                                "the move back has not begun yet; see on machine %s: journalctl -u 'fleet-transfer@*'",
+                                request_machine_name(request, request->asked.source).text);
+                sleep_ms(POLL_MS);
+        }
+        return follow(&follower, diag);
 }
 
 /* A unit that keeps restarting is active most of the time. */
 static bool has_just_fallen(const UnitState *state) {
         return state && state->fell &&
-               state->facts.ended_s + FAILING_MS / 1000 > env_system_wall_s();
+               state->facts.ended_s + START_FAILING_MS / 1000 > env_system_wall_s();
 }
 
 void request_note_states(Request *request) {
@@ -195,7 +215,7 @@ void request_note_states(Request *request) {
                 const UnitState *state = states_find(&request->cluster.states, name, asked->source);
 
                 if (has_just_fallen(state) ||
-                    check_unit(request, name, asked->source, &(Diag){ 0 }) < 0)
+                    start_check(snapshot_unit(&request->cluster, name), state, &(Diag){ 0 }) < 0)
                         asked->is_down |= transfer_find_part(asked, name) &&
                                           transfer_is_return(asked, request->home);
                 else if (state && health_is_up(unit_state_health(state, EXPECT_START).health))
@@ -203,46 +223,22 @@ void request_note_states(Request *request) {
         }
 }
 
-/* What the polls have shown of one unit. */
-typedef struct Start {
-        uint32_t n_restarts;
-        bool has_restarted;
-        Deadline steady; /* since its last restart, or since it was last seen down */
-        unsigned n_failures;
-} Start;
-
-/* Returns as check_unit(), but only once that has lasted. */
-static int watch_unit(const Request *request, const char *name, Start *start, Diag *diag) {
-        const UnitState *state = states_find(&request->cluster.states, name,
-                                             request->asked.machine);
-        int r = check_unit(request, name, request->asked.machine, diag);
-        const bool restarts = state && state->facts.n_restarts > start->n_restarts;
-
-        start->n_restarts = state ? state->facts.n_restarts : 0;
-        start->has_restarted |= restarts;
-        if (r < 0 || restarts)
-                start->steady = deadline_begin(STEADY_MS);
-        else if (deadline_has_passed(&start->steady))
-                return 0;
-        else
-                r = diag_set(diag, -EAGAIN, "it has only just started");
-        if (restarts && r != -EIO)
-                r = diag_set(diag, -EIO, "%s", state->fell ?: "it keeps restarting");
-        start->n_failures += r == -EIO || start->has_restarted;
-        return r == -EIO && start->n_failures > FAILING_MS / POLL_MS ? r : -EAGAIN;
-}
-
-/* Returns the worst result of watch_unit(), and whose that is. */
-static int watch_group(const Request *request, Start *starts, const char **ret_name, Diag *diag) {
+/* Returns the worst result of start_watch(), and whose that is. */
+static int watch_group(const Request *request, StartWatch *starts, const char **ret_name,
+                       Diag *diag) {
         int result = 0;
 
         for (size_t i = 0; result != -EIO && i < request->group.n_items; i++) {
                 Diag why = { 0 };
-                const int r = watch_unit(request, request->group.items[i], &starts[i], &why);
+                const char *name = request->group.items[i];
+                const int r = start_watch(
+                        &starts[i], snapshot_unit(&request->cluster, name),
+                        states_find(&request->cluster.states, name, request->asked.machine),
+                        env_system_us() / US_PER_MS, &why);
 
                 if (r == -EIO || (r < 0 && result == 0)) {
                         result = r;
-                        *ret_name = request->group.items[i];
+                        *ret_name = name;
                         *diag = why;
                 }
         }
@@ -261,15 +257,17 @@ static int read_group(Request *request, Diag *diag) {
 }
 
 int request_await_units(Request *request, Diag *diag) {
-        _cleanup_(freep) Start *starts = xcalloc(request->group.n_items, sizeof(Start));
+        _cleanup_(freep) StartWatch *starts = xcalloc(request->group.n_items, sizeof(StartWatch));
         const MachineName machine = request_machine_name(request, request->asked.machine);
-        const Deadline deadline = deadline_begin(START_MS);
+        const Deadline deadline = deadline_begin(START_MAX_MS);
         Deadline line = deadline_begin(LINE_MS);
         const char *name = request->unit;
         int r = -EAGAIN;
 
+        /* The target of a move has already seen these run. */
         for (size_t i = 0; i < request->group.n_items; i++)
-                starts[i].steady = deadline_begin(STEADY_MS);
+                if (strlist_has(&request->asked.starts, request->group.items[i]))
+                        starts[i].steady_ms = START_STEADY_MS;
         while (r == -EAGAIN && !deadline_has_passed(&deadline)) {
                 sleep_ms(POLL_MS);
                 r = read_group(request, diag);
@@ -286,8 +284,6 @@ int request_await_units(Request *request, Diag *diag) {
         }
         if (r == 0)
                 return 0;
-        if (r == -EIO)
-                request->failed = name;
         return diag_wrap(
                 diag, r,
                 "the data is in place on machine %s, but %s does not run (see: fleetctl why %s)",

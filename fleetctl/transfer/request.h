@@ -18,7 +18,6 @@ typedef struct Request {
         StrList group;          /* that unit, and those that go with it to another machine */
         TransferRecord asked;   /* it owns only its parts and `starts` */
         TransferRecord outcome; /* set by request_run() */
-        const char *failed;     /* in `group`: set by request_await_units() if this unit fails */
 } Request;
 
 /* request.c */
@@ -44,6 +43,10 @@ int request_relocate(Request *request, Diag *diag);
 
 /* Send the request with this verb, show its progress, and wait for its end. */
 int request_run(Request *request, TransferVerb verb, Diag *diag);
+
+/* After a move that is DONE with a `why`: wait for the end of the move back, which its target asks for.
+ * The request's machine and source change places. */
+int request_follow_back(Request *request, Diag *diag);
 
 /* Fill in `starts` and `is_down` of a move, from the states on its source. */
 void request_note_states(Request *request);

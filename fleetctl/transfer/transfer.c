@@ -221,46 +221,34 @@ int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
 
 /* --- move --- */
 
-/* It is a move like any other, so whatever the units have written comes along. */
-static int move_back(const Request *forth, Diag *diag) {
-        _cleanup_(request_done) Request back = { 0 };
-        int r = request_begin(&back, forth->client, forth->unit, diag)
-                        ?: check_readable(&back, diag);
-
-        if (r != 0)
-                return r;
-        if (!streq(back.home->machine, forth->asked.machine))
-                return diag_set(diag, -EBUSY, "it has been moved again meanwhile");
-        back.asked.machine = forth->asked.source;
-        back.asked.source = forth->asked.machine;
-        back.asked.is_down = transfer_find_part(&forth->asked, forth->failed);
-        r = request_relocate(&back, diag) ?: request_run(&back, TRANSFER_MOVE, diag);
-        return r ?: request_await_units(&back, diag);
-}
-
-static int await_or_move_back(Request *request, Diag *diag) {
-        const MachineName from = request_machine_name(request, request->asked.source),
-                          to = request_machine_name(request, request->asked.machine);
+/* The target decides on the way back, so that it does not depend on this process. */
+static int run_move(Request *request, Diag *diag) {
+        const char *source = request->asked.source;
+        const MachineName from = request_machine_name(request, source);
         Diag why = { 0 };
-        int r = request_await_units(request, &why);
+        int r = request_run(request, TRANSFER_MOVE, diag);
 
-        if (r == 0)
-                return 0;
-        if (request->failed && strlist_has(&request->asked.starts, request->failed)) {
-                cli_warn("%s", why.message);
+        if (request->outcome.stage != TRANSFER_DONE)
+                return r;
+        if (r < 0) {
+                cli_warn("%s", diag->message);
                 text_print_line(stdout, "Moving %s back to machine %s", request->unit, from.text);
-                r = move_back(request, &why);
+                r = request_follow_back(request, &why) ?: request_await_units(request, &why);
                 if (r == 0)
                         return diag_set(
                                 diag, -EIO,
-                                "%s has failed on machine %s, so it runs on %s again; see: fleetctl events %s",
-                                request->failed, to.text, from.text, request->failed);
-        }
+                                "the start has failed on machine %s, so %s runs on %s again; see: fleetctl events %s",
+                                request_machine_name(request, request->asked.source).text,
+                                request->unit, from.text, request->unit);
+        } else
+                r = request_await_units(request, &why);
+        if (r == 0)
+                return 0;
         cli_warn("%s", diag_cause(&why, r));
         return diag_set(
                 diag, r,
                 "not everything runs; to bring it back to machine %s, run: fleetctl data move %s --to=%.8s",
-                from.text, request->unit, request->asked.source);
+                from.text, request->unit, source);
 }
 
 static int move(Request *request, Diag *diag) {
@@ -282,7 +270,7 @@ static int move(Request *request, Diag *diag) {
         to = request_machine_name(request, request->asked.machine);
         units = must_have(strlist_join(&request->group, ", "));
         text_print_line(stdout, "Moving %s from machine %s to %s", units, from.text, to.text);
-        r = request_run(request, TRANSFER_MOVE, diag) ?: await_or_move_back(request, diag);
+        r = run_move(request, diag);
         if (r == 0)
                 text_print_line(stdout, "Moved %s to machine %s; a stale copy stays on %s",
                                 request->unit, to.text, from.text);

@@ -23,6 +23,8 @@ model = static_library('model', [
     'entity/metadata.c',
     'entity/page.c',
     'entity/service.c',
+    'entity/start-watch.c',
+    'entity/state-health.c',
     'json/body.c',
     'json/describe.c',
     'json/in.c',

@@ -123,19 +123,23 @@ static int install(Job *job, Diag *diag) {
         json_array_foreach (job->stages, i, stage) {
                 _cleanup_(location_close) Location location = { 0 };
                 const Path tag = place_tag(job, manifest_number(stage, "number"));
+                const bool is_linked = json_is_true(json_object_get(stage, "linked"));
                 char aside[PATH_MAX];
 
                 r = open_stage(stage, &location, diag)
                             ?: location_install(&location, tag.text, aside, diag);
                 if (r != 0)
                         return r;
+                if (*aside && is_linked)
+                        linked_separate(&location, aside);
                 if (*aside && location.is_mount_point &&
                     former_take_out(&location, tag.text, aside, diag) < 0)
                         job_note(job, "The folder above %s cannot take the former contents: %s",
                                  location.path, diag->message);
                 if (*aside)
-                        job_note(job, "What was there on machine %s is now in %s",
-                                 own_name(job).text, aside);
+                        job_note(job, "What was there on machine %s is now in %s%s",
+                                 own_name(job).text, aside,
+                                 is_linked ? ", without the files that have not changed" : "");
         }
         json_array_foreach (job->holds, i, id)
                 r = r ?: write_notes(job, (uint32_t)json_integer_value(id), diag);
@@ -176,7 +180,15 @@ static int complete(Job *job, Diag *diag) {
                         set_why(job, diag->message);
         }
         remove_stages(job, false);
-        return report_end(job, TRANSFER_DONE, diag);
+        if (job->record.verb != TRANSFER_MOVE || job->record.starts.n_items == 0)
+                return report_end(job, TRANSFER_DONE, diag);
+        job->phase = JOB_RELEASED;
+        if (job->record.why)
+                (void)job_report(job, TRANSFER_SWITCHED, &(Diag){ 0 });
+        r = job_save(job, diag);
+        if (r < 0)
+                job->phase = JOB_INSTALLED;
+        return r ?: arrival_conclude(job, diag);
 }
 
 /* The record is gone, as after a long absence or a restore of the store. This machine's copy is the
@@ -215,6 +227,8 @@ static int decide(Job *job, Diag *diag) {
 int job_conclude(Job *job, const char *why, Diag *diag) {
         int r;
 
+        if (job->phase == JOB_RELEASED)
+                return arrival_conclude(job, diag);
         set_why(job, why);
         r = decide(job, diag);
         if (r < 0)

@@ -52,6 +52,7 @@ typedef struct Place {
         bool is_file;
         bool is_staged;
         bool is_reused; /* the target's stale copy has the same contents, and becomes the data */
+        bool is_linked; /* the copy shares the unchanged files with that stale copy */
         json_t *labels; /* at the source: those of a volume, or NULL; owned */
         dev_t device;   /* of its staging folder */
         uint64_t needed_bytes; /* there */
@@ -65,6 +66,7 @@ typedef enum JobPhase {
         JOB_COPYING,   /* the transfer cannot have switched */
         JOB_IN_DOUBT,  /* only the store knows whether it has */
         JOB_INSTALLED, /* it has, and the new copy is in place */
+        JOB_RELEASED,  /* the units may run on it; a hold on it is another job's from now on */
 } JobPhase;
 
 /* The job. */
@@ -82,7 +84,7 @@ typedef struct Job {
 
         /* The journal has these, and `record`. */
         JobPhase phase;
-        json_t *stages; /* [{"number", "path", "inside"}]: the staging folders */
+        json_t *stages; /* [{"number", "path", "inside", "linked"}]: the staging folders */
         json_t *holds;  /* the IDs of the data on which no unit may start */
         json_t *names;  /* {NAME: {"path", "mounter"}}: the places, and the folders in them */
         json_t *stale;  /* the IDs of the stale copies that the new one replaces */
@@ -143,7 +145,7 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount", "mounter", "labels"}}. */
+ * "mount", "mounter", "labels", "parents"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -198,7 +200,7 @@ int mounts_check_source(const Job *job, Place *place, Diag *diag);
 /* Fail if a mount could hide a new copy, or a part of it. `foreign_mount` is the source's, or NULL. */
 int mounts_check_target(const Job *job, Place *place, const char *foreign_mount, Diag *diag);
 
-/* former.c: what a mount point had before. No unit may run on it meanwhile. */
+/* folders/former.c: what a mount point had before. No unit may run on it meanwhile. */
 
 /* Do most of the work of former_take_out() ahead of the pause. */
 void former_copy_early(const Location *location, const char *tag);
@@ -208,10 +210,34 @@ void former_copy_early(const Location *location, const char *tag);
 int former_take_out(const Location *location, const char *tag, char aside[static PATH_MAX],
                     Diag *diag);
 
+/* folders/linked.c */
+
+/* Right after place_prepare(): fill the copy with hard links to the files that are at the place. */
+int linked_begin(Job *job, const Place *place, Diag *diag);
+
+/* Add the flags by which rsync does the work of tree_map_owners(). Otherwise the stale copy's files
+ * would belong to the wrong users for a while. */
+void linked_map_owners(StrList *words, const json_t *owners);
+
+/* After location_install(): remove from its `aside` the files that are part of the data now. */
+void linked_separate(const Location *location, const char *aside);
+
+/* folders/parents.c */
+
+/* The folders above the place, as {PATH: {"mode", "user", "group", "acl"}}. A new reference. */
+json_t *parents_describe(const Place *place);
+
+/* Create those of them that are missing. `parents` may be NULL. */
+int parents_create(const Place *place, const json_t *parents, Diag *diag);
+
+/* arrival.c: in JOB_RELEASED, see that the record's `starts` run, here or on the source again, and
+ * report DONE. After an error, call it again. */
+int arrival_conclude(Job *job, Diag *diag);
+
 /* startable.c: pull the images of the record's `starts`, and fail if one could not start here. */
 int startable_check(Job *job, Diag *diag);
 
-/* origin.c: tells the snapshots of different data apart */
+/* folders/origin.c: tells the snapshots of different data apart */
 
 /* After places_expose(): mark the folders, and return their origin; or only replace the marks that are
  * from before a `data forget`. */

@@ -9,7 +9,7 @@
  *   stops the units          STOPPED ->
  *                            <- RECEIVED    copies the rest, holds the new copy
  *   holds the old copy       SWITCHED ->
- *                            <- DONE        installs and releases the new copy
+ *                            <- DONE        installs the new copy, sees the units run
  *
  * If the units are down anyway, the target copies nothing before STOPPED. It then compares the data
  * with the copy that they have left there, if any. So the way back after a failed start usually needs
@@ -117,7 +117,11 @@ static int invalidate(const Place *place, Diag *diag) {
                                &(Numbers){ (void *)bytes, n_bytes / sizeof(uint64_t) }, diag);
 }
 
-static int fetch_places(Job *job, Pass pass, Diag *diag) {
+static const json_t *owners_of(const json_t *manifest, const Place *place) {
+        return json_object_get(json_object_get(manifest, place->item.name), "owners");
+}
+
+static int fetch_places(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
         int r = 0;
 
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
@@ -125,7 +129,12 @@ static int fetch_places(Job *job, Pass pass, Diag *diag) {
 
                 if (r < 0 || !place->is_staged)
                         continue;
-                if (pass == PASS_LAST)
+                /* Each pass reads all of it, which only pays while the units run. */
+                if (place->is_linked && pass == PASS_EARLY && job->record.is_down)
+                        continue;
+                if (place->is_linked)
+                        linked_map_owners(&run.words, owners_of(manifest, place));
+                else if (pass == PASS_LAST)
                         r = invalidate(place, diag);
                 r = r ?: place_rsync(place, place_remote(place).text, pass, &run, diag);
         }
@@ -135,13 +144,20 @@ static int fetch_places(Job *job, Pass pass, Diag *diag) {
 static int prepare(Job *job, Place *place, const json_t *entry, Diag *diag) {
         const DataRecord *data = data_list_find(&job->data, job->record.parts[place->i_part].unit);
         _cleanup_(run_done) Run run = remote_rsync(job);
+        const bool is_return = transfer_is_return(&job->record, data);
+        const uint64_t bytes = manifest_number(entry, "bytes");
         int r = 0;
 
-        if (job->record.is_down && transfer_is_return(&job->record, data))
+        if (job->record.is_down && is_return)
                 r = place_reuse(job, place, entry, place_remote(place).text, &run, diag);
         if (r < 0 || place->is_reused)
                 return r;
-        return place_prepare(job, place, entry, manifest_number(entry, "bytes"), diag);
+        place->is_linked = is_return && place->item.folder.content == FOLDER_FILLED &&
+                           !json_is_true(json_object_get(entry, "file")) &&
+                           job->news.total_bytes + bytes >= disk_spare_bytes(place->item.path);
+        if (place->is_linked)
+                return place_prepare(job, place, entry, 0, diag) ?: linked_begin(job, place, diag);
+        return place_prepare(job, place, entry, bytes, diag);
 }
 
 static int copy_most(Job *job, Diag *diag) {
@@ -155,11 +171,11 @@ static int copy_most(Job *job, Diag *diag) {
                 if (r == 0 && entry)
                         r = prepare(job, place, entry, diag);
         }
-        r = r ?: fetch_places(job, PASS_EARLY, diag) ?: places_sync(job, diag);
+        r = r ?: fetch_places(job, manifest, PASS_EARLY, diag) ?: places_sync(job, diag);
         if (r < 0 || env_system_us() - begin_us < LONG_PASS_US)
                 return r;
         /* It needs room for a second copy of a file. The last pass does not. */
-        r = fetch_places(job, PASS_EARLY, diag);
+        r = fetch_places(job, manifest, PASS_EARLY, diag);
         return r == 0 || r == -ENOSPC ? places_sync(job, diag) : r;
 }
 
@@ -173,14 +189,11 @@ static int copy_stopped(Job *job, Diag *diag) {
                 place->last.has_changed_holes = json_is_true(
                         json_object_get(entry, "changedHoles"));
         }
-        r = r ?: fetch_places(job, PASS_LAST, diag);
+        r = r ?: fetch_places(job, manifest, PASS_LAST, diag);
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
                 if (r == 0 && place->is_staged)
-                        r = tree_map_owners(
-                                place_copy(place).text,
-                                json_object_get(json_object_get(manifest, place->item.name),
-                                                "owners"),
-                                diag);
+                        r = tree_map_owners(place->is_linked ? NULL : place_copy(place).text,
+                                            owners_of(manifest, place), diag);
         if (r == 0)
                 origin_pass_on(job);
         return r ?: places_sync(job, diag);

@@ -292,7 +292,7 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                 if (place->is_copied)
                         need(json_object_set_new(
                                 manifest, place->item.name,
-                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*,s:i}", "number",
+                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*,s:i,s:o}", "number",
                                           (json_int_t)place->number, "file", place->is_file,
                                           "bytes", (json_int_t)tree->bytes, "holeBytes",
                                           (json_int_t)tree->hole_bytes, "changedHoles",
@@ -300,8 +300,8 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                                           is_service ? tree_name_owners(tree) : NULL, "mount",
                                           *place->foreign_mount.text ? place->foreign_mount.text
                                                                      : NULL,
-                                          "labels", place->labels, "mounter",
-                                          (int)place->mounter)));
+                                          "labels", place->labels, "mounter", (int)place->mounter,
+                                          "parents", parents_describe(place))));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;
@@ -407,7 +407,8 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
         place->device = fstat(fd, &st) == 0 ? st.st_dev : 0;
         job->news.total_bytes += bytes;
         r = check_room(job, place, diag);
-        if (r == 0 && location.is_mount_point && job->record.verb == TRANSFER_MOVE)
+        if (r == 0 && location.is_mount_point && job->record.verb == TRANSFER_MOVE &&
+            !place->is_linked)
                 former_copy_early(&location, place_tag(job, place->number).text);
         return r;
 }
@@ -442,8 +443,11 @@ static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s is no folder or file that root can replace",
                                 item->name);
         place->mounter = (Mounter)MIN(manifest_number(entry, "mounter"), MOUNTER_START);
-        r = mounts_check_target(job, place, json_string_value(json_object_get(entry, "mount")),
-                                diag);
+        r = parents_create(place, json_object_get(entry, "parents"), diag);
+        r = r
+                    ?: mounts_check_target(job, place,
+                                           json_string_value(json_object_get(entry, "mount")),
+                                           diag);
         if (r < 0)
                 return r;
         place->is_file = json_is_true(json_object_get(entry, "file"));
@@ -504,9 +508,11 @@ int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag 
 
         words_add(&run->words, RSYNC_EXACT_FLAGS, NULL);
         /* With --sparse, rsync writes in small pieces, which would lengthen the pause. */
-        if (pass == PASS_EARLY || place->last.has_changed_holes)
+        if (pass == PASS_EARLY || place->last.has_changed_holes || place->is_linked)
                 words_add(&run->words, "--sparse", NULL);
-        if (pass == PASS_LAST)
+        if (place->is_linked)
+                words_add(&run->words, "--checksum", "--timeout=0", NULL);
+        else if (pass == PASS_LAST)
                 words_add(&run->words, "--inplace", NULL);
         words_add(&run->words, path_of("%s%s", from, slash).text,
                   path_of("%s%s", place_copy(place).text, slash).text, NULL);

@@ -179,6 +179,9 @@ class Backups(TransferTest):
         self.m2.exec("sh", "-ec", "cd /srv; mkdir cut cut-disk; touch cut-disk/rows; mount --bind cut-disk cut").ok()
         self.start_on_m2({"cut.service": service(service_lines=["ExecStartPre=sh -c 'ls -A /srv/cut >/run/seen'"], fleet_lines=["DataPath=/srv/cut"])})
         back_up(self.cluster, "cut")
+        wrap(self.m2, "restic", 'case "$*" in *--target*) echo connection lost >&2; exit 1;; esac')
+        self.assert_fails("connection lost", "restore", "cut")
+        wait_for(lambda: self.m2.is_active("cut.service"), WAIT_S, "a restore that fails starts the unit again")
         wrap(self.m2, "restic", 'case "$*" in *--target*) rm "$0"; touch /run/downloads; sleep infinity;; esac')
         with ThreadPoolExecutor(1) as pool:
             restore = pool.submit(self.data, "restore", "cut")
@@ -300,11 +303,37 @@ class Moves(TransferTest):
                           "friend.service": service(fleet_lines=["MachineOf=fussy.service"])})
         result = self.cluster.fleetctl("drain", "--with-data", "m2", timeout_s=300)
         self.assertEqual(result.rc, 1, str(result))
-        self.assertIn("fussy.service has failed on machine m3, so it runs on m2 again", result.err)
+        self.assertIn("has failed on machine m3, so fussy.service runs on m2 again", result.err)
         for unit in "fussy", "friend":
             self.assert_active_once(f"{unit}.service", self.m2)
         self.assertEqual((self.m2.root / "var/lib/picky/log").read_text().split(), ["m2", "m3", "m2"])
         self.assertEqual(os.listdir(self.m2.root / "srv/tight"), ["rows"])
+
+    def test_the_way_back_needs_no_client_and_no_room_for_a_second_copy(self):
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/full", "10m")
+            machine.exec("useradd", f"--uid=150{machine.name[1]}", "keeper").ok()
+        self.m2.exec("sh", "-ec", """mkdir -p /srv/full/base /srv/closed/open; chown daemon: /srv/closed; chmod 750 /srv/closed
+            cd /srv/full; head -c 6M /dev/urandom >base/rows; chown keeper: base/rows
+            echo old >same; touch -d @1 same gone /srv/closed/open/rows""").ok()
+        self.m3.exec("sh", "-ec", "echo 'cd /srv/full; touch base/rows; echo new >same; touch -d @1 same; rm gone; exit 1' >/run/harm").ok()
+        rows = (self.m2.root / "srv/full/base/rows").read_bytes()
+        self.start_on_m2({"alone.service": service("sh -c '[ ! -e /run/harm ] || . /run/harm; exec sleep infinity'",
+                                                   fleet_lines=["DataPath=/srv/full", "DataPath=/srv/closed/open"])})
+        # The first attempt at the way back fails, too.
+        wrap(self.m2, "rsync", 'case "$*" in *--sparse*--checksum*) rm "$0"; exit 12;; esac')
+        self.m1.exec("systemd-run", "--unit=client", "fleetctl", "data", "move", "alone").ok()
+        wait_for((self.m3.root / "srv/full/same").exists, WAIT_S)
+        self.m1.exec("systemctl", "kill", "--signal=KILL", "client").ok()
+        self.m3.exec("systemctl", "kill", "--signal=KILL", "fleet-transfer@*").ok()
+        wait_for(lambda: self.m2.is_active("alone.service"), 2 * WAIT_S, pause_s=1)
+        await_idle(self.cluster)
+        self.assert_active_once("alone.service", self.m2)
+        self.assertEqual((self.m2.root / "srv/full/base/rows").read_bytes(), rows)
+        self.assertEqual(self.m2.exec("stat", "-c", "%U:%G", "/srv/full/base/rows").ok().strip(), "keeper:keeper")
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /srv/full; ls -A; cat same").ok().split(), ["base", "same", "new"])
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /srv/full.replaced-*; find * -type f; cat same").ok().split(), ["gone", "same", "old"])
+        self.assertEqual(self.m3.exec("stat", "-c", "%a %U:%G", "/srv/closed").ok().strip(), "750 daemon:daemon")
 
     def test_a_unit_that_keeps_restarting_later_returns_by_one_command(self):
         self.mount_disk(self.m2, "/srv/loop", "10m")

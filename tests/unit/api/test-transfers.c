@@ -82,6 +82,18 @@ START_TEST(test_a_switch_cannot_be_cancelled) {
 }
 END_TEST
 
+START_TEST(test_a_start_that_hangs_does_not_bar_the_way_back) {
+        Fixture *f = cluster_new();
+
+        put(f, "/fleet/transfer/00000000000a",
+            "{\"verb\":\"move\",\"stage\":\"switched\",\"source\":\"m2\",\"machine\":\"m1\",\"parts\":[" PART
+            "]}");
+        expect(f, "PUT", SECOND, BACKUP, 409, NULL);
+        expect(f, "PUT", SECOND, MOVE, 204, "");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_old_transfers_make_room) {
         Fixture *f = cluster_new();
         _cleanup_(freep) char *ended = NULL;
@@ -117,6 +129,7 @@ int main(void) {
                 test_a_bad_request_for_a_transfer_is_refused,
                 test_a_unit_has_one_transfer_at_a_time,
                 test_a_switch_cannot_be_cancelled,
+                test_a_start_that_hangs_does_not_bar_the_way_back,
                 test_old_transfers_make_room,
                 test_a_backup_of_data_is_overdue_after_an_hour,
         };

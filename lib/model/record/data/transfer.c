@@ -162,10 +162,21 @@ bool transfer_is_return(const TransferRecord *record, const DataRecord *data) {
                streq(data->left[data->n_left - 1].machine, record->machine);
 }
 
+/* A move stays SWITCHED while its units start, and a start that hangs must not bar the way back. The
+ * machine refuses to send a copy that is not in place yet. */
+static bool moves_on(const TransferRecord *first, const TransferRecord *second) {
+        return first->source && first->stage == TRANSFER_SWITCHED &&
+               streq_optional(second->source, first->machine);
+}
+
 bool transfer_conflicts(const TransferRecord *a, const TransferRecord *b) {
         if (a->verb == TRANSFER_SNAPSHOTS || b->verb == TRANSFER_SNAPSHOTS)
                 return false;
-        if (a->source && streq_optional(a->source, b->source)) /* it has only one port */
+        if (moves_on(a, b) || moves_on(b, a))
+                return false;
+        /* A source has only one port, which it needs until the switch. */
+        if (a->source && streq_optional(a->source, b->source) && a->stage < TRANSFER_SWITCHED &&
+            b->stage < TRANSFER_SWITCHED)
                 return true;
         FOREACH_IN_ARRAY (const TransferPart, x, a->parts, a->n_parts)
                 FOREACH_IN_ARRAY (const TransferPart, y, b->parts, b->n_parts)

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/entity/start-watch.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/model/entity/state-health.h"
+
+enum { LOOK_MAX_MS = 1000 }; /* a longer gap, as without the store, shows nothing about the unit */
+
+int start_check(const Unit *unit, const UnitState *state, Diag *diag) {
+        const bool is_job = unit && unit->options && unit_runs_once(unit->options);
+        HealthVerdict verdict;
+        bool is_down;
+
+        if (!unit || !streq_optional(unit->desired_state, "launched"))
+                return 0;
+        if (!state)
+                return diag_set(diag, -EAGAIN, "%s", unit->why ?: "its machine has not loaded it");
+        verdict = unit_state_health(state, EXPECT_START);
+        if (health_is_up(verdict.health) || is_job)
+                return 0;
+        /* The list gives the reason of a wait, as for an image, like that of a failure. */
+        is_down = streq_optional(state->active, "failed") ||
+                  streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED ||
+                  state->facts.is_unprepared;
+        return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
+}
+
+int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uint64_t now_ms,
+                Diag *diag) {
+        const uint64_t passed_ms = watch->seen_ms ? MIN(now_ms - watch->seen_ms, LOOK_MAX_MS) : 0;
+        const bool restarts = state && state->facts.n_restarts > watch->n_restarts;
+        int r = start_check(unit, state, diag);
+
+        watch->seen_ms = now_ms;
+        watch->n_restarts = state ? state->facts.n_restarts : 0;
+        watch->has_restarted |= restarts;
+        watch->steady_ms = r < 0 || restarts ? 0 : watch->steady_ms + passed_ms;
+        if (watch->steady_ms >= START_STEADY_MS)
+                return 0;
+        if (restarts && r != -EIO)
+                r = diag_set(diag, -EIO, "%s", state->fell ?: "it keeps restarting");
+        else if (r == 0)
+                r = diag_set(diag, -EAGAIN, "it has only just started");
+        if (r == -EIO || watch->has_restarted)
+                watch->failing_ms += passed_ms;
+        return r == -EIO && watch->failing_ms > START_FAILING_MS ? r : -EAGAIN;
+}
+
+void start_way_back_id(const char *id, unsigned attempt, char ret_id[static TRANSFER_ID_BYTES]) {
+        const uint64_t mask = UINT64_MAX >> 16;
+
+        (void)snprintf(ret_id, TRANSFER_ID_BYTES, "%012" PRIx64,
+                       ((uint64_t)strtoull(id, NULL, 16) + (attempt + 1) * (mask / 7)) & mask);
+}

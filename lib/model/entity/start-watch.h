@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Judges, by repeated looks at its state, whether a unit runs after a restore or move of its data. */
+
+#include "lib/model/entity/entity.h"
+#include "lib/model/record/data/transfer.h"
+
+enum {
+        START_STEADY_MS = 3000,       /* a service is active before it finds its port taken */
+        START_FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
+        START_MAX_MS = 600 * 1000,
+};
+
+/* What the looks have shown of one unit. Zeroed is before the first. */
+typedef struct StartWatch {
+        uint32_t n_restarts;
+        bool has_restarted;
+        uint64_t seen_ms;    /* the last look */
+        uint64_t steady_ms;  /* how long it has been up without a restart */
+        uint64_t failing_ms; /* how long it has been down or restarting, in all */
+} StartWatch;
+
+/* Returns 0 if the unit is as it should be; or with a message -EAGAIN, or -EIO if it has failed.
+ * `state` has its facts. `unit` and `state` may be NULL. */
+int start_check(const Unit *unit, const UnitState *state, Diag *diag);
+
+/* Returns as start_check(), but -EAGAIN until that has lasted. `now_ms` is monotonic, and not 0. */
+int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uint64_t now_ms,
+                Diag *diag);
+
+/* The ID of the move that takes the units back if they fail after the move `id`. It is derived, so that
+ * the request can be repeated, and the client can find it. `attempt` counts from 0. */
+void start_way_back_id(const char *id, unsigned attempt, char ret_id[static TRANSFER_ID_BYTES]);
