@@ -452,6 +452,15 @@ static void write_companion(Reason *reason, Text *out) {
         append_rest(reason, reason->cluster->n_present - reason->n_machines, &lacks, out);
 }
 
+/* An instance has no own file for MachineID=. After `destroy`, it prefers the recorded machine. */
+static void append_doubt(DataAffinity home, Text *out) {
+        APPENDF(out,
+                ", unless a leader before 2.4.0 has moved it; name the right machine, as in MachineID=%s",
+                home.machine);
+        if (home.owner->family && streq(home.recorded, home.owner->name))
+                APPENDF(out, "; or to accept this one, destroy %s and add it again", home.recorded);
+}
+
 static void write_home(Reason *reason, DataAffinity home, Text *out) {
         const ClusterMachine *machine = cluster_find_machine(reason->cluster, home.machine);
 
@@ -472,6 +481,11 @@ static void write_home(Reason *reason, DataAffinity home, Text *out) {
                         ", which is not there; it starts when the machine is back. Only if the data is lost for good: fleetctl data %s %s",
                         has_backup ? "restore" : "forget",
                         has_backup ? home.owner->name : home.recorded);
+                return;
+        }
+
+        if (home.is_in_doubt) {
+                append_doubt(home, out);
                 return;
         }
 

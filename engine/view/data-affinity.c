@@ -35,6 +35,21 @@ bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record) {
                !(unit->stored.home && unit->stored.generation > record->destroyed);
 }
 
+bool affinity_is_in_doubt(const ClusterData *data) {
+        const DataRecord *record = cluster_data_record(data);
+
+        if (!record)
+                return false;
+        /* The view has the placement of a pending commit already. */
+        if (data->written)
+                record = data->written;
+        if (!record->machine || record->is_forgotten || record->is_switched ||
+            record->destroyed > 0 || data->unit->stored.home || data->unit->n_assignments > 0 ||
+            cluster_placement(data->unit)->found)
+                return false;
+        return record->is_in_doubt || (!record->is_dropped && data->unit->stored.generation == 0);
+}
+
 const char *affinity_switched_home(const ClusterUnit *unit) {
         const DataRecord *record = own_record(unit);
 
@@ -94,7 +109,9 @@ static DataAffinity own_affinity(const ClusterUnit *unit) {
 
         if (!home)
                 return (DataAffinity){ 0 };
-        return (DataAffinity){ home, unit, source ? source->unit->name : unit->name };
+        return (DataAffinity){ home, unit, source ? source->unit->name : unit->name,
+                               !unit->requirements->machine_id &&
+                                       affinity_is_in_doubt(source ?: unit->extra->data) };
 }
 
 static const char *own_preference(const ClusterUnit *unit) {
@@ -161,7 +178,7 @@ bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
         DataAffinity home = affinity_of(unit);
         const ClusterAssignment *assignment;
 
-        if (!home.machine || streq(home.machine, machine->id))
+        if (!home.machine || (streq(home.machine, machine->id) && !home.is_in_doubt))
                 return true;
         assignment = cluster_find_assignment(unit, machine);
         return home.owner != unit && assignment && assignment->is_stored;

@@ -16,6 +16,7 @@ typedef struct DataAffinity {
         const char *machine;      /* its ID; NULL if the unit may go anywhere */
         const ClusterUnit *owner; /* whose data is there: the unit itself, or a companion */
         const char *recorded;     /* the unit under whose name the data is recorded */
+        bool is_in_doubt;         /* newer data may be elsewhere, so no machine is allowed */
 } DataAffinity;
 
 /* The unit's own home, or else that of a companion: if a pod moved away, its database container could
@@ -30,6 +31,10 @@ const DataRecord *affinity_record(const ClusterUnit *unit);
 
 /* Is that record only a preference, because its unit was destroyed? */
 bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record);
+
+/* May an older leader have outdated this record? Such a leader moves a unit, and deletes its placement,
+ * without writing the record. Takes NULL. */
+bool affinity_is_in_doubt(const ClusterData *data);
 
 /* The machine to which a restore or a move has just brought the unit's data, or NULL. */
 const char *affinity_switched_home(const ClusterUnit *unit);

@@ -157,8 +157,8 @@ static int release(const ClusterUnit *unit, DataChange *change) {
         return data_record_copy(&next, &change->record);
 }
 
-/* For a unit that was removed, along with the deletion of its placement. An older leader does not write
- * this, so a record without it may have missed a move. */
+/* For a unit that was removed, and perhaps submitted again, along with the deletion of its placement.
+ * An older leader does not write this, so a record without it may have missed a move. */
 static int confirm_last_home(const ClusterUnit *unit, DataChange *change) {
         const char *placed = unit->stored.home ?: unit->stored.machine;
         DataRecord next = unit->extra->data->record;
@@ -170,11 +170,21 @@ static int confirm_last_home(const ClusterUnit *unit, DataChange *change) {
         return data_record_copy(&next, &change->record);
 }
 
+/* The doubt must outlast the placement that says why the unit waits. */
+static int record_doubt(const ClusterData *data, DataChange *change) {
+        DataRecord next = data->record;
+
+        next.is_in_doubt = true;
+        return data_record_copy(&next, &change->record);
+}
+
 int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
         const ClusterData *own = unit->extra->data;
         const DataRecord *former;
         int r;
 
+        if (own && !own->record.is_in_doubt && affinity_is_in_doubt(own))
+                return record_doubt(own, ret_change);
         if (own && !unit->is_known && !unit->is_bad)
                 return confirm_last_home(unit, ret_change);
         /* `destroyed` may arrive before the deletion of the unit. */
@@ -186,7 +196,7 @@ int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
 
         former = affinity_record(unit);
         if (!unit->wanted->home)
-                return 0;
+                return unit->has_wanted ? 0 : confirm_last_home(unit, ret_change);
         if (!cluster_present_assignment(unit) && (rename_source(unit) || own->record.is_forgotten))
                 return 0;
 

@@ -69,41 +69,6 @@ const DataRecord *data_find_similar(const DataList *list, const Changes *changes
         return found;
 }
 
-static bool begins_with_data(const Change *change) {
-        return change->kind == CHANGE_CREATE && change->desired != JOB_STATE_INACTIVE &&
-               change_has_local_data(change);
-}
-
-static int check_return(const DataList *list, const Change *change, Diag *diag) {
-        const DataRecord *record = data_find_left(list, change);
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-
-        must(requirements_new(&requirements, change->file, change->name));
-        if (!record || record->has_unit || record->is_dropped || record->destroyed > 0 ||
-            requirements->machine_id)
-                return 0;
-        return diag_set(
-                diag, -ESTALE,
-                "an older leader has removed %s, so its data on machine %s may not be its newest. If it was moved, name that machine in MachineID=. If not, run 'fleetctl submit' on %s first",
-                record->unit, machine_name(record->machine, record->hostname, false).text,
-                change->name);
-}
-
-int data_check_returns(Client *client, const Changes *changes, Diag *diag) {
-        _cleanup_(data_list_done) DataList list = { 0 };
-        bool is_needed = false;
-        int r = 0;
-
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                is_needed |= begins_with_data(change);
-        if (!is_needed || client_list_data(client, &list, &(Diag){ 0 }) < 0)
-                return 0;
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (r == 0 && begins_with_data(change))
-                        r = check_return(&list, change, diag);
-        return r;
-}
-
 /* `own` is NULL while the unit has no machine. */
 static void report_similar(const char *unit, const DataRecord *own, const DataRecord *other) {
         const MachineName place = machine_name(other->machine, other->hostname, false);

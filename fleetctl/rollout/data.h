@@ -18,10 +18,6 @@ const DataRecord *data_find_left(const DataList *list, const Change *change);
 const DataRecord *data_find_similar(const DataList *list, const Changes *changes,
                                     const Change *change);
 
-/* Returns -ESTALE with a message if a new unit would go by a record that an older leader may have left
- * out of date; else 0, also if the cluster cannot be asked. */
-int data_check_returns(Client *client, const Changes *changes, Diag *diag);
-
 /* After a rollout: name both machines of each unit that it may have left with two copies of its data,
  * and say what has become of each new unit for which data_find_similar() finds one.
  * Prints nothing if the cluster cannot be asked. */

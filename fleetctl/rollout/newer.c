@@ -6,7 +6,6 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/rollout/data.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -194,10 +193,8 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
 
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         _cleanup_(snapshot_done) Snapshot own = { 0 };
-        int r = data_check_returns(client, changes, diag);
+        int r = 0;
 
-        if (r < 0)
-                return r;
         if (snapshot->units.n_units == 0 && snapshot->states.n_states == 0) {
                 r = read_users_of_secrets(client, changes, &own, diag);
                 snapshot = &own;

@@ -68,11 +68,16 @@ typedef struct DataRecord {
          * only a preference. */
         uint64_t destroyed;
         bool is_forgotten; /* the record binds the unit no longer; it may begin empty anywhere */
-        bool is_dropped;   /* the unit is a container that mounts no data for now */
+        /* No unit uses the data for now: its container mounts none, or the leader has seen the unit's
+         * removal, and has confirmed that `machine` was its last home. */
+        bool is_dropped;
+        /* An older leader has removed the unit, and may have moved it before. No unit goes by this
+         * record until a person has chosen the machine. */
+        bool is_in_doubt;
         /* MachineID= took the unit here from the last of `left`. It can return while DATA_UNUSED. */
         bool may_return;
         /* A restore or a move has written `machine`, which overrules the unit's placement. The leader
- * clears this when that has followed. */
+         * clears this when that has followed. */
         bool is_switched;
         DataBackup backup;
         DataCopy *left; /* owned array, the newest last */
