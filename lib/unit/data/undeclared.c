@@ -152,6 +152,10 @@ int unchecked_data_find(const UnitFile *file, const char *name, StrList *warning
         if (r < 0 || requirements->global)
                 return r;
         r = unit_data_list(file, name, &names);
+        if (r == 0 && names.n_items == 0 && !quadlet_is_resource(quadlet_kind(name)))
+                return strlist_add(
+                        warnings,
+                        "no option names its local data, so fleet cannot check it before a start, or keep another unit off it: add DataPath=FOLDER to [X-Fleet]");
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 const char *why = why_unchecked(file, names.items[i]);
 

@@ -21,7 +21,7 @@ bool unit_data_is_disposable(const UnitFile *file);
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings);
 
 /* Append a warning for each piece of local data that the machine cannot find before a start, and so
- * does not check. Returns 0 or -ENOMEM. */
+ * does not check; or one if no option names that data. Returns 0 or -ENOMEM. */
 int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings);
 
 /* Write the line that gives the container `name` a named volume at `target`, and return it:

@@ -99,6 +99,7 @@ START_TEST(test_warnings) {
                   "[Container]\nImage=a:1.build\nExec=date +%%h %\nVolume=%t/a:/a\n" },
                 { "a.service", "[Service]\nExecStart=%h/a\n" },
                 { "a.service", "[Service]\nStateDirectory=a\n", "add Data=local" },
+                { "a.service", "[X-Fleet]\nData=local\n", "add DataPath=" },
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nData=shared\n" },
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nDataPath=/srv/a\n" },
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nGlobal=true\n" },
