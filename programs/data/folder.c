@@ -181,6 +181,7 @@ Folder folder_examine(const char *path) {
                 const Mount mount = folder_find_mount(path);
                 Folder folder = examine(path);
 
+                folder.seen_us = env_wall_us(env_system());
                 folder.mount_id = mount.id;
                 folder.n_mount_bytes = strlen(mount.point);
                 if (folder_find_mount(path).id == mount.id)
@@ -203,6 +204,13 @@ bool folder_has_changed(const char *path, unsigned span_s) {
 
 bool folder_has_file_outside(const char *path, const Period *periods, size_t n_periods) {
         return has_match(path, &(Search){ periods, n_periods });
+}
+
+bool folder_is_touched_outside(const char *path, const Period *periods, size_t n_periods) {
+        struct statx st;
+
+        return statx(AT_FDCWD, path, 0, STATX_CTIME, &st) == 0 &&
+               is_outside(&(Search){ periods, n_periods }, st.stx_ctime);
 }
 
 static bool writes_below(const char *pid, const char *folder) {

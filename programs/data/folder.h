@@ -32,6 +32,7 @@ typedef struct Folder {
         uint64_t tmpfs_id;    /* of that tmpfs, and new whenever it is mounted; 0 = not known */
         uint64_t mount_id;    /* Mount.id; it is not noted */
         size_t n_mount_bytes; /* the length of Mount.point, which tells the mounts above it apart */
+        uint64_t seen_us;     /* when it was examined; in a note, for the first time */
 } Folder;
 
 /* A mounted file system. */
@@ -50,6 +51,9 @@ Mount folder_find_mount(const char *path);
 
 /* Was any file in the folder created, or last changed, in none of these periods? */
 bool folder_has_file_outside(const char *path, const Period *periods, size_t n_periods);
+
+/* Was the folder itself last changed in none of them? */
+bool folder_is_touched_outside(const char *path, const Period *periods, size_t n_periods);
 
 /* Look at the path, following links to the folder but none in it. What cannot be read is missing. */
 Folder folder_examine(const char *path);

@@ -22,8 +22,10 @@
 #include "lib/base/text.h"
 #include "lib/host/files/data.h"
 #include "lib/host/host.h"
+#include "programs/data/listener.h"
 #include "programs/data/manager.h"
 #include "programs/data/mounts.h"
+#include "programs/data/source.h"
 
 enum {
         CHECK_PAUSE_MIN_MS = 500,
@@ -167,11 +169,8 @@ static void note_item(Run *run, const DataItem *item) {
 }
 
 static void examine(Run *run, DataItem *item) {
-        const Note *note = notes_get(&run->notes, item->name);
-
         data_item_examine(&run->arguments, item);
-        if (note && !notes_recognize(&run->notes, item->name, &item->folder))
-                attempt_discount(note, item);
+        mounts_discount(&run->notes, item);
 }
 
 static void fail_attempts(Run *run) {
@@ -180,6 +179,8 @@ static void fail_attempts(Run *run) {
 }
 
 static const char *fault_of(const DataItem *item) {
+        if (item->is_outdated)
+                return "not mounted";
         return item->folder.content == FOLDER_MISSING ? "missing" : "empty";
 }
 
@@ -241,9 +242,32 @@ static bool is_left_to_unit(Run *run, const DataItem *item) {
             !notes_lack_own_mount(&run->notes, item->name, &item->folder))
                 return false;
         if (notes_get(&run->notes, item->name)->mounter == MOUNTER_START)
-                return !run->is_refused;
+                return !run->is_refused &&
+                       !source_is_missing(&run->notes, notes_get(&run->notes, item->name));
         return run->unit.has_second_check &&
                (!run->is_refused || run->waited_ms >= ATTEMPT_AGAIN_MS);
+}
+
+static void tell_missing(Run *run, const DataItem *item) {
+        const Note *note = notes_get(&run->notes, item->name);
+        char detail[NOTE_SOURCE_BYTES + 64] = "";
+
+        if (item->is_outdated) {
+                tell(run, data_file_missing,
+                     "waits for its data: %.300s is not mounted, and has only files from before its disk was used; mount the disk; or to start on those files, run on its machine: touch %.300s",
+                     item->name, item->path);
+                return;
+        }
+        if (run->is_refused)
+                (void)snprintf(detail, sizeof(detail), " even after the unit's own commands");
+        else if (note && source_is_missing(&run->notes, note))
+                (void)snprintf(detail, sizeof(detail), ", and the unit cannot mount it from %s",
+                               note->source);
+        else if (note && note->folder.n_mount_bytes > item->folder.n_mount_bytes)
+                (void)snprintf(detail, sizeof(detail), ", and no longer mounted");
+        tell(run, data_file_missing,
+             "waits for its data: %.500s is %s%s; mount its disk; or stop the unit, restore the data, and start it; or begin empty with: fleetctl data forget %s",
+             item->name, fault_of(item), detail, run->unit.name.text);
 }
 
 /* Returns whether the start has to wait for this item, after saying why. */
@@ -254,10 +278,7 @@ static bool awaits_item(Run *run, const DataItem *item) {
                 return awaits_copy(run, item);
         if (starts_without(run, item))
                 return false;
-        tell(run, data_file_missing,
-             "waits for its data: %.500s is %s%s; mount its disk; or stop the unit, restore the data, and start it; or begin empty with: fleetctl data forget %s",
-             item->name, fault_of(item),
-             run->is_refused ? " even after the unit's own commands" : "", run->unit.name.text);
+        tell_missing(run, item);
         return true;
 }
 
@@ -340,6 +361,14 @@ static bool is_attempted(Run *run, const DataItem *item) {
         return note && note->attempt_us != 0;
 }
 
+/* A socket from systemd listens before the unit has done anything. The mount is looked at last, since
+ * the unit may have made it, and begun to listen, since the item was examined. */
+static bool serves_without(const Run *run, const DataItem *item) {
+        return service_listens(run->arguments.service) &&
+               !manager_is_triggered(run->arguments.service) &&
+               folder_find_mount(item->path).id == item->folder.mount_id;
+}
+
 /* The data is not there. Is it too late for the unit to mount it? */
 static bool has_had_its_turn(Run *run, const Note *note, const DataItem *item) {
         if (run->command == COMMAND_STOPPED)
@@ -347,7 +376,7 @@ static bool has_had_its_turn(Run *run, const Note *note, const DataItem *item) {
         if (note->mounter != MOUNTER_START)
                 return run->command == COMMAND_PREPARED;
         if (!notes_lack_own_mount(&run->notes, item->name, &item->folder) ||
-            attempt_has_written(note, item))
+            attempt_has_written(note, item) || serves_without(run, item))
                 return true;
         return run->waited_ms > 0 && run->waited_ms % ATTEMPT_MAX_MS == 0 &&
                !manager_is_activating(run->arguments.service);
@@ -399,6 +428,15 @@ static void note_mounter(Run *run, const DataItem *item) {
                         note->mounter = is_prepared ? MOUNTER_START_PRE : MOUNTER_START;
         } else if (is_prepared && note->mounter == MOUNTER_OTHER && !manager_mounts(item->path))
                 note->mounter = MOUNTER_UNKNOWN; /* a script may have found the disk mounted */
+        if (note->mounter == MOUNTER_START && !*note->source)
+                source_find(item, mounts_recorded_us(&run->arguments), note->source);
+}
+
+/* Is there nothing more to note? The files that were noted may be those of a bare mount point. */
+static bool is_settled(Run *run, const DataItem *item) {
+        return has_had_data(run, item) && !is_attempted(run, item) &&
+               (*item->name != '/' || strlen(folder_find_mount(item->name).point) <=
+                                              notes_find(&run->notes, item->name)->n_mount_bytes);
 }
 
 static int started_round(Run *run) {
@@ -408,9 +446,7 @@ static int started_round(Run *run) {
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 DataItem *item = &run->unit.items[i];
 
-                if (run->command == COMMAND_PREPARED
-                            ? *item->name != '/'
-                            : has_had_data(run, item) && !is_attempted(run, item))
+                if (run->command == COMMAND_PREPARED ? *item->name != '/' : is_settled(run, item))
                         continue;
                 examine(run, item);
                 if (!check_mounted(run, item))

@@ -56,12 +56,11 @@ Mounter manager_find_mounter(const char *service, const DataUnit *unit, const ch
                                : MOUNTER_START;
 
         /* An earlier run may have left the disk mounted. */
-        if (manager_mounts(path))
-                return MOUNTER_OTHER;
-        if (quadlet_kind(unit->name.text) == QUADLET_NONE &&
-            STREQ_ANY(show(service, "UID").text, "[not set]", "0"))
-                return MOUNTER_START;
-        return unit->has_second_check ? MOUNTER_UNKNOWN : MOUNTER_OTHER;
+        return unit->has_second_check && !manager_mounts(path) ? MOUNTER_UNKNOWN : MOUNTER_OTHER;
+}
+
+bool manager_is_triggered(const char *service) {
+        return *show(service, "TriggeredBy").text != '\0';
 }
 
 bool manager_is_activating(const char *service) {

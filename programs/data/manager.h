@@ -9,8 +9,11 @@
 bool manager_mounts(const char *path);
 
 /* Who has mounted the file system of this path, for a service whose start was not observed? In doubt it
- * is the unit, which would otherwise wait for ever after a boot. */
+ * is not ExecStart=, which would be let run without the disk. */
 Mounter manager_find_mounter(const char *service, const DataUnit *unit, const char *path);
+
+/* Does another unit, such as a socket, activate the service? */
+bool manager_is_triggered(const char *service);
 
 /* Is the service still starting? */
 bool manager_is_activating(const char *service);

@@ -5,7 +5,7 @@
 #include "programs/data/mounts.h"
 
 #include <inttypes.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
@@ -34,10 +34,17 @@ static const char *record_path(const DataArguments *arguments, char room[PATH_MA
                               room);
 }
 
-bool mounts_are_recorded(const DataArguments *arguments) {
+uint64_t mounts_recorded_us(const DataArguments *arguments) {
         char path[PATH_MAX];
+        struct stat st;
 
-        return access(record_path(arguments, path), F_OK) == 0;
+        if (stat(record_path(arguments, path), &st) < 0)
+                return 0;
+        return (uint64_t)st.st_mtim.tv_sec * US_PER_S + (uint64_t)st.st_mtim.tv_nsec / 1000;
+}
+
+bool mounts_are_recorded(const DataArguments *arguments) {
+        return mounts_recorded_us(arguments) > 0;
 }
 
 bool mounts_have_changed(const DataArguments *arguments, const DataItem *item) {
@@ -73,14 +80,47 @@ static bool has_file_outside(const DataItem *item, const Period *periods, size_t
                folder_find_mount(item->path).id == item->folder.mount_id;
 }
 
-void attempt_discount(const Note *note, DataItem *item) {
-        const Period periods[] = { note->failed, { note->attempt_us ?: UINT64_MAX, UINT64_MAX } };
+static Period attempt_period(const Note *note) {
+        return (Period){ note->attempt_us ?: UINT64_MAX, UINT64_MAX };
+}
 
-        if (item->folder.content == FOLDER_FILLED && (note->attempt_us || note->failed.from_us) &&
-            !has_file_outside(item, periods, ELEMENTSOF(periods)))
-                item->folder.content = FOLDER_EMPTY;
+/* People copy data to a new disk, and mount that over the original. If the mount is missing, what is
+ * older than the disk's first use is not a restore. Touching the folder says that it is. Returns that
+ * period, or an empty one. */
+static Period hidden_period(const Note *note, const DataItem *item) {
+        const Period periods[] = { { 0, note->folder.seen_us },
+                                   note->failed,
+                                   attempt_period(note) };
+
+        if (item->folder.n_mount_bytes >= note->folder.n_mount_bytes || note->folder.is_in_memory ||
+            item->folder.seen_us < note->folder.seen_us ||
+            folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)))
+                return (Period){ 0 };
+        return periods[0];
+}
+
+static void discount(const Note *note, DataItem *item) {
+        const Period hidden = hidden_period(note, item);
+        const Period periods[] = { hidden, note->failed, attempt_period(note) };
+
+        if (!(hidden.until_us || note->attempt_us || note->failed.from_us) ||
+            has_file_outside(item, periods, ELEMENTSOF(periods)))
+                return;
+        item->folder.content = FOLDER_EMPTY;
+        item->is_outdated = has_file_outside(item, periods + 1, ELEMENTSOF(periods) - 1);
+}
+
+void mounts_discount(Notes *notes, DataItem *item) {
+        const Note *note = notes_get(notes, item->name);
+
+        item->is_outdated = false;
+        if (note && item->folder.content == FOLDER_FILLED &&
+            !notes_recognize(notes, item->name, &item->folder))
+                discount(note, item);
 }
 
 bool attempt_has_written(const Note *note, const DataItem *item) {
-        return has_file_outside(item, &note->failed, 1);
+        const Period periods[] = { hidden_period(note, item), note->failed };
+
+        return has_file_outside(item, periods, ELEMENTSOF(periods));
 }

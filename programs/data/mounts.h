@@ -15,6 +15,9 @@ void mounts_record(const DataArguments *arguments, const DataUnit *unit);
 /* Was that done since the unit was loaded? */
 bool mounts_are_recorded(const DataArguments *arguments);
 
+/* When, since the epoch; 0 if it was not. */
+uint64_t mounts_recorded_us(const DataArguments *arguments);
+
 /* Is the examined item on another mount than was recorded? */
 bool mounts_have_changed(const DataArguments *arguments, const DataItem *item);
 
@@ -22,8 +25,9 @@ bool mounts_have_changed(const DataArguments *arguments, const DataItem *item);
 void attempt_begin(Note *note);
 void attempt_fail(Note *note);
 
-/* Take the examined item for empty if it has only what attempts have written. */
-void attempt_discount(const Note *note, DataItem *item);
+/* Take the examined item for empty if it is not the noted folder, and has only what attempts have
+ * written, or what the mount of its disk has hidden. */
+void mounts_discount(Notes *notes, DataItem *item);
 
 /* For an item that was thus found empty: has the present attempt written to it? */
 bool attempt_has_written(const Note *note, const DataItem *item);

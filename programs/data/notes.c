@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL TMPFS INODE BIRTH filled|empty
- * disk|memory NAME". The last one is "end", since a file that was cut off must not pass for one with
- * fewer folders. */
+/* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL SEEN TMPFS INODE BIRTH
+ * filled|empty disk|memory NAME"; one with "from SOURCE" may follow it. The last one is "end", since a
+ * file that was cut off must not pass for one with fewer folders. */
 
 #include "programs/data/notes.h"
 
@@ -13,9 +13,9 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 192) };
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + NOTE_SOURCE_BYTES + 224) };
 
-static const char last_line[] = "end\n";
+static const char last_line[] = "end\n", source_prefix[] = "from ";
 
 static int parse_line(const char *line, Notes *notes) {
         char content[8], place[8];
@@ -24,9 +24,14 @@ static int parse_line(const char *line, Notes *notes) {
         unsigned mounter;
         int folder_at = 0, name_at = 0;
 
-        if (sscanf(line, "%u %zu %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &mounter,
+        if (begins_with(line, source_prefix) && notes->n_items > 0) {
+                (void)snprintf(notes->items[notes->n_items - 1].source, NOTE_SOURCE_BYTES, "%s",
+                               line + strlen(source_prefix));
+                return 0;
+        }
+        if (sscanf(line, "%u %zu %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &mounter,
                    &folder->n_mount_bytes, &note.attempt_us, &note.failed.from_us,
-                   &note.failed.until_us, &folder_at) != 5 ||
+                   &note.failed.until_us, &folder->seen_us, &folder_at) != 6 ||
             mounter > MOUNTER_START || notes->n_items == NOTES_MAX)
                 return -EBADMSG;
         line += folder_at;
@@ -62,15 +67,17 @@ int notes_write(const char *path, const Notes *notes) {
                 const Note *note = &notes->items[i];
                 const Folder *folder = &note->folder;
 
-                r = buf_printf(&text, "%u %zu %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
+                r = buf_printf(&text, "%u %zu %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
                                (unsigned)note->mounter, folder->n_mount_bytes, note->attempt_us,
-                               note->failed.from_us, note->failed.until_us);
+                               note->failed.from_us, note->failed.until_us, folder->seen_us);
                 if (r < 0)
                         return r;
                 r = buf_printf(&text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s %s\n",
                                folder->tmpfs_id, folder->identity.inode, folder->identity.born_ns,
                                folder->content == FOLDER_EMPTY ? "empty" : "filled",
                                folder->is_in_memory ? "memory" : "disk", notes->items[i].name);
+                if (r == 0 && *note->source)
+                        r = buf_printf(&text, "%s%s\n", source_prefix, note->source);
         }
         r = r ?: buf_append_string(&text, last_line);
         if (r < 0 || file_has_text(path, text.data))
@@ -134,6 +141,8 @@ bool notes_miss(const Notes *notes, const char *name, const Folder *now) {
 
 void notes_add(Notes *notes, const char *name, const Folder *now) {
         size_t i = index_of(notes, name);
+        const bool is_same = notes_recognize(notes, name, now);
+        const uint64_t seen_us = is_same ? notes->items[i].folder.seen_us : now->seen_us;
 
         if (now->content != FOLDER_FILLED && (now->content != FOLDER_EMPTY || i < notes->n_items))
                 return;
@@ -147,6 +156,9 @@ void notes_add(Notes *notes, const char *name, const Folder *now) {
                 notes->items[i].mounter = MOUNTER_OTHER;
         (void)snprintf(notes->items[i].name, sizeof(notes->items[i].name), "%s", name);
         notes->items[i].folder = *now;
+        notes->items[i].folder.seen_us = seen_us;
+        if (!is_same)
+                *notes->items[i].source = '\0';
 }
 
 void notes_remove(Notes *notes, const char *name) {

@@ -13,6 +13,7 @@
 enum {
         NOTES_MAX = 4 * DATA_NAMES_MAX, /* beyond that, the oldest note is dropped */
         NOTE_NAME_BYTES = 2 * DATA_NAME_MAX_BYTES,
+        NOTE_SOURCE_BYTES = 256,
 };
 
 /* Who mounts the file system that a folder is on. */
@@ -20,7 +21,7 @@ typedef enum Mounter {
         MOUNTER_OTHER,     /* not the unit */
         MOUNTER_UNKNOWN,   /* not systemd; perhaps ExecStartPre=, if it is not mounted yet */
         MOUNTER_START_PRE, /* the unit's ExecStartPre= commands */
-        MOUNTER_START,     /* the unit does, or may, at any point of its start */
+        MOUNTER_START,     /* the unit was seen to, at a later point of its start */
 } Mounter;
 
 /* A folder that the unit has run with. */
@@ -30,6 +31,7 @@ typedef struct Note {
          * since, unnoticed. */
         Folder folder;
         Mounter mounter;
+        char source[NOTE_SOURCE_BYTES]; /* with MOUNTER_START: from source_find() */
         /* Starts without that mount (mounts.h): */
         uint64_t attempt_us; /* when the present one has begun, or 0 */
         Period failed;       /* from the first that has failed to the last; zeroed if none has */

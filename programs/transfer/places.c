@@ -12,6 +12,7 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/system/state.h"
 #include "lib/host/files/data.h"
+#include "programs/data/mounts.h"
 #include "programs/transfer/job.h"
 #include "programs/transfer/wire.h"
 
@@ -141,7 +142,7 @@ static int check_present(const Job *job, const Place *place, Diag *diag) {
         const DataRecord *record = data_list_find(&job->data, part->unit);
         _cleanup_(freep) Notes *notes = need_pointer(calloc(1, sizeof(*notes)));
         const StatePath directory = state_path(STATE_DATA);
-        const DataItem *item = &place->item;
+        DataItem copy = place->item, *item = &copy;
         char path[PATH_MAX];
 
         if (access(data_hold_path(directory.text, part->id, path), F_OK) == 0)
@@ -149,6 +150,7 @@ static int check_present(const Job *job, const Place *place, Diag *diag) {
         if (notes_read(path_of("%s/%" PRIu32, directory.text, part->id).text, notes) < 0 &&
             record && record->use != DATA_UNUSED)
                 notes_add(notes, item->name, &(Folder){ FOLDER_FILLED });
+        mounts_discount(notes, item);
         if (notes_miss(notes, item->name, &item->folder))
                 return diag_set(
                         diag, -ENODATA,

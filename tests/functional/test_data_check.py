@@ -90,11 +90,32 @@ class DataCheck(ClusterTest):
         for script in "mv /disks/$name /disks/$name.away", "mkdir /disks/$name", "true":
             restart_after(script)
             for name in names:
-                self.await_reason(f"{name}.service", f"/srv/{name} is empty even after")
-            self.shell("test ! -e /srv/pre/starts; test ! -e /srv/found/starts")
+                self.await_reason(f"{name}.service", "cannot mount it from /disks/main" if name == "main" else f"/srv/{name} is empty even after")
+                self.shell(f"test ! -e /srv/{name}/starts")
         restart_after("cp -a /disks/$name.away/. /disks/$name; echo restored >/disks/$name/more")
         for name in names:
             self.await_starts(f"/disks/{name}", 3)
+
+    def test_a_server_that_fails_to_mount_its_disk_is_stopped(self):
+        self.shell("mkdir -p /disks/web /srv/web; touch /disks/web/page /srv/web/README /root/may-mount")
+        script = "rm /root/may-mount && mount --bind /disks/web /srv/web; exec systemd-socket-activate -l 127.0.0.1:8070 true"
+        self.cluster.start({"web.service": service(f"/bin/sh -c '{script}'", fleet_lines=["DataPath=/srv/web"])}).ok()
+        wait_for(lambda: self.shell("mountpoint /srv/web"), WAIT_S, "it has mounted its disk")
+        self.shell("systemctl stop web.service fleet-data-note@web.service; umount /srv/web; systemctl start web.service")
+        self.await_reason("web.service", "/srv/web is not mounted")
+
+    def test_a_copy_that_the_disk_has_hidden_is_not_the_data(self):
+        self.start("over.service", "/var/lib/over", "StateDirectory=over")
+        self.shell("systemctl stop over.service fleet-data-note@over.service; cp -a /var/lib/over /disk3; mount --bind /disk3 /var/lib/over")
+        self.shell("systemctl start over.service")
+        self.await_starts("/disk3", 2)
+        self.shell("umount /var/lib/over; systemctl kill over.service")
+        self.await_reason("over.service", "touch /var/lib/over")
+        self.await_starts("/var/lib/over", 1)
+        self.machine.fleetctl("stop", "over.service").ok()
+        self.shell("touch /var/lib/over")
+        self.machine.fleetctl("start", "over.service").ok()
+        self.await_starts("/var/lib/over", 2)
 
     def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
         self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")
