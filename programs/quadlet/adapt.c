@@ -220,6 +220,60 @@ static int add_recheck(const Task *task, UnitFile *file) {
         return unit_file_add(file, "Service", "ExecStartPre", command);
 }
 
+const char *source_kind_word(const Source *unit) {
+        return unit->kind == QUADLET_POD ? "pod" : "container";
+}
+
+int source_given_name(const Source *unit, char **ret_pattern) {
+        return quadlet_get(unit->file, unit->section,
+                           unit->kind == QUADLET_POD ? "PodName" : "ContainerName", ret_pattern);
+}
+
+/* The generator's commands follow those of the unit. */
+static UnitOption *last_command(UnitFile *file, const char *key) {
+        for (size_t i = file->n_options; i > 0; i--)
+                if (unit_option_is(&file->options[i - 1], "Service", key))
+                        return &file->options[i - 1];
+        return NULL;
+}
+
+static int put_before(UnitOption *command, const char *check) {
+        const bool may_fail = *command->value == '-';
+        char *value = text_format("%s%s %s", may_fail ? "-" : "", check, command->value + may_fail);
+
+        if (!value)
+                return -ENOMEM;
+        free(command->value);
+        command->value = value;
+        return 0;
+}
+
+/* Has each start check that the name is not taken (foreign.c). */
+static int add_name_check(const Task *task, const Source *source, UnitFile *file) {
+        _cleanup_(freep) char *pattern = NULL, *check = NULL;
+        UnitOption *removal = last_command(file, "ExecStopPost");
+        UnitOption *creation = source->kind == QUADLET_POD ? last_command(file, "ExecStartPre")
+                                                           : NULL;
+        const int r = source_given_name(source, &pattern);
+
+        /* podman refuses such a name anyway. */
+        if (r < 0 || !pattern || strpbrk(pattern, "\"\\\n"))
+                return r;
+        /* It runs the command that follows it, if any. Only one exit status prevents that, since the
+         * service outlasts a downgrade to a program without the check. */
+        check = text_format(
+                "/bin/sh -c '\"$$0\" name \"$$1\" \"$$2\" \"$$3\" \"$$4\"; test $$? != %d && shift 4 && exec \"$$@\"' %s %s \"%s\" %%n \"%s\"",
+                EXIT_NAME_TAKEN, FLEET_QUADLET, source_kind_word(source), pattern,
+                task->units_directory ?: "");
+        if (!check)
+                return -ENOMEM;
+        /* It also runs after a refusal, and may go by the name instead of a file with the ID. */
+        if (removal && !strstr(removal->value, "file=") && put_before(removal, check) < 0)
+                return -ENOMEM;
+        return creation ? put_before(creation, check)
+                        : unit_file_add(file, "Service", "ExecStartPre", check);
+}
+
 int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         char input[PATH_MAX], files[PATH_MAX];
         QuadletName room;
@@ -240,7 +294,7 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         if (r == 0)
                 r = quote_mount_paths(source, file);
         if (r == 0 && !quadlet_is_resource(source->kind))
-                r = kill_if_exclusive(source, file);
+                r = kill_if_exclusive(source, file) ?: add_name_check(task, source, file);
         if (r == 0 && source == task->sources && task->needs_recheck)
                 r = add_recheck(task, file);
         if (r == 0)

@@ -9,6 +9,7 @@
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this
  *   recheck   fail if the image has gained a VOLUME that would be lost; the service runs this, too
+ *   name      before a start: check that no foreign container or pod has its name
  *
  * Units share networks, so whatever changes them or their services happens under one lock.
  */
@@ -156,6 +157,15 @@ static int recheck(Task *task, const char *loaded_hash) {
         return 1;
 }
 
+static int check_name(const NameUse *use) {
+        Diag diag = { 0 };
+
+        if (name_use_check(use, &diag) == 0)
+                return 0;
+        (void)fprintf(stderr, "Error: %s\n", diag.message); /* for explain.c */
+        return EXIT_NAME_TAKEN;
+}
+
 int main(int argc, char **argv) {
         Diag diag = { 0 };
         _cleanup_(task_done) Task task = { 0 };
@@ -174,6 +184,8 @@ int main(int argc, char **argv) {
                                .files_directory = argv[4] };
                 return recheck(&task, argv[5]);
         }
+        if (argc == 6 && streq(argv[1], "name"))
+                return check_name(&(NameUse){ argv[2], argv[3], argv[4], argv[5] });
         if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "inspect", "explain", "remove") ||
             unit_name_check(argv[2], NULL) < 0) {
                 (void)fputs(

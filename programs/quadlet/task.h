@@ -61,6 +61,10 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file);
 /* Change `file`, the generator's output for this source, into the service that systemd gets. */
 int adapt_service(const Task *task, const Source *source, UnitFile *file);
 
+/* For a container or pod: podman's word for it; its ContainerName= or PodName=, as quadlet_get(). */
+const char *source_kind_word(const Source *unit);
+int source_given_name(const Source *unit, char **ret_pattern);
+
 /* explain.c */
 
 /* Set `line` to podman's error line about the unit's last start, if the journal has one. */
@@ -70,6 +74,22 @@ int task_explain(const Task *task, Diag *line);
 
 /* Redirect the paths in `file` to the source's attached files. Call it before adapt_source(). */
 int adapt_files(const Task *task, const Source *source, UnitFile *file);
+
+/* foreign.c: containers and pods that fleet has not made */
+
+enum { EXIT_NAME_TAKEN = 3 }; /* of `fleet-quadlet name` */
+
+/* A name that a service is about to take. The strings are borrowed. */
+typedef struct NameUse {
+        const char *kind; /* "container" or "pod" */
+        const char *name, *service, *units_directory;
+} NameUse;
+
+/* Returns -EAGAIN with a message if such a container or pod has the name; else 0. Runs podman. */
+int name_use_check(const NameUse *use, Diag *diag);
+
+/* The same for the name of the unit. */
+int task_check_container_name(const Task *task, Diag *diag);
 
 /* generate.c */
 
@@ -101,9 +121,6 @@ int address_record(const char *path, const char *kind, const char *name, const c
 /* Build the command that pulls a source's image or, with `inspects`, lists its volumes. It
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
 int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
-
-/* Fail with -EAGAIN while a container that was started by hand runs under the unit's name. */
-int task_check_container_name(const Task *task, Diag *diag);
 
 /* Pull the images that are missing, and check the volumes of the unit's own (volumes.c). */
 int task_pull(const Task *task, Diag *diag);

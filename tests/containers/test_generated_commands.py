@@ -20,7 +20,8 @@ ADDRESS = f"ExecStartPost=-{LIB}fleet-quadlet address "
 ADDRESS_APART = f"ExecStartPre=-systemd-run --system --quiet --collect --no-block -p After=%n {LIB}fleet-quadlet address "
 FORGET_ADDRESS = "ExecStopPost=-rm -f %t/fleet/addresses/%n"
 CREATE = "ExecStartPre=-/usr/bin/podman "  # a network or volume that was pruned
-COMMANDS = (FINISH, AWAIT, PAUSE, ADDRESS, ADDRESS_APART, FORGET_ADDRESS, CREATE)
+NAME = "ExecStartPre=/bin/sh -c '\"$$0\" name "
+COMMANDS = (NAME, FINISH, AWAIT, PAUSE, ADDRESS, ADDRESS_APART, FORGET_ADDRESS, CREATE)
 
 # The other settings of fleet's drop-ins, outside [Unit].
 SETTINGS = {"BindReadOnlyPaths", "EnvironmentFile", "FinalKillSignal", "LoadCredential", "Restart", "RestartSec", "Slice", "TimeoutSec", "TimeoutStopSec",
@@ -64,7 +65,7 @@ def kinds(image):
         "web.container": (f"{container}Network=net.network\nVolume=data.volume:/data\nSecret=pw,type=env,target=PW\nStopTimeout=0\n"
                           f"[X-Fleet]\nPort=80\n{CHECK}\n", [CREATE, ADDRESS, FORGET_ADDRESS, AWAIT, PAUSE]),
         "once.container": (f"{container}Exec=true\n[Service]\nType=oneshot\n", [FINISH]),
-        "app.pod": ("[Pod]\nPodName=app\n[Service]\nStateDirectory=app\n[X-Fleet]\nPort=81\n", [ADDRESS_APART, FORGET_ADDRESS]),
+        "app.pod": ("[Pod]\nPodName=app\n[Service]\nStateDirectory=app\n[X-Fleet]\nPort=81\n", [NAME, ADDRESS_APART, FORGET_ADDRESS]),
         "net.network": ("[Network]\n", []),
         "data.volume": ("[Volume]\n", []),
         "web.image": (f"[Image]\nImage={image}\n", []),
@@ -129,6 +130,7 @@ class GeneratedCommands(PodmanTest):
         self.assertEqual(files, {
             "fleet-after@.service": [f"ExecStart={LIB}fleet-health %t %i.service"],
             "fleet-data@.service": [f"ExecStart={LIB}fleet-data check {data}"],
+            "fleet-data-disk@.service": [f"ExecStart=-{LIB}fleet-data prepared {data}"],
             "fleet-data-note@.service": [f"ExecStart=-{LIB}fleet-data started {data}", f"ExecStop=-{LIB}fleet-data stopped {data}"],
             **{f"fleet-check-{name}.service": ["ExecStart=/bin/true"] for name in ("all", "early", "lifted")},
             "fleet-check-web.service": ["ExecStart=/usr/bin/podman --events-backend=none exec systemd-web /run/podman-init -- /bin/true"],

@@ -84,3 +84,22 @@ class Volumes(ClusterTest):
         machine.put_unit("mine.container", self.redis(*lines, "Environment=A=1"))
         machine.fleetctl("start", "--replace", "--healthy-for=0", "mine.container").ok()
         self.assertIn(container, podman(machine, "ps", "--no-trunc"))
+
+    def test_a_unit_that_is_started_by_hand_replaces_nothing_foreign(self):
+        machine = self.machines[0]
+        units = {"container": (self.redis("ContainerName=late", "Tmpfs=/data"), [IMAGE, "true"]),
+                 "pod": (f"[X-Fleet]\nMachineID={machine.id}\n[Pod]\nPodName=later\n[Service]\nRestart=no\n", [])}
+        for (kind, (text, arguments)), name in zip(units.items(), ("late", "later")):
+            unit = f"{name}.{kind}"
+            machine.put_unit(unit, text)
+            machine.fleetctl("load", unit).ok()
+            foreign = podman(machine, kind, "create", f"--name={name}", *arguments).strip()
+            service = f"{name}-pod.service" if kind == "pod" else f"{name}.service"
+            self.assertNotEqual(machine.exec("systemctl", "start", service).rc, 0)
+            wait_for(lambda: f"would delete the {kind} {name}" in machine.journal(service), WAIT_S, "the journal says why")
+            machine.exec("systemctl", "stop", service).ok()
+            podman(machine, kind, "rm", foreign)
+            machine.fleetctl("start", unit).ok()
+            self.assertNotIn("Error: no such", machine.journal(service))
+            machine.put_unit(unit, text + "[Unit]\nDescription=its own is no obstacle\n")
+            machine.fleetctl("start", "--replace", "--healthy-for=0", unit).ok()

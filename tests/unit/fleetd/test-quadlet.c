@@ -112,6 +112,23 @@ START_TEST(test_a_mounted_path_stays_one_word) {
 }
 END_TEST
 
+START_TEST(test_a_removal_by_name_is_checked) {
+        static const char sources[] = "a.container\0[Container]\nContainerName=db\n";
+        static const char generated[] = "[Service]\nExecStopPost=-podman rm -f db\n";
+        _cleanup_(task_done) Task task = { .name = "a.container",
+                                           .quadlet_directory = "/q",
+                                           .units_directory = "/u",
+                                           .files_directory = "/f" };
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        ck_assert_int_eq(task_parse(&task, sources, sizeof(sources), NULL), 0);
+        ck_assert_int_eq(unit_file_parse(generated, strlen(generated), &file, NULL), 0);
+        ck_assert_int_eq(adapt_service(&task, task.sources, file), 0);
+        ck_assert(begins_with(file->options->value, "-/bin/sh "));
+        ck_assert(strstr(file->options->value, " container \"db\" %n \"/u\" podman rm -f db"));
+}
+END_TEST
+
 START_TEST(test_dependencies_get_their_names_on_the_machine) {
         static const char sources[] =
                 "a.container\0[Unit]\nAfter=b.container n-network.service c.target\n\0n.network\0";
@@ -236,6 +253,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_pull_commands,
                                        test_a_mounted_path_stays_one_word,
+                                       test_a_removal_by_name_is_checked,
                                        test_volumes_of_an_image_that_are_not_kept,
                                        test_the_address_is_that_in_the_first_network,
                                        test_an_instance_gets_a_name_that_every_podman_takes,
