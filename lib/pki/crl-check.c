@@ -12,9 +12,9 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/utc.h"
 #include "lib/pki/private.h"
+#include "lib/tls/crl-text.h"
 
 #define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"
-#define BEGIN_CRL         "-----BEGIN X509 CRL-----"
 
 enum { CHAIN_MAX = 10 };
 
@@ -60,20 +60,54 @@ static int crls_add_authority(Crls *crls, const char *pem) {
         return 0;
 }
 
-int crls_parse(const char *pem, Crls *ret_crls) {
-        Crls crls = { .until_s = INT64_MAX };
-        int r = 0;
+/* The next certificate from `at` on; or NULL. There may be zero bytes before `end`. */
+static const char *find_certificate(const char *at, const char *end) {
+        return memmem(at, (size_t)(end - at), BEGIN_CERTIFICATE, strlen(BEGIN_CERTIFICATE));
+}
 
-        for (const char *at = pem; r == 0 && (at = strstr(at, BEGIN_CRL)); at++)
+int crls_parse(const char *file, size_t n_bytes, Crls *ret_crls) {
+        _cleanup_(buf_done) Buf pem = buf_make(2 * n_bytes);
+        Crls crls = { .until_s = INT64_MAX };
+        int r = crl_text_extract(file, n_bytes, &pem);
+
+        for (const char *at = pem.data ?: ""; r == 0 && (at = strstr(at, CRL_BEGIN)); at++)
                 r = crls_add(&crls, at);
-        for (const char *at = pem;
-             r == 0 && crls.n_lists > 0 && (at = strstr(at, BEGIN_CERTIFICATE)); at++)
+        for (const char *at = file;
+             r == 0 && crls.n_lists > 0 && (at = find_certificate(at, file + n_bytes)); at++)
                 r = crls_add_authority(&crls, at);
         if (r < 0)
                 crls_done(&crls);
         else
                 *ret_crls = crls;
         return r;
+}
+
+int crls_carry_over(const char *file, size_t n_bytes, const char *authority, Buf *next) {
+        _cleanup_(X509_freep) X509 *own = pki_parse_certificate(authority);
+        bool has_own = false, has_other = false;
+        int r;
+
+        if (!own)
+                return -EBADMSG;
+        for (const char *at = file; (at = find_certificate(at, file + n_bytes)); at++) {
+                _cleanup_(X509_freep) X509 *found = pki_parse_certificate(at);
+
+                if (found && X509_cmp(found, own) == 0)
+                        has_own = true;
+                else if (found)
+                        has_other = true;
+        }
+        if (has_other && !has_own)
+                return 0;
+
+        r = crl_text_extract(file, n_bytes, next);
+        if (r != -EBADMSG)
+                return r;
+        if (!has_own)
+                return 0;
+        return buf_append_string(
+                next, "# A damaged CRL was here. Replace or delete these three lines.\n" CRL_BEGIN
+                      "\n" CRL_END "\n");
 }
 
 /* Does not compare bytes, because one name has several encodings (RFC 5280, section 7.1). */

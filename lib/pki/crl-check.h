@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/buf.h"
+
 /* The CRLs of one CA file, filled in by crls_parse(). */
 typedef struct Crls {
         struct X509_crl_st **lists; /* owned */
@@ -19,8 +21,14 @@ typedef struct Crls {
 /* Free the members. */
 void crls_done(Crls *crls);
 
-/* Read the text of a CA file. Returns 0, -ENOMEM, or -EBADMSG if a CRL is damaged. */
-int crls_parse(const char *pem, Crls *ret_crls);
+/* Read the `n_bytes` of a CA file, which a NUL follows. Returns 0, -ENOMEM, or -EBADMSG if a CRL is
+ * damaged. */
+int crls_parse(const char *file, size_t n_bytes, Crls *ret_crls);
+
+/* Append the CRLs of such a file to `next`, the file for `authority` that replaces it; but none if it
+ * has only other authorities. A damaged CRL beside `authority` leaves an empty one, so `next` admits
+ * nobody either. Returns 0, an error of buf_append(), or -EBADMSG if `authority` is damaged. */
+int crls_carry_over(const char *file, size_t n_bytes, const char *authority, Buf *next);
 
 /* Check a certificate in PEM form. Returns 0, -ENOMEM, -EBADMSG, or -EKEYREVOKED if a CRL lists the
  * certificate, or lists one of the file's authorities in its chain. */

@@ -13,6 +13,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/tls/crl-text.h"
 #include "lib/tls/private.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
@@ -31,6 +32,7 @@ static void pem_file_done(PemFile *file) {
         free(file->text);
 }
 
+DEFINE_CLEANUP(BIO, BIO_free)
 DEFINE_CLEANUP(X509, X509_free)
 DEFINE_CLEANUP(EVP_PKEY, EVP_PKEY_free)
 
@@ -147,31 +149,27 @@ static int take_authority(X509 *certificate, int index, void *userdata) {
         return X509_STORE_add_cert(userdata, certificate) == 1 ? 0 : -ENOMEM;
 }
 
-/* Does the file have more than `n_read` CRLs? OpenSSL takes one that is indented, or in DER form, for a
- * comment. The latter always has a zero byte, before its signature. */
-static bool has_skipped_crl(const PemFile *file, int n_read) {
-        static const char begin[] = "-----BEGIN X509 CRL";
-        int n = 0;
-
-        for (const char *line = file->text; line; line = strchr(line, '\n')) {
-                line += strspn(line, " \t\n");
-                n += strncmp(line, begin, strlen(begin)) == 0;
-        }
-        return n > n_read || strlen(file->text) + 1 < file->n_bytes;
-}
-
 static int parse_crls(const PemFile *file, const char *what, const char *path,
                       STACK_OF(X509_CRL) * crls, Diag *diag) {
+        _cleanup_(buf_done) Buf pem = buf_make(2 * file->n_bytes);
+        _cleanup_(BIO_freep) BIO *bio = NULL;
+        const int r = crl_text_extract(file->text, file->n_bytes, &pem);
         X509_CRL *crl;
 
-        while ((crl = PEM_read_bio_X509_CRL(file->bio, NULL, NULL, NULL)))
+        /* Skipping a damaged CRL would admit the certificates that it revokes. */
+        if (r == -EBADMSG)
+                return refuse_pem(diag, false, what, path, "usable CRL");
+        bio = BIO_new_mem_buf(pem.data ?: "", (int)pem.n_bytes);
+        if (r < 0 || !bio)
+                return -ENOMEM;
+
+        while ((crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL)))
                 if (sk_X509_CRL_push(crls, crl) <= 0) {
                         X509_CRL_free(crl);
                         return -ENOMEM;
                 }
-        /* Skipping a damaged CRL would admit the certificates that it revokes. */
-        if (!is_at_end() || has_skipped_crl(file, sk_X509_CRL_num(crls)))
-                return refuse_pem(diag, false, what, path, "usable CRL in PEM form");
+        if (!is_at_end())
+                return -ENOMEM;
 
         ERR_clear_error();
         return 0;
@@ -190,7 +188,7 @@ int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls
                 return r;
 
         (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-        return BIO_reset(file.bio) == 1 ? parse_crls(&file, what, path, crls, diag) : -ENOMEM;
+        return parse_crls(&file, what, path, crls, diag);
 }
 
 static int take_expiry(X509 *certificate, int index, void *userdata) {

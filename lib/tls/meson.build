@@ -1,5 +1,5 @@
 # A module of its own, opened by lib/loop/stream-tls.c: a daemon that needs no TLS has no libssl in memory.
-tls = shared_module('fleet-tls', 'explain.c', 'files.c', 'holder.c', 'library.c', 'openssl.c',
+tls = shared_module('fleet-tls', 'crl-text.c', 'explain.c', 'files.c', 'holder.c', 'library.c', 'openssl.c',
   name_prefix: '',
   dependencies: openssl,
   link_with: base,

@@ -10,11 +10,13 @@
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
-        _cleanup_(freep) char *text = fuzz_string(data, n_bytes);
+        _cleanup_(freep) char *text = calloc(1, n_bytes + 1);
         _cleanup_(crls_done) Crls crls = { 0 };
 
         fuzz_require(text, "there is memory");
-        if (crls_parse(text, &crls) == 0)
+        if (n_bytes > 0)
+                memcpy(text, data, n_bytes);
+        if (crls_parse(text, n_bytes, &crls) == 0)
                 fuzz_require(crls_check(&crls, text) != -EKEYREVOKED || crls.n_lists > 0,
                              "only a CRL revokes");
         return 0;

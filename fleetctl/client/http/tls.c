@@ -88,9 +88,8 @@ int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
         if (!is_given(options->ca_file))
                 return 0;
         r = file_read(options->ca_file, FILE_MAX_BYTES, &text, &n_bytes);
-        /* A CRL in DER form has a zero byte, and must not pass for a comment. */
         if (r == 0)
-                r = strlen(text) + 1 < n_bytes ? -EBADMSG : crls_parse(text, crls);
+                r = crls_parse(text, n_bytes, crls);
         if (r < 0)
                 return diag_set(
                         diag, -EINVAL,

@@ -11,6 +11,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/record/cluster.h"
+#include "lib/pki/crl-check.h"
 #include "programs/admin/pki/authority.h"
 
 /* Short enough for several attempts between renewal and expiry, even with the shortest lifetime. */
@@ -72,21 +73,23 @@ bool machine_certificate_names(const char *host) {
                strlist_has(&hosts, host);
 }
 
-/* Does the file consist of this authority and of CRLs that an admin has added? Writing it anew would
- * admit what they revoke. A CRL that is damaged or in DER form stays too: fleetd reports it, and admits
- * nobody. */
-static bool has_crls_beside(StateFile file, const char *authority) {
-        enum { CA_FILE_MAX_BYTES = 1024 * 1024 };
-        static const char marker[] = "CERTIFICATE-----";
-        _cleanup_(freep) char *text = NULL;
-        size_t n_bytes, n_markers = 0;
+/* Writes a CA file anew. It keeps its CRLs, or it would admit what they revoke. */
+static int install_authority(StateFile file, const char *authority, Diag *diag) {
+        enum { OLD_MAX_BYTES = 16 * 1024 * 1024, NEW_MAX_BYTES = 2 * OLD_MAX_BYTES };
+        _cleanup_(buf_done) Buf next = buf_make(NEW_MAX_BYTES);
+        _cleanup_(freep) char *old = NULL;
+        size_t n_bytes;
+        int r;
 
-        if (!authority || file_read(state_path(file).text, CA_FILE_MAX_BYTES, &text, &n_bytes) < 0)
-                return false;
-        for (const char *at = text; (at = strstr(at, marker)); at++)
-                n_markers++;
-        return n_markers == 2 && strstr(text, authority) &&
-               (strstr(text, "X509 CRL-----") || strlen(text) + 1 < n_bytes);
+        if (!authority)
+                return 0;
+        r = buf_append_string(&next, authority);
+        r = r ?: file_read(state_path(file).text, OLD_MAX_BYTES, &old, &n_bytes);
+        r = r ?: crls_carry_over(old, n_bytes, authority, &next);
+        if (r < 0 && r != -ENOENT)
+                return diag_set(diag, r, "cannot keep the CRLs of %s: %s", state_path(file).text,
+                                strerror(-r));
+        return state_write(file, next.data, diag);
 }
 
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
@@ -94,12 +97,7 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
         const struct {
                 StateFile file;
                 const char *text;
-                bool is_kept;
         } files[] = {
-                { STATE_MACHINES_CA, grant->machines_ca,
-                  has_crls_beside(STATE_MACHINES_CA, grant->machines_ca) },
-                { STATE_PEOPLE_CA, grant->people_ca,
-                  has_crls_beside(STATE_PEOPLE_CA, grant->people_ca) },
                 { STATE_MACHINE_KEY, key },
                 { STATE_MACHINE_CERTIFICATE, grant->certificate },
                 { STATE_PIN, pin },
@@ -114,8 +112,10 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
         if (grant->keyring)
                 r = keyring_install(state_path(STATE_SECRETS_KEY).text, grant->keyring,
                                     strlen(grant->keyring), diag);
+        r = r ?: install_authority(STATE_MACHINES_CA, grant->machines_ca, diag);
+        r = r ?: install_authority(STATE_PEOPLE_CA, grant->people_ca, diag);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
-                if (files[i].text && !files[i].is_kept)
+                if (files[i].text)
                         r = state_write(files[i].file, files[i].text, diag);
         return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
 }

@@ -2,6 +2,7 @@
 """test_endpoint.py FLEETCTL: what happens if the API cannot be reached, sends a bad reply or breaks off. A message names the cause and
 the remedy, no change is made twice, and fleetctl continues if it can."""
 
+import base64
 import os
 import shutil
 import socket
@@ -301,6 +302,21 @@ class Tls(EndpointTest):
             path = self.joined(self.authority.pem, self.authority.crl(revoked[0], until="20210304000000Z"))
             done = self.run_raw("list-unit-files", "--endpoint=" + endpoint, "--ca-file=" + path, "--request-timeout=30")
             self.assertEqual((done.returncode, done.stderr.count("expired on 2021-03-04. It still applies"), REVOKED in done.stderr), (code, 1, code == 1))
+
+    def test_crls_as_people_save_them(self):
+        endpoint, path = self.serve(), Path(self.joined())
+        for revoked in self.client, self.server:
+            lines = Path(self.authority.crl(revoked[0])).read_bytes().splitlines(keepends=True)
+            pem, der = b"".join(lines), base64.b64decode(b"".join(lines[1:-1]))
+            commented = b"".join(b"# " + line for line in lines)
+            for crl in (der, der + pem, b"".join(b" \t" + line for line in lines), b"# note" + pem, b"# note\n\xef\xbb\xbf" + pem,
+                        pem.decode().replace("\n", "\r\n").encode("utf-16"), commented):
+                path.write_bytes(Path(self.authority.pem).read_bytes() + crl)
+                with self.subTest(crl=crl):
+                    if revoked is self.server and crl != commented:
+                        self.assert_complaint(endpoint, REVOKED, "--ca-file=%s" % path)
+                    else:
+                        self.check("list-units --no-legend --endpoint=%s --ca-file=%s" % (endpoint, path))
 
     def test_a_damaged_crl(self):
         lines = Path(self.authority.crl(self.client[0])).read_text().splitlines(keepends=True)

@@ -225,6 +225,23 @@ START_TEST(test_crl_scope) {
 }
 END_TEST
 
+START_TEST(test_an_indented_crl_applies) {
+        char path[128], line[128], text[4096] = "";
+        FILE *in = fopen(path_of(path, "no-issuing", ".pem"), "re");
+        Pair p;
+
+        ck_assert_ptr_nonnull(in);
+        while (fgets(line, sizeof(line), in))
+                (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "  %s", line);
+        (void)fclose(in);
+        join_files("pasted", "ca", "issuing", text);
+        set_up(&p, "issued", NULL);
+        ask(&p, "pasted", NULL);
+        ck_assert_ptr_nonnull(strstr(p.reason, "is revoked by a CRL"));
+        tear_down(&p);
+}
+END_TEST
+
 static char warning[512];
 static unsigned n_warnings;
 
@@ -438,6 +455,7 @@ static int run_all(void) {
         tcase_add_loop_test(cases, test_served, 0, 2);
         tcase_add_test(cases, test_intermediate);
         tcase_add_test(cases, test_crl_scope);
+        tcase_add_test(cases, test_an_indented_crl_applies);
         tcase_add_test(cases, test_expired_crl);
         tcase_add_test(cases, test_renewed);
         tcase_add_loop_test(cases, test_server_tls_refused, 0, (int)ELEMENTSOF(refusals));

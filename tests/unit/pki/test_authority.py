@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """fleet-admin serve and renew, with the real client and a stub of fleetd. Usage: test_authority.py FLEET-ADMIN ASKER"""
 
+import base64
 import contextlib
 import hashlib
 import http.server
@@ -148,11 +149,17 @@ class Authority(unittest.TestCase):
         self.join()
         path = self.top / "member/pki/people-ca.pem"
         own, other = path.read_text(), path.with_name("machines-ca.pem").read_text()
-        crl = "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"
-        for before, after in (own + crl, own + crl), (other + crl, own), (own + other + crl, own):
-            path.write_text(before)
-            self.renew("--force")
-            self.assertEqual(path.read_text(), after)
+        sample = (Path(__file__).parents[2] / "fuzz/corpus/crl/revoked-issuer").read_text()
+        begin, end = "-----BEGIN X509 CRL-----\n", "-----END X509 CRL-----\n"
+        body = sample.split(begin)[1].split(end)[0]
+        crl, der = begin + body + end, base64.b64decode(body).decode("latin-1")
+        refusing = own + "# A damaged CRL was here. Replace or delete these three lines.\n" + begin + end
+        kept = own + crl, own + other + crl, other + der + own, (own + crl).replace("\n", "\r\n"), crl
+        for after, befores in (own + crl, kept), (own, (other + crl, der[:-9])), (refusing, (own + der[:-9], refusing)):
+            for before in befores:
+                path.write_bytes(before.encode("latin-1"))
+                self.renew("--force")
+                self.assertEqual(path.read_text(), after)
 
     def test_wrong_tokens_are_limited_but_renewals_go_on(self):
         self.join()
