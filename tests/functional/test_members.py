@@ -2,7 +2,9 @@
 """`fleetctl remove` on a replicated store. tests/soak/upkeep has the cases that need three members."""
 
 import json
+import re
 import unittest
+from pathlib import Path
 
 from harness import ClusterTest, keep_journals_if_failed, wait_for
 from joined import PKI, JoinedCluster, store_arguments
@@ -26,6 +28,10 @@ class Members(unittest.TestCase):
             files = "--cacert", f"{PKI}/machines-ca.pem", "--cert", f"{PKI}/machine.pem", "--key", f"{PKI}/machine.key"
             return m1.exec("curl", "-sSf", "--http1.1", *files, f"https://{m2.address}:4379/version")
 
+        # The removal restarts m2's etcd, which must cope with a CRL in the CA file.
+        sample = (Path(__file__).parents[1] / "fuzz/corpus/crl/revoked-issuer").read_text()
+        with open(m2.root / "var/lib/fleet/pki/machines-ca.pem", "a") as file:
+            file.write(re.search("(?s)-----BEGIN X509 CRL.*?END X509 CRL-----\n", sample)[0])
         knock().ok()
         printed = m2.fleetctl("--request-timeout=30", "remove", "m1", timeout_s=240).ok()
         self.assertRegex(printed, "(?s)no longer a member of the store.*disables fleet by itself")
