@@ -15,6 +15,7 @@
 #include "engine/view/data-record.h"
 #include "engine/view/data-rename.h"
 #include "engine/view/memory.h"
+#include "lib/base/log.h"
 
 static const ClusterSchedule no_schedule = { .file = "" };
 
@@ -600,8 +601,15 @@ static void begin_move_if_leaving(Cluster *cluster, ClusterUnit *unit, Placement
         const ClusterMachine *from = cluster_find_machine(cluster, unit->stored.machine);
         const ClusterMachine *to = cluster_find_machine(cluster, next->machine);
 
-        if (!from || !from->is_leaving || !has_room_for_move(cluster))
+        if (!from || !from->is_leaving)
                 return;
+        if (!has_room_for_move(cluster)) {
+                log_unit(
+                        LOG_WARNING, unit->name,
+                        "Only machine %s is tried for %s, since %d units are moving already; check that it runs there",
+                        cluster_machine_name(to).text, unit->name, MOVES_MAX);
+                return;
+        }
         next->from = from->id;
         assignment_watch_successor(cluster_find_assignment(unit, to), false);
 }

@@ -7,6 +7,7 @@
 
 #include "engine/schedule/placement.h"
 #include "engine/view/cluster-wanted.h"
+#include "lib/base/log.h"
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"
 
@@ -60,6 +61,40 @@ static void expect_small(Cluster *cluster, size_t n_bytes_before) {
         ck_assert_uint_le((heap_bytes() - n_bytes_before) / UNITS, UNIT_MAX_BYTES);
 }
 
+static unsigned n_unwatched;
+
+static void count_unwatched(int priority, const LogSubject *subject, const char *text) {
+        n_unwatched += priority == LOG_WARNING && subject->unit &&
+                       strstr(text, "256 units are moving");
+}
+
+START_TEST(test_a_full_table_of_moves_is_logged) {
+        Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        view_machine(&cluster, "old", "rack=a");
+        for (unsigned i = 0; i <= MOVES_MAX; i++) {
+                char name[32];
+
+                (void)snprintf(name, sizeof(name), "u%u", i);
+                view_unit(&cluster, name, "", JOB_STATE_LAUNCHED, i + 1);
+        }
+        while (!list_is_empty(&cluster.dirty))
+                ck_assert_int_eq(placement_plan(&cluster), 0);
+        (void)view_commit(&cluster);
+
+        n_unwatched = 0;
+        log_set_sink(count_unwatched);
+        log_set_max_priority(LOG_WARNING);
+        view_machine(&cluster, "new", "rack=a");
+        view_machine_leaving(&cluster, "old");
+        while (!list_is_empty(&cluster.dirty))
+                ck_assert_int_eq(placement_plan(&cluster), 0);
+        ck_assert_uint_eq(n_unwatched, 1);
+        cluster_done(&cluster);
+}
+END_TEST
+
 START_TEST(test_bytes_of_a_unit) {
         Cluster cluster;
         size_t n_bytes;
@@ -94,7 +129,8 @@ START_TEST(test_sizes_of_structs) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_bytes_of_a_unit, test_sizes_of_structs };
+        const TTest *const tests[] = { test_a_full_table_of_moves_is_logged, test_bytes_of_a_unit,
+                                       test_sizes_of_structs };
 
         return tests_run("engine view size", tests, ELEMENTSOF(tests));
 }
