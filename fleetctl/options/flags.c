@@ -239,11 +239,13 @@ int flag_assign(const Flag *flag, const char *value, Options *options, Diag *dia
         return 0;
 }
 
-/* As in "-n50" and "-ocat". Only a number or an output format may follow the letter, so a mistyped
- * "-name" stays an error. */
+/* As in "-n50", "-S-1h", "-uweb" and "-ocat". Not every word may follow a letter, so a mistyped
+ * "-name" or "-output" stays an error. */
 static bool has_attached_value(const char *name) {
-        return isdigit((unsigned char)name[1]) || STREQ_ANY(name, "ocat", "otable", "overbose") ||
-               begins_with(name, "ojson") || begins_with(name, "oshort");
+        return isdigit((unsigned char)name[1]) || name[0] == 'S' ||
+               (name[0] == 'u' && !STREQ_ANY(name, "unit", "until", "utc") && !strchr(name, '=')) ||
+               STREQ_ANY(name, "ocat", "otable", "overbose") || begins_with(name, "ojson") ||
+               begins_with(name, "oshort");
 }
 
 /* Parses the flag at parse->words[*at], and advances `*at` past the flag and its value. */

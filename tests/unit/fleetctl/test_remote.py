@@ -284,7 +284,7 @@ class Journal(RemoteTest):
 
     def test_journal_of_several_words(self):
         self.place("b.service", M1)
-        for words in ("a b", "-u a --unit=b"):
+        for words in ("a b", "-u a --unit=b", "-S-1h -ua -ub"):
             self.assertEqual(re.findall(r"--unit=(\w)", self.run_raw("journal", "-o", "verbose", *words.split()).stdout), ["a", "b"])
 
     def test_journal_of_a_service(self):
