@@ -255,6 +255,21 @@ static int refuse_stray_text(const char *path, const Buf *text, unsigned line, D
                                line);
 }
 
+/* Removes line breaks before the values that daemons take literally. Other values keep theirs, which
+ * are part of the hashes of existing units. */
+static void join_literal_values(UnitFile *file) {
+        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
+                const char *rest = option->value;
+
+                if (!streq(option->section, "X-Fleet") ||
+                    !STREQ_ANY(option->name, "File", "Data", "DataPath"))
+                        continue;
+                while (begins_with(rest, "\\\n"))
+                        rest += 2 + strspn(rest + 2, " \t");
+                memmove(option->value, rest, strlen(rest) + 1);
+        }
+}
+
 static int read_file(const char *path, QuadletKind kind, const Variables *variables,
                      UnitFile **ret_file, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
@@ -280,6 +295,7 @@ static int read_file(const char *path, QuadletKind kind, const Variables *variab
         if (r == 0 && variables)
                 r = variables_substitute(variables, file, diag);
         if (r == 0) {
+                join_literal_values(file);
                 must(requirements_spell_out(file));
                 r = attached_name(file, path, diag);
         }

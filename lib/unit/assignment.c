@@ -88,6 +88,15 @@ static const Rule *find_rule(const char *section, const char *name) {
         return &plain;
 }
 
+/* A value may begin on a continuation line. The result is empty only if `value` is. */
+static const char *skip_line_breaks(const char *value) {
+        const char *rest = value;
+
+        while (begins_with(rest, "\\\n"))
+                rest += 2 + strspn(rest + 2, " \t");
+        return *rest ? rest : value;
+}
+
 /* `value` is not empty. */
 static bool accepts(const Rule *rule, const char *value) {
         const unsigned flags = rule->flags;
@@ -114,7 +123,7 @@ const UnitOption *unit_file_next_in_force(const UnitFile *file, const UnitOption
 
                 if (*option->value) {
                         if (assigns && (!found || rule->flags & LAST) &&
-                            accepts(rule, option->value))
+                            accepts(rule, skip_line_breaks(option->value)))
                                 found = option;
                 } else if ((assigns && rule->flags & RESET) ||
                            (rule->flags & RESET_ALL && matches(rule->names, option->name)))
@@ -127,7 +136,7 @@ const char *unit_file_get_last(const UnitFile *file, const char *section, const 
         const char *value = NULL;
 
         FOREACH_OPTION_IN_FORCE (option, file, section, name)
-                value = option->value;
+                value = skip_line_breaks(option->value);
         return value;
 }
 

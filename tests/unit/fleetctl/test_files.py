@@ -34,6 +34,12 @@ class Files(RequestTest):
         self.assertEqual(writes[:-1], [("PUT", "/fleet/v1/files/" + one, 1), ("PUT", "/fleet/v1/files/" + two, 2)])
         self.assertEqual([option["value"] for option in self.asked("options")[1][1:]], ["one " + one, "two " + two, "known " + "0" * 40])
 
+    def test_a_path_on_a_continuation_line(self):
+        digest = self.attach("one", "1")
+        self.unit("a.service", "\\\n\tone")
+        self.do("submit a")
+        self.assertEqual(self.asked("options")[0][-1]["value"], "one " + digest)
+
     def test_diff_shows_the_change_in_a_file(self):
         old, new = "a\nb\nc\nd\n", "a\nB\x1b\nx\nc\n"
         hashes = [self.attach("conf", text) for text in (old, new)]

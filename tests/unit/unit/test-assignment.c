@@ -49,8 +49,18 @@ START_TEST(test_assignments_in_force) {
 }
 END_TEST
 
+START_TEST(test_a_value_on_a_continuation_line) {
+        static const char text[] = "[Service]\nType=\\\n \\\n\toneshot\n";
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
+        ck_assert_pstr_eq(unit_file_get_last(file, "Service", "Type"), "oneshot");
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_assignments_in_force };
+        const TTest *const tests[] = { test_assignments_in_force,
+                                       test_a_value_on_a_continuation_line };
 
         return tests_run("assignment", tests, ELEMENTSOF(tests));
 }
