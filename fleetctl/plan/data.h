@@ -32,3 +32,6 @@ void data_add_notes(Intent *intent);
 
 /* Append "PATH: fault" for each change that would leave a volume of ImageVolumes= behind. Pure. */
 void data_check_image_volumes(const Intent *intent, StrList *ret_faults);
+
+/* The same for a rollback. Returns 0, or -EBUSY with the first fault as its message. Pure. */
+int data_check_earlier_image_volumes(const Intent *intent, Diag *diag);

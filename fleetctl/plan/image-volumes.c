@@ -52,7 +52,7 @@ static bool replaces(const Intent *intent, const Change *change, const Unit *old
 }
 
 static void check_volume(const Intent *intent, const Unit *old, const char *value,
-                         StrList *ret_faults) {
+                         const char *advice, StrList *ret_faults) {
         const char *path = path_of_image_volume(old->options, value);
 
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
@@ -60,17 +60,29 @@ static void check_volume(const Intent *intent, const Unit *old, const char *valu
                     !unit_data_is_disposable(change->file) && !is_kept(intent, old, value))
                         faults_add(
                                 ret_faults, change->path,
-                                "it would start without the data that %s has in %s. After a new tag, run 'fleetctl lock FOLDER'; otherwise add Volume=%s in a drop-in, as the only mount there. To copy that data or to do without it, first run: fleetctl destroy %s",
-                                old->name, path, value, old->name);
+                                "it would start without the data that %s has in %s. %s Volume=%s in a drop-in, as the only mount there. To copy that data or to do without it, first run: fleetctl destroy %s",
+                                old->name, path, advice, value, old->name);
 }
 
-void data_check_image_volumes(const Intent *intent, StrList *ret_faults) {
+static void check_units(const Intent *intent, const char *advice, StrList *ret_faults) {
         const Page *units = &intent->cluster.units;
 
         FOREACH_IN_ARRAY (const Unit, old, units->units, units->n_units) {
                 if (!old->options || !image_volumes_prefix(old->options))
                         continue;
                 FOREACH_OPTION_IN_FORCE (option, old->options, "Container", "Volume")
-                        check_volume(intent, old, option->value, ret_faults);
+                        check_volume(intent, old, option->value, advice, ret_faults);
         }
+}
+
+void data_check_image_volumes(const Intent *intent, StrList *ret_faults) {
+        check_units(intent, "After a new tag, run 'fleetctl lock FOLDER'; otherwise add",
+                    ret_faults);
+}
+
+int data_check_earlier_image_volumes(const Intent *intent, Diag *diag) {
+        _cleanup_(strlist_done) StrList faults = { 0 };
+
+        check_units(intent, "Apply the earlier folder instead, with", &faults);
+        return faults.n_items > 0 ? diag_set(diag, -EBUSY, "%s", faults.items[0]) : 0;
 }

@@ -232,6 +232,18 @@ class Translating(ImportTest):
         self.say("destroy app-web.container")
         self.say("apply app")
 
+    def test_a_rollback_leaves_no_volume_of_an_image_behind(self):
+        self.translate()
+        self.say("apply app")
+        self.file("app/fleet.lock", "docker.io/library/nginx:1 /data\n")
+        self.say("apply app")
+        self.assertIn("with Volume=app_web.data:/data", self.say("rollback app-web.container", 1))
+        self.translate("user: app")
+        self.say("apply app")
+        self.assertIn("without the data", self.say("rollback --to=2 app-web.container", 1))
+        self.say("rollback app-web.container")
+        self.assertEqual(self.cluster.option(self.cluster.units["app-web.container"], "Container", "Volume"), "app_web.data:/data")
+
     def test_a_volume_in_a_drop_in_keeps_the_project_on_its_machine(self):
         self.translate("depends_on: [db]", rest="  db: {image: a}\n")
         self.file("app/app-web.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
