@@ -75,12 +75,12 @@ static int ask_for_volumes(const char *image, const char *digest, StrList *lock,
                 r = run_skopeo((const char *[]){ "skopeo", "--override-os=linux", architectures[i],
                                                  "inspect", "--config", format, url, NULL },
                                &paths, diag);
-        for (char *rest = paths.data, *path; r == 0 && (path = strsep(&rest, "\n"));) {
-                for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--)
-                        path[n - 1] = '\0';
-                if (lock_volume_is_valid(path))
+        for (char *rest = paths.data, *volume; r == 0 && (volume = strsep(&rest, "\n"));) {
+                char path[PATH_MAX];
+
+                if (image_volume_path(volume, path) && lock_volume_is_valid(path))
                         xstrlist_addf(lock, "%s %s", image, path);
-                else if (*path)
+                else if (*volume)
                         cli_warn(
                                 "%s has a VOLUME with an unusual path, which needs a Volume= of your own",
                                 image);

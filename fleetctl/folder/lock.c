@@ -32,9 +32,10 @@ const char *lock_find(const StrList *lock, const char *image) {
         return NULL;
 }
 
+/* Brackets and commas come from a list in a Dockerfile that was not valid JSON. */
 bool lock_volume_is_valid(const char *path) {
         for (const char *c = path; *c; c++)
-                if (!isalnum((unsigned char)*c) && !strchr("/-_.+@ ", *c))
+                if (!isalnum((unsigned char)*c) && !strchr("/-_.+@ [],", *c))
                         return false;
         return *path == '/' && !strchr("/ ", path[strlen(path) - 1]);
 }

@@ -25,20 +25,18 @@ static bool is_covered(const Task *task, const char *path) {
 }
 
 /* Takes lines from `*paths` until one is not covered, and returns that, fit for printing; or NULL. */
-static char *next_uncovered(const Task *task, char **paths) {
-        for (char *path; (path = strsep(paths, "\n"));) {
-                for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--)
-                        path[n - 1] = '\0';
-                if (*path == '/' && !is_covered(task, path)) {
-                        text_mask(path);
-                        return path;
+static char *next_uncovered(const Task *task, char **paths, char room[PATH_MAX]) {
+        for (const char *volume; (volume = strsep(paths, "\n"));)
+                if (image_volume_path(volume, room) && !is_covered(task, room)) {
+                        text_mask(room);
+                        return room;
                 }
-        }
         return NULL;
 }
 
 int volumes_require(const Task *task, char *paths, Diag *diag) {
-        const char *path = next_uncovered(task, &paths);
+        char room[PATH_MAX];
+        const char *path = next_uncovered(task, &paths, room);
         _cleanup_(freep) char *name = NULL;
 
         if (!path)
@@ -56,12 +54,12 @@ int volumes_describe(const Task *task, char *paths, Buf *out) {
         _cleanup_(buf_done) Buf lines = buf_make(UNIT_FILE_MAX_BYTES);
         const Source *unit = task->sources;
         size_t n_named = 0;
-        char *path;
+        char room[PATH_MAX], *path;
         int r = 0;
 
         if (unit->kind != QUADLET_CONTAINER || unit_data_is_disposable(unit->file))
                 return 0;
-        while (r == 0 && n_named < NAMED_MAX && (path = next_uncovered(task, &paths))) {
+        while (r == 0 && n_named < NAMED_MAX && (path = next_uncovered(task, &paths, room))) {
                 char line[VOLUME_LINE_BYTES];
 
                 r = buf_printf(out, "%s VOLUME %.*s", n_named == 0 ? "its image has" : " and",

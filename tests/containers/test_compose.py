@@ -64,7 +64,7 @@ class Compose(OracleTest):
         self.assertEqual(podman(machine, "exec", "systemd-wiki-web", "cat", "/pages/page"), "from Docker")
 
     def test_a_volume_of_the_image_is_kept_or_nothing_runs(self):
-        machine, image = self.machine, self.registry.push("queue:1", {"/data/seed": ""}, volumes=["/data/"])
+        machine, image = self.machine, self.registry.push("queue:1", {"/data/seed": ""}, volumes=["./x/..//data/"])
 
         def import_with(volumes):
             write(machine, "/root/units/queue.yaml", f"services: {{db: {{image: '{image}', volumes: [{volumes}]}}}}")
@@ -106,7 +106,7 @@ class Compose(OracleTest):
 
         (machine.root / "root/units/queue/container.d/pull.conf").unlink()
         machine.exec("systemctl", "restart", "queue-db").ok()
-        podman(machine, "pull", self.registry.push("queue:1", volumes=["/data", "/more"]))
+        podman(machine, "pull", self.registry.push("queue:1", volumes=["/data", "[/more]"]))
         self.assertEqual(machine.exec("systemctl", "restart", "queue-db").rc, 1)
         machine.fleetctl("lock", "queue").ok()
         apply().ok()

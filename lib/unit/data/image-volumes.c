@@ -32,6 +32,28 @@ int image_volumes_check(const UnitFile *file, Diag *diag) {
                 "ImageVolumes= must have only letters, digits and \"-_.\", and begin with a letter or digit");
 }
 
+const char *image_volume_path(const char *volume, char room[PATH_MAX]) {
+        char *end = room;
+
+        if (!*volume || strlen(volume) + 2 > PATH_MAX)
+                return NULL;
+        for (const char *part = volume; *part; part += strspn(part, "/")) {
+                const size_t n_bytes = strcspn(part, "/");
+
+                if (n_bytes == 2 && begins_with(part, "..")) {
+                        end = memrchr(room, '/', (size_t)(end - room)) ?: room;
+                } else if (n_bytes > 1 || (n_bytes == 1 && *part != '.')) {
+                        *end++ = '/';
+                        end = mempcpy(end, part, n_bytes);
+                }
+                part += n_bytes;
+        }
+        if (end == room)
+                *end++ = '/';
+        *end = '\0';
+        return room;
+}
+
 char *image_volume_name(const char *prefix, const char *path) {
         char *name = text_format("%s%s", prefix, path), *last;
 
