@@ -17,21 +17,60 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
 #include "programs/quadlet/task.h"
 
+/* With the hash of the unit's file, names the copy of its sources that recheck() reads. */
+static const char copy_prefix[] = "sources-";
+
 /* The task borrows `ret_sources`, which the caller frees even after an error. */
-static int read_sources(Task *task, char **ret_sources, Diag *diag) {
+static int read_sources_in(Task *task, const char *file, char **ret_sources, Diag *diag) {
         char path[PATH_MAX];
         size_t n_bytes;
         int r;
 
-        r = file_read(task_join(task->quadlet_directory, task->name, generated_sources, path),
+        r = file_read(task_join(task->quadlet_directory, task->name, file, path),
                       UNIT_FILE_MAX_BYTES, ret_sources, &n_bytes);
         return r < 0 ? r : task_parse(task, *ret_sources, n_bytes, diag);
+}
+
+static int read_sources(Task *task, char **ret_sources, Diag *diag) {
+        return read_sources_in(task, generated_sources, ret_sources, diag);
+}
+
+/* Keeps only the copy whose hash the loaded service names. */
+static void remove_unused_copies(const Task *task) {
+        _cleanup_(directory_closep) DIR *stream = NULL;
+        _cleanup_(freep) char *loaded = NULL;
+        const struct dirent *item;
+        char path[PATH_MAX];
+        const int r = file_read(
+                task_join(task->units_directory, ".", task->sources->service.text, path),
+                UNIT_FILE_MAX_BYTES, &loaded, NULL);
+
+        if (r < 0 && r != -ENOENT)
+                return;
+        stream = opendir(task_join(task->quadlet_directory, ".", task->name, path));
+        while (stream && (item = readdir(stream)))
+                if (begins_with(item->d_name, copy_prefix) &&
+                    !strstr(loaded ?: "", item->d_name + strlen(copy_prefix)))
+                        (void)unlinkat(dirfd(stream), item->d_name, 0);
+}
+
+/* fleetd replaces the sources for each next version, even for one that is then never loaded. */
+static int copy_sources(const Task *task, const char *sources) {
+        const char *last = task->sources[task->n_sources - 1].text;
+        char path[PATH_MAX], file[PATH_MAX], hash[UNIT_HASH_BYTES];
+
+        remove_unused_copies(task);
+        unit_text_hash(task->sources->text, strlen(task->sources->text), hash);
+        (void)path_format(file, "%s%s", copy_prefix, hash);
+        return file_write(task_join(task->quadlet_directory, task->name, file, path), sources,
+                          (size_t)(last - sources) + strlen(last) + 1, 0600);
 }
 
 static int prepare(Task *task, int lock_fd, Diag *diag) {
@@ -48,7 +87,8 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
 
         (void)task_tidy(task, false);
         (void)flock(lock_fd, LOCK_UN);
-        return task_check_container_name(task, diag) ?: task_pull(task, diag);
+        r = task_check_container_name(task, diag) ?: task_pull(task, diag);
+        return r == 0 && task->needs_recheck ? copy_sources(task, sources) : r;
 }
 
 static int inspect(Task *task, Diag *diag) {
@@ -118,40 +158,22 @@ static void report(const Task *task, int error, Diag *diag) {
         (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
 }
 
-/* Like read_sources(), for the version with this hash. Preparing the next version replaces the sources,
- * even if that one is then refused. So each start leaves a copy for the later ones. */
-static int read_loaded_sources(Task *task, const char *loaded_hash, char **ret_sources) {
-        char paths[2][PATH_MAX], hash[UNIT_HASH_BYTES];
-        const char *copy = task_join(task->quadlet_directory, task->name, "started", paths[1]);
-        size_t n_bytes;
-
-        (void)task_join(task->quadlet_directory, task->name, generated_sources, paths[0]);
-        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
-                _cleanup_(freep) char *bytes = NULL;
-                _cleanup_(task_done) Task found = *task;
-
-                if (file_read(paths[i], UNIT_FILE_MAX_BYTES, &bytes, &n_bytes) < 0 ||
-                    task_parse(&found, bytes, n_bytes, NULL) < 0)
-                        continue;
-                unit_text_hash(found.sources->text, strlen(found.sources->text), hash);
-                if (!streq(hash, loaded_hash))
-                        continue;
-                if (paths[i] != copy)
-                        (void)file_write(copy, bytes, n_bytes, 0600);
-                *ret_sources = TAKE(bytes);
-                return task_parse(task, *ret_sources, n_bytes, NULL);
-        }
-        return -ENOENT;
-}
-
-/* Returns the exit code. Only a definite finding stops the start. */
+/* Returns the exit code. An image that could not be checked does not start either. */
 static int recheck(Task *task, const char *loaded_hash) {
         _cleanup_(freep) char *sources = NULL;
+        char file[PATH_MAX];
         Diag diag = { 0 };
+        int r = path_format(file, "%s%s", copy_prefix, loaded_hash);
 
-        if (read_loaded_sources(task, loaded_hash, &sources) < 0 ||
-            task_pull(task, &diag) != -EBADMSG)
+        r = r ?: read_sources_in(task, file, &sources, &diag);
+        r = r ?: task_pull(task, &diag);
+        if (r == 0)
                 return 0;
+        if (!*diag.message)
+                (void)diag_set(
+                        &diag, r,
+                        "cannot check the volumes of its image (%s): run 'fleetctl lock FOLDER' and apply again",
+                        strerror(-r));
         make_plain(diag.message);
         (void)fprintf(stderr, "Error: %s\n", diag.message);
         return 1;

@@ -112,6 +112,17 @@ class Compose(OracleTest):
         apply().ok()
         assert_kept()
 
+    def test_the_first_start_is_checked_after_a_refused_update(self):
+        machine, image = self.machine, self.registry.push("late:1")
+        for line, code in ("User=1", 0), ("User=2", 0), ("", 0), ("Pull=always", 1):
+            write(machine, "/root/units/late.container", f"[Container]\nImage={image}\n{line}\n[X-Fleet]\nImageVolumes=late\n")
+            self.assertEqual(machine.fleetctl("load", "--replace", "late.container", timeout_s=180).rc, code)
+        self.assertLessEqual(machine.exec("ls", "/run/fleet/quadlet/late.container").ok().count("sources-"), 2)
+        podman(machine, "pull", self.registry.push("late:1", volumes=["/data"]))
+        self.assertEqual(machine.exec("systemctl", "start", "late").rc, 1)
+        podman(machine, "pull", self.registry.push("late:1"))
+        machine.exec("systemctl", "start", "late").ok()
+
     def test_a_revert_returns_to_the_locked_image(self):
         machine = self.machine
 
