@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What follows a failed deployment, judged by the processes. tests/sim/test-after-failure.c has all combinations."""
 
+import tiers
 from harness import wait_for
 from updates import FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
@@ -27,6 +28,7 @@ class AfterFailure(UpdateTest):
         self.desk.exec("systemctl", "start", "report.service").ok()
         self.assertEqual((self.runs_of("report")[-1], self.runs_of("migrate")), (version, migrations))
 
+    @tiers.smoke
     def test_a_crash_after_the_migration(self):
         self.mark("bad-web-2")
         self.assertIn("migrated to 2", self.fleetctl("deploy", "--set=site", "V=2", code=1))
