@@ -121,6 +121,8 @@ static void join_network(Container *container, const char *key, Node *entry) {
                 add_setting(document, place, "alias", container->aliases.items[i], &settings);
         FOREACH_CHILD (alias, node_expect(document, node_get(own, "aliases"), NODE_LIST))
                 add_setting(document, alias, "alias", node_text(document, alias), &settings);
+        for (size_t i = 0; i < settings.n_items; i++)
+                xstrlist_add(&container->dns_names, settings.items[i] + strlen("alias="));
         add_setting(document, place, "ip", node_text(document, node_get(own, "ipv4_address")),
                     &settings);
         add_setting(document, place, "ip6", node_text(document, node_get(own, "ipv6_address")),
@@ -170,4 +172,45 @@ void networks_translate(Container *container) {
                 join_network(container, entry->key, entry);
         if (!container->joined && !streq(mode, "host"))
                 allow_low_ports(container);
+}
+
+/* Docker shows a link's alias only to the service with the link. podman shows it to the whole network,
+ * so it must mean one service. */
+static void check_link_alias(const Container *target, const Node *link, const char *alias) {
+        const Project *project = target->project;
+
+        FOREACH_IN_ARRAY (const Container, other, project->containers, project->n_containers) {
+                const StrList *names = &other->dns_names;
+
+                /* Each comparison counts, so that many links cannot take minutes. */
+                if (!document_grow(project->document, link, names->n_items))
+                        return;
+                for (size_t i = 0; other != target && i < names->n_items; i++)
+                        if (strcasecmp(names->items[i], alias) == 0) {
+                                node_fault(
+                                        project->document, link,
+                                        "%.100s would name both %s and %s, since podman shows a link's alias to all services: choose another alias, or use \"aliases\" in separate networks",
+                                        alias, target->node->key, other->node->key);
+                                return;
+                        }
+        }
+}
+
+void networks_check_links(const Container *container) {
+        Document *document = container->document;
+        const Node *mode = node_find(container->node, "network_mode");
+
+        FOREACH_CHILD (link, node_find(container->node, "links")) {
+                char *alias = document_format(document, "%s", link->text ?: "");
+                const Container *target = project_find(container->project, strsep(&alias, ":"));
+
+                if (!target)
+                        continue;
+                if (mode && streq_optional(mode->text, "bridge"))
+                        node_fault(
+                                document, link,
+                                "podman's default bridge resolves no names: remove network_mode from both services");
+                else if (alias && !streq(alias, target->node->key))
+                        check_link_alias(target, link, alias);
+        }
 }

@@ -172,6 +172,11 @@ void ports_translate(Container *container) {
         http = chosen.n_items > 0 ? &chosen : &possible;
         if (http->n_items == 1)
                 container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);
+        else if (chosen.n_items > 1)
+                node_fault(
+                        document, container->node,
+                        "--domain names the ports %s and %s, but the import gives all domains of a service one port: choose one",
+                        chosen.items[0], chosen.items[1]);
         else
                 node_fault(
                         document, container->node,

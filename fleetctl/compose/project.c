@@ -14,6 +14,7 @@ static void project_done(Project *project) {
                 for (Section section = 0; section < _SECTION_MAX; section++)
                         strlist_done(&container->lines[section]);
                 strlist_done(&container->aliases);
+                strlist_done(&container->dns_names);
         }
         free(project->containers);
         free(project->passwords);
@@ -212,6 +213,8 @@ void compose_translate(const ComposeRequest *request, ComposeResult *ret_result)
                 settings_translate(container);
                 process_translate_supervision(container);
         }
+        FOREACH_IN_ARRAY (const Container, container, project.containers, project.n_containers)
+                networks_check_links(container);
         order_tie(&project);
         add_id(&project);
         add_files(&project);

@@ -23,6 +23,7 @@ typedef struct Container {
         const char *name;                   /* "PROJECT-SERVICE" */
         StrList lines[_SECTION_MAX];        /* owned */
         StrList aliases;                    /* owned; its names in all of its networks */
+        StrList dns_names;                  /* owned; its names in any of its networks */
         Node *environment;                  /* a mapping, with the variables of env_file */
         bool follows[PROJECT_MAX_SERVICES]; /* by index: those that start before it */
         const struct Container *joined;     /* the one whose network namespace it shares, or NULL */
@@ -193,6 +194,9 @@ void settings_add_pairs(Project *project, Node *map, const char *option, StrList
 
 /* Write Network=, and the .network files. */
 void networks_translate(Container *container);
+
+/* Refuse the links that would not lead to their service. Call it after all are translated. */
+void networks_check_links(const Container *container);
 
 /* Refuse each --domain that is malformed, or names no imported service. */
 void ports_check_domains(Project *project);

@@ -100,6 +100,26 @@ class Translating(ImportTest):
         self.translate("ports: ['80:8080', '443:8443', '2222:22']", flags="--domain=web=a.org --domain=web=b.org")
         self.assertEqual([self.values(option) for option in ("PublishPort", "Port", "Domain")], [["2222:22"], ["http:8080"], ["a.org", "b.org"]])
 
+    def test_the_domains_of_a_service_have_one_port(self):
+        self.assertIn("ports 81 and 82", self.translate(flags="--domain=web:81=a.org --domain=web:82=b.org", code=1))
+        self.translate("ports: ['80:80']", flags="--domain=web:81=a.org --domain=web:81=b.org")
+
+    def test_the_alias_of_a_link_names_one_service(self):
+        for other in ("sql: {image: a}", "b: {image: a, container_name: SQL}", "b: {image: a, hostname: sql}",
+                      "b: {image: a, networks: {default: {aliases: [sql]}}}", "b: {image: a}\n  c: {image: a, links: ['b:sql']}"):
+            output = self.translate("links: ['db:sql']", rest=f"  db: {{image: a}}\n  {other}\n", code=1)
+            self.assertRegex(output, "compose.yaml:4: .*sql would name both db and")
+        self.assertFalse(Path(self.directory, "app").exists())
+        self.translate("links: ['db:sql', 'db:db', 'db:', db]", rest="  db: {image: a, hostname: sql}\n  b: {image: a, links: ['db:sql']}\n")
+        self.assertEqual(self.values("Network", "app-db.container"), ["app-default.network:alias=db,alias=sql"])
+
+    def test_links_that_cannot_work(self):
+        lines, rest = ("network_mode: bridge", "links: [db]"), "  db: {image: a, network_mode: bridge}\n"
+        self.assertIn("resolves no names", self.translate(*lines, rest=rest, code=1))
+        for links in "db", "{a: db}", "[[db]]", "[null]", "[':']":
+            self.translate("links: " + links, rest=rest, code=1)
+        self.translate(*lines, rest=rest, flags="--without=db")
+
     def test_the_order_reaches_past_a_job(self):
         self.translate("depends_on: {job: {condition: service_completed_successfully}}", flags="--profile=db",
                        rest="  job: {image: a, restart: always, depends_on: [db]}\n  db: {image: b, profiles: [db]}\n")
