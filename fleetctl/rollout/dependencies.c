@@ -5,12 +5,11 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/graph.h"
+#include "fleetctl/rollout/heirs.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/model/routes.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/options/domain.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/wait-for.h"
@@ -137,7 +136,6 @@ static void bypass(Step *step, const Step *other) {
  * between, the old one has to come first. Then the API keeps its route until the verdict, and it is
  * reverted if the new one fails. */
 static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
-        *XARRAY_APPEND(step->heirs, step->n_heirs) = (Dependency){ heir };
         FOREACH_STEP (other, rollout)
                 if (other->service == step->service && health_is_up(other->change->health))
                         bypass(heir, other);
@@ -145,45 +143,30 @@ static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
                 add_awaited(step, heir);
 }
 
-/* Replaces each domain that nobody wants any more by the wider one that gets its requests, if any. */
-static void widen_dropped(DomainClaims *held, const Routes *wanted) {
-        FOREACH_IN_ARRAY (DomainClaim, claim, held->items, held->n_items) {
-                const char *wider = routes_find_wider(wanted, claim->domain);
+/* `pair` is as in heirs_find(). */
+static void link_heir(const Rollout *rollout, const char *pair) {
+        _cleanup_(freep) char *taker = xstrdup(pair);
+        char *giver = taker;
+        Step *heir = rollout_find_step(rollout, strsep(&giver, " "));
+        Step *step = giver ? rollout_find_step(rollout, giver) : NULL;
 
-                if (!wider || hash_map_get(&wanted->domains, claim->domain))
-                        continue;
-                free_text(claim->domain);
-                claim->domain = xstrdup(wider);
-        }
-}
-
-static void find_heirs(const Rollout *rollout, Step *step, const DomainClaims *wanted,
-                       const Routes *routes) {
-        _cleanup_(domain_claims_done) DomainClaims held = { 0 };
-        const Change *change = step->change;
-
-        if (change->kind != CHANGE_CONTENT || !health_is_up(change->health))
+        if (!step || !heir)
                 return;
-        check_oom(domain_claims_read(change->current->options, change->name, &held, NULL));
-        widen_dropped(&held, routes);
-        for (size_t i = 0; held.n_items > 0 && i < wanted->n_items; i++) {
-                Step *heir = rollout_find_step(rollout, wanted->items[i].unit);
-
-                if (heir && domain_find_rival(&held, &wanted->items[i]))
-                        await_heir(rollout, step, heir);
-        }
+        *XARRAY_APPEND(step->heirs, step->n_heirs) = (Dependency){ heir };
+        if (step->change->kind == CHANGE_CONTENT && !step->change->is_begun)
+                await_heir(rollout, step, heir);
 }
 
+/* A stored update also knows the domains that were given up before this process took it over. */
 static void find_domain_moves(const Rollout *rollout) {
-        _cleanup_(domain_claims_done) DomainClaims wanted = { 0 };
-        _cleanup_(routes_done) Routes routes = { 0 };
+        const RolloutPolicy *policy = rollout->policy;
+        _cleanup_(strlist_done) StrList pairs = { 0 };
 
-        FOREACH_STEP (step, rollout)
-                check_oom(
-                        domain_claims_read(step->change->file, step->change->name, &wanted, NULL));
-        must(routes_add(&routes, &wanted, ROUTE_STORED));
-        FOREACH_STEP (step, rollout)
-                find_heirs(rollout, step, &wanted, &routes);
+        if (policy->update && !policy->is_take_back)
+                must(strlist_copy(&policy->update->progress.heirs, &pairs));
+        heirs_find(rollout->changes, &pairs);
+        for (size_t i = 0; i < pairs.n_items; i++)
+                link_heir(rollout, pairs.items[i]);
 }
 
 /* --- units that start together --- */

@@ -6,6 +6,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/release/report.h"
+#include "fleetctl/rollout/heirs.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
@@ -118,6 +119,11 @@ int update_begin(Update *update, Intent *intent) {
         if (!update->was_joined) {
                 strlist_done(&record->progress.placed);
                 strlist_done(&record->progress.swaps);
+                strlist_done(&record->progress.heirs);
+                heirs_find(changes, &record->progress.heirs);
+                FOREACH_IN_ARRAY (const UpdateRecord, earlier, intent->updates.items,
+                                  intent->updates.n_items)
+                        heirs_inherit(changes, &earlier->progress.heirs, &record->progress.heirs);
                 resume_note_plan(changes, &record->progress);
                 record->progress.release = intent->release;
         }

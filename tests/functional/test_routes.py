@@ -110,17 +110,24 @@ class Routes(RoutesTest):
         """The owner has to come first, since the heir follows it through a third unit. It is stopped first, too."""
         entry = self.entry
 
-        def swap(*lines):
+        def write(*lines):
             entry.write("owner", 2, 8092, "Domain=moved.test", folder="moved")
             entry.write("heir", 2, 8093, "Domain=owner.test", "WaitFor=middle.service", START_FIRST, BRIEF, *lines, folder="moved")
             entry.write("middle", 1, 8094, "WaitFor=owner.service", folder="moved")
-            return entry.fleetctl("apply", "moved")
 
         with self.only_pages("owner.test", "owner 1", "owner 2", "heir 2"):
-            self.assertEqual(swap("[Service]", "ExecStartPre=false").rc, 1)
+            write("[Service]", "ExecStartPre=false")
+            self.assertEqual(entry.fleetctl("apply", "moved").rc, 1)
+            entry.wait_for_page("https://owner.test/", "owner 1")
+
+            entry.admin.exec("systemd-run", "--collect", "--unit=applying", "fleetctl", "apply", "/root/units/moved").ok()
+            wait_for(lambda: "Domain=moved.test" in entry.fleetctl("cat", "owner.service").out, 30, "the owner has given up its domain")
+            entry.admin.exec("systemctl", "stop", "applying").ok()
+            wait_for(lambda: "Domain=owner.test" in entry.fleetctl("cat", "owner.service").out, 90, "the leader reverts it with its heir")
             entry.wait_for_page("https://owner.test/", "owner 1")
             entry.wait_for_page("https://moved.test/", "heir 1")
-            swap().ok()
+            write()
+            entry.fleetctl("apply", "moved").ok()
         entry.wait_for_page("https://moved.test/", "owner 2")
 
     def check_wider_heir(self):

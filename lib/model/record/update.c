@@ -61,6 +61,7 @@ static const Field update_fields[] = {
         { "failures", MEMBER(UpdateRecord, failures) },
         { "files", MEMBER(UpdateRecord, files) },
         { "formers", MEMBER(UpdateRecord, progress.formers) },
+        { "heirs", MEMBER(UpdateRecord, progress.heirs) },
         { "kind", MEMBER_WORD(UpdateRecord, kind), FIELD_ALWAYS },
         { "lines", MEMBER(UpdateRecord, n_lines) },
         { "log", MEMBER(UpdateRecord, log) },

@@ -76,8 +76,9 @@ typedef struct UpdateProgress {
         StrList blameless; /* the failed services whose new version is not the cause */
         StrList placed;    /* units that had no machine before the update, and get one */
         StrList swaps;     /* "NEW OLD": the unit NEW fits only once the pruned unit OLD has gone */
-        bool has_created;  /* the new units exist, except for those of `swaps` */
-        uint64_t release;  /* number of the release being rolled out; 0 = none is recorded */
+        StrList heirs; /* "NEW OLD": NEW takes a domain from OLD, which is reverted if NEW fails */
+        bool has_created;       /* the new units exist, except for those of `swaps` */
+        uint64_t release;       /* number of the release being rolled out; 0 = none is recorded */
         uint64_t secret_before; /* the secret's last version that passed; 0 = a new secret */
         uint64_t secret_failed; /* the secret's version that is being reverted, or 0 */
         bool is_reverting;      /* UPDATE_EVENT_REVERT has happened */
