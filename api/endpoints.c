@@ -51,7 +51,7 @@ static int take_endpoint(ApiCall *call, const Record *record) {
         if (endpoints->is_for_prometheus && !record->is_bad &&
             endpoint_record_is_local(&record->endpoint) &&
             !streq_optional(record->key.machine, call->api->options.machine) &&
-            !ip_route_reaches_bridge(record->endpoint.local_address))
+            ip_route_ends_here(record->endpoint.local_address))
                 return 0;
         return !record->is_bad && has_port(&record->endpoint, endpoints->port)
                        ? endpoint_list_add(&endpoints->list, record)

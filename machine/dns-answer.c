@@ -51,12 +51,10 @@ static int parse_ports(char *text, AnswerEndpoint *endpoint) {
         return 0;
 }
 
-static int parse_line(char *line, Answer *answer) {
-        const char *address = strsep(&line, " "), *instance = strsep(&line, " ");
-        char *ports = strsep(&line, " ");
-        AnswerEndpoint endpoint = { 0 }, *added;
+static int add_endpoint(AnswerEndpoint endpoint, const char *address, char *ports, Answer *answer) {
+        AnswerEndpoint *added;
 
-        if (!ports)
+        if (answer->n_endpoints == ANSWER_ENDPOINTS_MAX)
                 return 0;
         if (inet_pton(AF_INET, address, endpoint.address) == 1)
                 endpoint.n_address_bytes = sizeof(struct in_addr);
@@ -64,13 +62,28 @@ static int parse_line(char *line, Answer *answer) {
                 endpoint.n_address_bytes = sizeof(struct in6_addr);
         else
                 return 0;
-        endpoint.instance = streq(instance, "-") ? "" : instance;
 
         added = ARRAY_APPEND(answer->endpoints, answer->n_endpoints);
         if (!added)
                 return -ENOMEM;
         *added = endpoint;
         return parse_ports(ports, added);
+}
+
+static int parse_line(char *line, Answer *answer) {
+        const char *address = strsep(&line, " "), *instance = strsep(&line, " ");
+        char *own = strsep(&line, " "), *ports = strsep(&own, "@");
+        int r;
+
+        if (!ports)
+                return 0;
+        instance = streq(instance, "-") ? "" : instance;
+        r = add_endpoint((AnswerEndpoint){ instance, .is_srv_only = own != NULL }, address, ports,
+                         answer);
+        if (r < 0 || !own)
+                return r;
+        address = strsep(&own, ",");
+        return add_endpoint((AnswerEndpoint){ instance }, address, own, answer);
 }
 
 static int compare_endpoints(const void *left, const void *right) {

@@ -10,6 +10,9 @@
  *       ADDRESS INSTANCE PORTS LEASE UNIT MACHINE
  *       10.0.0.7 1 http:8080/tcp,:53/udp 694d77aa9e38260f web@1.service 0c1f...
  *
+ * If fleet has published a container's ports at ADDRESS, PORTS may go on with "@", the container's own
+ * address and its other ports: http:61234/tcp,@10.89.0.2,:53/udp. That counts as a second endpoint.
+ *
  * "-" stands for an empty field. The resolver reads the first three fields; fleetd reads the others
  * after a restart. Since files hold all state, either program may restart at any time. */
 
@@ -45,6 +48,7 @@ typedef struct AnswerEndpoint {
         uint8_t n_ports;
         uint8_t n_address_bytes; /* 4 or 16 */
         uint8_t address[16];
+        bool is_srv_only; /* the name and the instance resolve to the container's own address */
 } AnswerEndpoint;
 
 /* A parsed answer. Zeroed, it has no endpoints. */

@@ -11,7 +11,7 @@
 #include "lib/base/system/ip-route.h"
 #include "lib/base/text.h"
 
-enum { RETRY_US = US_PER_S, SWEEP_US = 500 * US_PER_MS, ROUTES_US = 5 * US_PER_S };
+enum { RETRY_US = US_PER_S, SWEEP_US = 500 * US_PER_MS, ROUTES_US = US_PER_S };
 
 void answers_work_at(Answers *answers, uint64_t at_us) {
         if (at_us != UINT64_MAX &&
@@ -104,7 +104,7 @@ static bool end_if_unneeded(Answers *answers) {
         return true;
 }
 
-/* A route may come after the endpoints that it leads to, as in a boot. Those are then listed again. */
+/* A bridge comes and goes with its containers. The endpoints that it may hide are then listed again. */
 static void follow_routes(Answers *answers) {
         const uint64_t now_us = loop_now_us(answers->loop), former = answers->routes_digest;
 

@@ -85,51 +85,58 @@ static void lose_entry(Name *name, Entry *entry) {
 
 /* --- records */
 
-/* Is the endpoint on a bridge of this machine, or on one that an admin has routed from here? */
-static bool reaches_bridge(Name *name, const Record *record) {
+/* Does the address on another machine's bridge mean something else here? Nothing on this machine tells
+ * whether it is routed, since only a router may have the route. */
+static bool is_hidden(Name *name, const char *address) {
         Answers *answers = name->answers;
 
-        if (!record->endpoint.local_address)
-                return false;
-        if (streq_optional(record->key.machine, answers->options.machine))
-                return true;
         name->depends_on_routes = true;
         answers->routes_digest = answers->routes_digest ?: ip_route_digest();
-        return ip_route_reaches_bridge(record->endpoint.local_address);
+        return ip_route_ends_here(address);
 }
 
-/* The number under which this machine reaches the port; 0 if it does not. */
-static uint32_t reachable_number(const EndpointRecord *endpoint, const PortRecord *port,
-                                 bool is_direct) {
-        if (!endpoint->local_address)
-                return port->number;
-        if (is_direct)
-                return port->local_number ?: port->number;
-        return port->local_number > 0 ? port->number : 0;
+typedef enum PortChoice { PORTS_OWN, PORTS_PUBLISHED, PORTS_UNPUBLISHED } PortChoice;
+
+static int format_ports(const EndpointRecord *endpoint, PortChoice choice, const char *separator,
+                        Buf *data) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < endpoint->n_ports; i++) {
+                const PortRecord *port = &endpoint->ports[i];
+                const bool is_published = port->local_number > 0;
+                char label[ENDPOINT_LABEL_BYTES] = "";
+
+                if (choice == (is_published ? PORTS_UNPUBLISHED : PORTS_PUBLISHED))
+                        continue;
+                if (port->name)
+                        (void)endpoint_label(port->name, strlen(port->name), label);
+                r = buf_printf(
+                        data, "%s%.*s:%" PRIu32 "/%s", separator, ENDPOINT_PORT_NAME_BYTES, label,
+                        is_published && choice == PORTS_OWN ? port->local_number : port->number,
+                        port->is_udp ? "udp" : "tcp");
+                separator = ",";
+        }
+        return r;
 }
 
-static int format_endpoint(const Record *record, bool is_direct, Buf *data) {
+/* Other machines always use the published ports, which need no route. */
+static int format_endpoint(const Record *record, bool is_on_other_bridge, bool hides_address,
+                           Buf *data) {
         const EndpointRecord *endpoint = &record->endpoint;
+        const bool is_published = is_on_other_bridge && !endpoint_record_is_local(endpoint);
+        const char *own = endpoint->local_address ?: endpoint->address;
         EndpointLabels labels;
         int r;
 
         (void)endpoint_labels(record->key.unit, &labels);
-        r = buf_printf(data, "%s %s %s",
-                       is_direct && endpoint->local_address ? endpoint->local_address
-                                                            : endpoint->address,
+        r = buf_printf(data, "%s %s %s", is_published ? endpoint->address : own,
                        *labels.instance ? labels.instance : "-", endpoint->n_ports > 0 ? "" : "-");
-        for (size_t i = 0; r == 0 && i < endpoint->n_ports; i++) {
-                const PortRecord *port = &endpoint->ports[i];
-                char label[ENDPOINT_LABEL_BYTES] = "";
-
-                if (port->name)
-                        (void)endpoint_label(port->name, strlen(port->name), label);
-                r = buf_printf(data, "%s%.*s:%" PRIu32 "/%s", i > 0 ? "," : "",
-                               ENDPOINT_PORT_NAME_BYTES, label,
-                               reachable_number(endpoint, port, is_direct),
-                               port->is_udp ? "udp" : "tcp");
-        }
-        return r;
+        if (r == 0)
+                r = format_ports(endpoint, is_published ? PORTS_PUBLISHED : PORTS_OWN, "", data);
+        if (r < 0 || !is_published || hides_address)
+                return r;
+        return buf_printf(data, ",@%s", own)
+                       ?: format_ports(endpoint, PORTS_UNPUBLISHED, ",", data);
 }
 
 static bool has_name(const MachineRecord *machine, const Name *name) {
@@ -144,7 +151,7 @@ void name_on_record(Name *name, const Record *record) {
         _cleanup_(buf_done) Buf data = buf_make(DATA_MAX_BYTES);
         const char *machine = record->key.machine, *unit = record->key.unit ?: "-";
         Entry *entry = find_entry(name, machine, unit);
-        bool is_direct;
+        bool is_on_other_bridge, hides_address;
         int r;
 
         answers_work_at(name->answers, 0);
@@ -156,10 +163,13 @@ void name_on_record(Name *name, const Record *record) {
                 return;
         }
 
-        is_direct = record->key.kind == RECORD_ENDPOINT && reaches_bridge(name, record);
+        is_on_other_bridge = record->key.kind == RECORD_ENDPOINT &&
+                             record->endpoint.local_address &&
+                             !streq_optional(machine, name->answers->options.machine);
+        hides_address = is_on_other_bridge && is_hidden(name, record->endpoint.local_address);
         if (record->key.kind == RECORD_ENDPOINT &&
-            (is_direct || !endpoint_record_is_local(&record->endpoint)))
-                r = format_endpoint(record, is_direct, &data);
+            (!hides_address || !endpoint_record_is_local(&record->endpoint)))
+                r = format_endpoint(record, is_on_other_bridge, hides_address, &data);
         else if (record->key.kind == RECORD_MACHINE && has_name(&record->machine, name))
                 r = buf_printf(&data, "%s - -", record->machine.address);
         else {

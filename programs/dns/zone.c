@@ -93,11 +93,12 @@ static void address_label(const AnswerEndpoint *endpoint, char ret[static ENDPOI
                         (void)snprintf(ret + 2 * i, 3, "%02x", a[i]);
 }
 
-static bool has_instance(const AnswerEndpoint *endpoint, const char *instance) {
+static bool has_instance(const AnswerEndpoint *endpoint, const ZoneName *name) {
+        const char *instance = name->instance;
         char label[ENDPOINT_LABEL_BYTES];
 
         if (!*instance || streq(instance, endpoint->instance))
-                return true;
+                return !endpoint->is_srv_only || name->form != ZONE_ADDRESS;
         if (strlen(instance) < strlen("0-0-0-0"))
                 return false;
         address_label(endpoint, label);
@@ -166,7 +167,7 @@ static void find_matches(const ZoneName *name, uint16_t type, Matches *matches) 
                 const bool is_address = name->form == ZONE_ADDRESS;
                 const uint16_t port = is_address ? 0 : find_port(endpoint, name);
 
-                if ((!is_address && port == 0) || !has_instance(endpoint, name->instance))
+                if ((!is_address && port == 0) || !has_instance(endpoint, name))
                         continue;
                 matches->exists = true;
                 if (name->form != ZONE_PROTOCOL && !is_repeated(matches, endpoint, port) &&

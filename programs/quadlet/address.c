@@ -68,7 +68,7 @@ static int inspect(const char *kind, const char *name, const char *format, Buf *
 
 /* May other machines have the same addresses? That holds for podman's own network and ranges, and for a
  * bridge from a .network file. A network that an admin has given another range counts as routed.
- * If one of the former is routed after all, the other machines see that in their routing tables. */
+ * Each machine then leaves out the address if it has that range on a bridge of its own. */
 static bool is_on_bridge(const Started *started) {
         _cleanup_(buf_done) Buf facts = buf_make(PODMAN_OUTPUT_MAX_BYTES);
 

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/guides/names.md, "Containers on a bridge": no machine is given an address that means something else there."""
 
+import re
+
 from harness import service, wait_for
 from podman import PodmanTest, podman
 
@@ -12,7 +14,11 @@ class Bridges(PodmanTest):
         """What the machine's resolver gives to the entry, as ADDRESS:PORT; or None."""
         machine.exec("busybox", "nslookup", "-type=srv", f"_http._tcp.{name}.fleet.internal", "127.0.0.153")
         words = machine.exec("cat", "/run/fleet/names/" + name).out.split()
-        return words[0] + words[2].removeprefix("http").removesuffix("/tcp") if words else None
+        return words[0] + words[2].partition(",")[0].removeprefix("http").removesuffix("/tcp") if words else None
+
+    def look_up(self, machine, kind, name):
+        answer = machine.exec("busybox", "nslookup", "-type=" + kind, name + ".fleet.internal", "127.0.0.153").ok()
+        return ",".join(re.findall(r"(?:Address: |service = )(.*)", answer))
 
     def await_page(self, machine, name):
         def fetch():
@@ -45,13 +51,13 @@ class Bridges(PodmanTest):
             self.await_page(machine, "wiki")
         self.assertEqual(self.find(one, "shop"), self.find(two, "wiki"), "both have the same address")
         self.await_page(one, "quiet")
-        self.assertIsNone(self.find(two, "quiet"))
 
-        # An admin routes the default bridge of m1, which m2 does not use.
-        two.exec("ip", "route", "add", "10.88.0.0/16", "via", one.address).ok()
+        # A router may lead to the default bridge of m1, as long as m2 does not use its own.
         wait_for(lambda: self.find(two, "quiet") == self.find(one, "quiet"), 30, "m2 gets the container's own address")
-        two.exec("ip", "route", "del", "10.88.0.0/16").ok()
-        wait_for(lambda: self.find(two, "quiet") is None, 30, "the address has gone with the route")
+        podman(two, "run", "-d", "--name=other", images["wiki"])
+        wait_for(lambda: self.find(two, "quiet") is None, 30, "the address means something else on m2")
+        podman(two, "rm", "-f", "-t0", "other")
+        wait_for(lambda: self.find(two, "quiet"), 30, "the bridge of m2 has gone")
 
         published = self.find(two, "shop")
         self.assertRegex(published, one.address + r":6[1-4]\d{3}")
@@ -62,7 +68,15 @@ class Bridges(PodmanTest):
         one.exec("systemctl", "restart", "shop.service").ok()
         self.await_page(two, "shop")
         self.assertEqual(self.find(two, "shop"), published)
+
+        # This route does not lead to the container.
+        two.exec("ip", "route", "add", "10.88.0.0/16", "via", self.registry.machine.address).ok()
         apply({"quiet.container": container("quiet", "", one, "Domain=quiet.test")})
         self.await_page(two, "quiet")
+        self.await_page(one, "quiet")
+        target = one.address.replace(".", "-") + ".quiet"
+        self.assertRegex(self.look_up(two, "srv", "_http._tcp.quiet"), rf"^0 1 6\d{{4}} {target}.fleet.internal$")
+        self.assertEqual(self.look_up(two, "a", target), one.address)
+        self.assertEqual(self.look_up(two, "a", "quiet") + ":80", self.find(one, "quiet"), "for clients that know the port")
         one.fleetctl("stop", "shop.container", "quiet.container").ok()
         wait_for(lambda: not one.exec("systemctl", "list-units", "--no-legend", "fleet-forward-*").ok(), 30, "the ports are given up")

@@ -55,19 +55,18 @@ typedef struct Table {
         int family;
         const char *path;
         bool (*parse)(const char *line, IpRoute *route);
-        unsigned length_min;
 } Table;
 
 static const Table tables[] = {
-        { AF_INET, "/proc/net/route", parse_v4, 16 },
-        { AF_INET6, "/proc/net/ipv6_route", parse_v6, 48 },
+        { AF_INET, "/proc/net/route", parse_v4 },
+        { AF_INET6, "/proc/net/ipv6_route", parse_v6 },
 };
 
-/* Takes the next route from `*rest` that is not too wide. */
+/* Takes the next route from `*rest`. */
 static bool next_route(const Table *table, char **rest, IpRoute *ret_route) {
         for (const char *line; (line = strsep(rest, "\n"));) {
                 *ret_route = (IpRoute){ 0 };
-                if (table->parse(line, ret_route) && ret_route->length >= table->length_min)
+                if (table->parse(line, ret_route))
                         return true;
         }
         return false;
@@ -93,30 +92,23 @@ static bool is_uplink(const char *port) {
         return file_read(path, UEVENT_MAX_BYTES, &uevent, NULL) == 0 && strstr(uevent, "DEVTYPE=");
 }
 
-static bool leaves_machine(const IpRoute *route) {
+static bool is_to_own_bridge(const IpRoute *route) {
         _cleanup_(directory_closep) DIR *ports = NULL;
         char path[PATH_MAX];
 
-        if (!(route->flags & RTF_UP) || (route->flags & RTF_REJECT) ||
-            streq(route->interface, "lo"))
-                return false;
-        if (route->flags & RTF_GATEWAY)
-                return true;
-
-        (void)path_format(path, "/sys/class/net/%s", route->interface);
-        if (access(path, F_OK) < 0)
+        if (!(route->flags & RTF_UP) || (route->flags & RTF_GATEWAY))
                 return false;
         (void)path_format(path, "/sys/class/net/%s/brif", route->interface);
         ports = opendir(path);
         if (!ports)
-                return errno == ENOENT; /* no bridge, but a tunnel, for example */
+                return errno != ENOENT;
         for (const struct dirent *port; (port = readdir(ports));)
                 if (port->d_type != DT_DIR && is_uplink(port->d_name))
-                        return true;
-        return false;
+                        return false;
+        return true;
 }
 
-bool ip_route_reaches_bridge(const char *address) {
+bool ip_route_ends_here(const char *address) {
         const Table *table = &tables[strchr(address, ':') != NULL];
         unsigned char bytes[sizeof(struct in6_addr)] = { 0 };
         _cleanup_(freep) char *text = NULL;
@@ -124,13 +116,13 @@ bool ip_route_reaches_bridge(const char *address) {
 
         if (inet_pton(table->family, address, bytes) != 1 ||
             file_read(table->path, TABLE_MAX_BYTES, &text, NULL) < 0)
-                return false;
+                return true;
         for (char *rest = text; next_route(table, &rest, &route);)
                 if (covers(&route, bytes) &&
                     (route.length > best.length ||
                      (route.length == best.length && route.metric < best.metric)))
                         best = route;
-        return leaves_machine(&best);
+        return is_to_own_bridge(&best);
 }
 
 uint64_t ip_route_digest(void) {

@@ -7,10 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Has this machine been given a way to this address of another machine's bridge? So it is if the best
- * route is for a network of at most /16 (IPv6: /48), and leaves the machine. A wider route, such as the
- * default one, says nothing about that bridge. False after any error. */
-bool ip_route_reaches_bridge(const char *address);
+/* Does this address lead to a bridge of this machine that has only containers? Then it cannot mean a
+ * container of another machine. True after any error. */
+bool ip_route_ends_here(const char *address);
 
 /* A number that changes when the routes do. Never 0. */
 uint64_t ip_route_digest(void);
