@@ -439,10 +439,30 @@ static void gate_explain(Gate *gate, size_t i, WaitForStage stage) {
         gate_say(gate, text);
 }
 
+/* An update starts a global unit everywhere before it stops those that wait for it. A machine that was
+ * away gets both requests at once, and keeps that order, although a copy elsewhere is ready. */
+static bool awaits_own_copy(const Gate *gate) {
+        const AgentUnit *unit = gate->unit;
+
+        if (!agent_unit_is_running(unit) ||
+            loop_now_us(unit->agent->loop) >= gate->begun_us + LIMIT_US)
+                return false;
+        for (size_t i = 0; i < gate->names.n_items; i++) {
+                const AgentUnit *other = agent_find_meant(unit->agent, gate->names.items[i]);
+
+                if (other && agent_unit_is_to_run(other) && !agent_unit_is_done(other) &&
+                    agent_knows_down(unit->agent, other->name))
+                        return true;
+        }
+        return false;
+}
+
 static void gate_check(Gate *gate) {
         const size_t i = gate_observe(gate);
 
-        if (i == gate->names.n_items) {
+        if (i == gate->names.n_items && awaits_own_copy(gate))
+                timer_set_in(gate->unit->agent->loop, &gate->timer, ALONE_POLL_US);
+        else if (i == gate->names.n_items) {
                 gate_say(gate, "");
                 gate_leave(gate, GATE_PASSED);
         } else if (gate_is_overdue(gate)) {

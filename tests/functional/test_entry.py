@@ -298,6 +298,7 @@ class Settings(OwnCertificateTest):
         self.check_balancer()
         self.check_closed_ports()
         self.check_own_sections()
+        self.check_lost_files()
         self.check_https_and_grpc()
 
     def apply_rules(self, text):
@@ -402,6 +403,21 @@ print(secure.makefile().read())"""
                          f"defaults service-api from services\n http-request deny if {{ src {OUTSIDE} }}\n").ok()
         self.assertEqual(self.entry.curl("https://old.example.com/").ok(), "shop 1")
         self.assertEqual([self.status("https://api.example.com/", *words) for words in ((), ("-d", "x"))], ["403", "403"])
+
+    def check_lost_files(self):
+        banned, rule = self.door.root / "etc/banned", "http-request deny if { src -f /etc/banned }\n"
+        self.assertEqual(self.apply_rules(rule).rc, 1)
+        for machine in self.machines:
+            (machine.root / "etc/banned").write_text(OUTSIDE + "\n")
+        self.apply_rules(rule).ok()
+        banned.unlink()
+        self.door.exec("sh", "-c", "systemctl stop entry && systemctl start entry").ok()
+        self.assertEqual(self.status("https://shop.example.com/"), "403")
+        wait_for(lambda: "/etc/banned" in str(self.entry.fleetctl("doctor")), 30, "doctor names the file")
+        for text, status in ("192.0.2.1/99\n", "403"), ("192.0.2.1\n", "200"):
+            banned.write_text(text)
+            self.door.exec("systemctl", "reload", "entry").ok()
+            self.assertEqual(self.status("https://shop.example.com/"), status)
 
     def check_https_and_grpc(self):
         entry, here = self.entry, "MachineMetadata=hostname=m1"
@@ -596,6 +612,13 @@ class MovingAddress(EntryTest):
         self.assertGreater(outcome["answered_at"], cut + 5)
         self.assertLess(outcome["gap_s"], 5)
         print(f"no page for {outcome['gap_s']:.1f} s; {len(outcome['failures'])} requests failed")
+
+        entry.apply("--var", "TRUSTED=0.0.0.0/0", "--var", "PROXY=yes").ok()
+        for machine in self.machines:
+            wait_for(lambda: entry.host("curl", "-s", "--max-time", "1", f"http://{machine.address}/").rc != 0, 30, "it expects the PROXY protocol")
+        for machine in self.machines:
+            machine.exec("systemctl", "restart", "address.service").ok()
+        wait_for(self.holders, 30, "the check of keepalived needs no PROXY protocol")
 
         entry.fleetctl("stop", "address.service").ok()
         wait_for(lambda: not self.holders(), what="the address is released")

@@ -93,7 +93,34 @@ class AddressUpgrade(JoinedTest):
             wait_for(lambda: entry.host("curl", "-s", "--max-time", "1", f"http://{address}/").rc == 0, 30, "a machine has the address")
             return result
 
+        # The check of the old example passes an admin's rules, but must not count as the balancer.
+        (entry.admin.root / "root/local.cfg").write_text("tcp-request connection reject unless { src 10.77.0.0/16 }\n")
+        own = "--var", "ACME=none", "--var", "LOCAL=/root"
+        entry.apply(*own, "--var", "TRUSTED=10.77.0.0/16").ok()
         apply("/root/old").ok()
+        self.assertEqual(entry.apply(*own, "--var", "TRUSTED=0.0.0.0/0", "--var", "PROXY=yes").rc, 1)
+        entry.apply(*own).ok()
         self.assertEqual(apply(EXAMPLE, "--var", "ROUTER=0").rc, 1)
         apply(EXAMPLE).ok()
         wait_for(lambda: entry.fleetctl("doctor").rc == 0, 30, "doctor finds nothing")
+
+
+class AddressUpgradeWhileAway(JoinedTest):
+    n_machines = 2
+
+    def test_a_machine_that_has_missed_the_update_keeps_its_address(self):
+        one, two = self.machines
+        unpack("units/examples/address", one.root / "root/old")
+        one.fleetctl("apply", "--var", "ADDRESS=10.77.9.9/16", "/root/old").ok()
+        # The correction must not depend on being faster than the stop.
+        slow = two.root / "etc/systemd/system/address-upgrade.service.d/slow.conf"
+        slow.parent.mkdir()
+        slow.write_text("[Service]\nExecStartPre=sleep 5\n")
+        former = two.main_pid("address.service")
+        two.cut()
+        wait_for(lambda: len(self.cluster.machine_ids()) == 1, 60, "its lease has ended")
+        one.fleetctl("apply", "--var", "ADDRESS=10.77.9.9/16", EXAMPLE).ok()
+        self.assertEqual(two.main_pid("address.service"), former)
+        two.heal()
+        wait_for(lambda: two.main_pid("address.service") not in (0, former), 90, "it runs the new version")
+        self.assertIn(two.address + "/", two.exec("ip", "-o", "address").ok())

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes HAProxy's configuration from the copy that sync.py keeps on this machine. It needs neither fleetd nor the store."""
 
+import contextlib
 import re
 import socket
 import sys
@@ -8,6 +9,7 @@ from collections import Counter, defaultdict
 from pathlib import Path
 
 from common import ACCOUNT, PROXY, Failure, State, decrypt, hosts_of, is_valid, load_state, replace_file, report_faults, run, thumbprint
+from copies import Copies
 from keys import find_next_change, list_certificates, make_default, unpack_all
 from local import Local, globals_first, read_local
 from proxy import TEST_SOURCE
@@ -109,6 +111,25 @@ def write_lines(name: str, lines: list[str]) -> None:
     replace_file(PROXY / name, "".join(line + "\n" for line in lines).encode())
 
 
+def check(config: bytes) -> None:
+    replace_file(PROXY / "next.cfg", config)
+    run("env", f"ENTRY_CERTIFICATES={PROXY}/default-only", "haproxy", "-c", "-f", str(PROXY / "next.cfg"))
+
+
+def write_next(config: bytes, copies: Copies) -> list[Path]:
+    """Write a next.cfg that HAProxy accepts, or raise Failure. Return the files of local.cfg whose copies it names."""
+    try:
+        check(config)
+        return []
+    except Failure as error:
+        for paths in copies.list_choices():
+            with contextlib.suppress(Failure):
+                check(copies.substitute(config, paths))
+                print(f"{error}\nUsing the last good copy of", *paths)
+                return paths
+        raise
+
+
 def main() -> None:
     state, digest = load_state()
     faults = [f"it leaves out the malformed domain {claim['domain']!r} of {claim['unit']!r}" for claim in state["domains"] if not is_valid(claim)]
@@ -124,11 +145,17 @@ def main() -> None:
     usable = unpack_all(state, faults)
     write_lines("next-change", [str(find_next_change(usable))])
     write_lines("certificates", [str(make_default()), *list_certificates(usable)])  # the first serves all other names
-    replace_file(PROXY / "next.cfg", globals_first(print_config(state, digest, local, faults)))
-    report_faults(PROXY, faults)
     # Each certificate has been checked. Loading hundreds once more would double the time of a reload.
     write_lines("default-only", [str(make_default())])
-    run("env", f"ENTRY_CERTIFICATES={PROXY}/default-only", "haproxy", "-c", "-f", str(PROXY / "next.cfg"))
+    copies = Copies(local.rules + local.sections)
+    lost = write_next(globals_first(print_config(state, digest, local, faults)), copies)
+    faults += [f"{path}, which local.cfg names, is missing or invalid, so its last good copy is used; restore it, and run `systemctl reload entry`"
+               for path in lost]
+    try:
+        copies.save(but=lost)
+    except OSError as error:
+        faults.append(f"it cannot keep copies of the files that local.cfg names: {error}")
+    report_faults(PROXY, faults)
     (PROXY / "next.cfg").rename(PROXY / "haproxy.cfg")
 
 

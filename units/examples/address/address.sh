@@ -54,9 +54,9 @@ global_defs {
     enable_script_security
     script_user nobody
 }
-# Any answer will do. A proxy that hangs gives none.
+# Any answer will do. A proxy that hangs gives none. The entry exempts this source from the PROXY protocol and from local.cfg.
 vrrp_script proxy {
-    script "/usr/bin/curl --silent --max-time 1 --output /dev/null http://127.0.0.1/"
+    script "/usr/bin/curl --silent --max-time 1 --interface 127.0.0.154 --output /dev/null http://127.0.0.1/"
     interval 1
     timeout 2
     fall 2
