@@ -120,6 +120,7 @@ class Routes(RoutesTest):
             self.assertEqual(entry.fleetctl("apply", "moved").rc, 1)
             entry.wait_for_page("https://owner.test/", "owner 1")
 
+            entry.write("middle", 2, 8094, "WaitFor=owner.service", folder="moved")
             entry.admin.exec("systemd-run", "--collect", "--unit=applying", "fleetctl", "apply", "/root/units/moved").ok()
             wait_for(lambda: "Domain=moved.test" in entry.fleetctl("cat", "owner.service").out, 30, "the owner has given up its domain")
             entry.admin.exec("systemctl", "stop", "applying").ok()
