@@ -97,6 +97,34 @@ static const char *skip_line_breaks(const char *value) {
         return *rest ? rest : value;
 }
 
+/* The value as systemd reads it, if it is a boolean or a keyword of Type= or Restart= that a backslash
+ * continues with an empty line. The file keeps that line break, which is part of its hash, so the result is a constant.
+ * Any other value loses only its leading line breaks. */
+static const char *read_value(const Rule *rule, const char *written) {
+        static const char keywords[][16] = {
+                "simple",     "exec",          "forking",     "oneshot",  "dbus",
+                "notify",     "notify-reload", "idle",        "no",       "always",
+                "on-success", "on-failure",    "on-abnormal", "on-abort", "on-watchdog",
+        };
+        const char *value = skip_line_breaks(written);
+        const size_t n = strcspn(value, " \t\\");
+        const char *rest = value + n;
+        char word[sizeof(*keywords)] = "";
+
+        while (*rest == ' ' || *rest == '\t' || begins_with(rest, "\\\n"))
+                rest += *rest == '\\' ? 2 : 1;
+        if (!value[n] || *rest || n >= sizeof(word))
+                return value;
+
+        memcpy(word, value, n);
+        if (rule->flags & BOOLEAN && boolean_parse(word) >= 0)
+                return boolean_parse(word) ? "yes" : "no";
+        for (size_t i = 0; i < ELEMENTSOF(keywords); i++)
+                if (streq(keywords[i], word))
+                        return keywords[i];
+        return value;
+}
+
 /* `value` is not empty. */
 static bool accepts(const Rule *rule, const char *value) {
         const unsigned flags = rule->flags;
@@ -123,7 +151,7 @@ const UnitOption *unit_file_next_in_force(const UnitFile *file, const UnitOption
 
                 if (*option->value) {
                         if (assigns && (!found || rule->flags & LAST) &&
-                            accepts(rule, skip_line_breaks(option->value)))
+                            accepts(rule, read_value(rule, option->value)))
                                 found = option;
                 } else if ((assigns && rule->flags & RESET) ||
                            (rule->flags & RESET_ALL && matches(rule->names, option->name)))
@@ -136,7 +164,7 @@ const char *unit_file_get_last(const UnitFile *file, const char *section, const 
         const char *value = NULL;
 
         FOREACH_OPTION_IN_FORCE (option, file, section, name)
-                value = skip_line_breaks(option->value);
+                value = read_value(find_rule(section, name), option->value);
         return value;
 }
 

@@ -58,8 +58,21 @@ START_TEST(test_a_value_on_a_continuation_line) {
 }
 END_TEST
 
+START_TEST(test_a_keyword_before_a_last_backslash) {
+        static const char text[] = "[Service]\nType=oneshot \\\n\nType=simple \\\n more\\\n\n"
+                                   "Restart=\\\n on-failure\\\n \\\n\nRemainAfterExit=Yes \\";
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
+        ck_assert_pstr_eq(unit_file_get_last(file, "Service", "Type"), "oneshot");
+        ck_assert_pstr_eq(unit_file_get_last(file, "Service", "Restart"), "on-failure");
+        ck_assert(unit_remains_after_exit(file));
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_assignments_in_force,
+                                       test_a_keyword_before_a_last_backslash,
                                        test_a_value_on_a_continuation_line };
 
         return tests_run("assignment", tests, ELEMENTSOF(tests));
