@@ -123,17 +123,36 @@ static void op_fail(AgentOp *op, const char *why) {
         op_end(op);
 }
 
+static void op_fail_to_refuse(AgentOp *op, const char *cause) {
+        char why[HOST_WHY_MAX_BYTES + 160];
+
+        (void)snprintf(
+                why, sizeof(why),
+                "%s; it is not tried elsewhere, since this machine has refused %d units already; 'systemctl restart fleet' there clears that list",
+                cause, REFUSALS_MAX);
+        op_fail(op, why);
+}
+
 /* Refuses the unit, usually because this machine has its own unit of this name. The agent reports that,
  * and the leader moves the unit away. If it is still here after a while, because it is global or the
  * leader is the 2.0.0 preview, the request fails. */
 static void op_refuse(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
         Agent *agent = unit->agent;
+        int r;
 
         op->status = HOST_E_TAKEN;
         if (!agent->on_refused || unit_name_is_template(unit->name) ||
-            refusals_get(&agent->refused, unit->name, op->generation) ||
-            refusals_set(&agent->refused, unit->name, op->generation, why) < 0) {
+            refusals_get(&agent->refused, unit->name, op->generation)) {
+                op_fail(op, why);
+                return;
+        }
+        r = refusals_set(&agent->refused, unit->name, op->generation, why);
+        if (r == -ENOSPC) {
+                op_fail_to_refuse(op, why);
+                return;
+        }
+        if (r < 0) {
                 op_fail(op, why);
                 return;
         }

@@ -127,6 +127,10 @@ START_TEST(test_a_full_list_of_refusals_is_the_reason) {
                 sim_submit(&sim, other, TRIED DIES, JOB_STATE_LAUNCHED);
         }
         sim_wait_state(&sim, 0, other, "has refused 64 units already", 20000);
+
+        ck_assert(fake_machine_take_name(sim.machines[0].fake, "own.service"));
+        sim_submit(&sim, "own.service", TRIED, JOB_STATE_LAUNCHED);
+        sim_wait_state(&sim, 0, "own.service", "has refused 64 units already", 20000);
         sim_done(&sim);
 }
 END_TEST
