@@ -98,8 +98,8 @@ static const char *skip_line_breaks(const char *value) {
 }
 
 /* The value as systemd reads it, if it is a boolean or a keyword of Type= or Restart= that a backslash
- * continues with an empty line. The file keeps that line break, which is part of its hash, so the result is a constant.
- * Any other value loses only its leading line breaks. */
+ * continues with an empty line. The file keeps that line break, which is part of its hash, so the
+ * result is a constant. Any other value loses only its leading line breaks. */
 static const char *read_value(const Rule *rule, const char *written) {
         static const char keywords[][16] = {
                 "simple",     "exec",          "forking",     "oneshot",  "dbus",
