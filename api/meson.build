@@ -26,6 +26,7 @@ api = static_library('api', [
     'doctor/findings.c',
     'doctor/machines.c',
     'doctor/memory.c',
+    'doctor/moves.c',
     'doctor/store.c',
     'doctor/updates.c',
     'doctor/view.c',

@@ -88,5 +88,8 @@ static const char check_remedy_quota[] =
         "printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8589934592\\n' >/etc/systemd/system/fleet-etcd.service.d/quota.conf && "
         "systemctl daemon-reload && systemctl restart fleet-etcd fleet-members";
 
+/* moves.c: reports units that are down after a move, and could not return. Part of "units". */
+void check_data_moves(Findings *findings, const DoctorView *view);
+
 /* backups.c: reports backups of data that have failed or are overdue. Part of the check "units". */
 void check_data_backups(Findings *findings, const DoctorView *view);

@@ -140,6 +140,8 @@ typedef struct DoctorView {
         StrList expiring;     /* the keys with the role deploy that expire within a month */
         StrList abandoned;    /* the status text of each update that the leader has given up */
         DataList backups;     /* the records of data with scheduled backups */
+        TransferList moves;   /* the moves of data that have ended with a `why` */
+        DataList moved;       /* the records of their data */
         HashMap answers;
         const DoctorMachine *first_machine; /* head of the sorted list; set by doctor_check() */
         const DoctorAnswer *first_answer;   /* likewise */

@@ -73,6 +73,8 @@ void doctor_view_done(DoctorView *view) {
         strlist_done(&view->updates);
         strlist_done(&view->abandoned);
         data_list_done(&view->backups);
+        transfer_list_done(&view->moves);
+        data_list_done(&view->moved);
         strlist_done(&view->expiring);
         strlist_done(&view->revoked);
         strlist_done(&view->admitted);
@@ -423,10 +425,27 @@ static int apply_releases(DoctorView *view, const Record *record) {
                             update.to, record->key.unit, record->key.unit);
 }
 
+static int apply_transfer(DoctorView *view, const Record *record) {
+        const TransferRecord *move = &record->transfer;
+
+        return move->source && move->why && transfer_has_ended(move)
+                       ? transfer_list_add(&view->moves, move)
+                       : 0;
+}
+
+static bool has_failed_move(const DoctorView *view, const char *unit) {
+        FOREACH_IN_ARRAY (const TransferRecord, move, view->moves.items, view->moves.n_items)
+                if (transfer_find_part(move, unit))
+                        return true;
+        return false;
+}
+
 static int apply_data(DoctorView *view, const Record *record) {
         DataRecord data = record->data;
 
         data.unit = record->key.unit;
+        if (has_failed_move(view, data.unit) && data_list_add(&view->moved, &data) < 0)
+                return -ENOMEM;
         return data.backup.calendar && doctor_unit(view, data.unit)
                        ? data_list_add(&view->backups, &data)
                        : 0;
@@ -494,7 +513,8 @@ static const struct {
         { RECORD_METADATA, apply_metadata },   { RECORD_ENDPOINT, apply_endpoint },
         { RECORD_AWAITED, apply_awaited },     { RECORD_RELEASES, apply_releases },
         { RECORD_VERSIONS, apply_versions },   { RECORD_KEY, apply_key },
-        { RECORD_UPDATE, apply_update },       { RECORD_DATA, apply_data },
+        { RECORD_UPDATE, apply_update },       { RECORD_TRANSFER, apply_transfer },
+        { RECORD_DATA, apply_data },
 };
 
 /* The index of a kind in `readers`, or ELEMENTSOF(readers) if it is not there. */

@@ -7,7 +7,8 @@
 #include "lib/model/machine-name.h"
 
 enum {
-        KEPT_S = 600, /* how long the outcome can be read */
+        KEPT_S = 600,                       /* how long the outcome can be read */
+        FAILED_MOVE_KEPT_S = 7 * 24 * 3600, /* for the doctor, unless room gets short */
         TIDIED_MAX = 16,
 };
 
@@ -74,9 +75,12 @@ static int take_other(ApiCall *call, const Record *record) {
         const bool has_ended = record->is_bad || transfer_has_ended(other);
         const bool is_dead = has_ended || transfer_is_void(call, other) ||
                              transfer_lacks_machine(call, other);
+        const bool is_notable = !record->is_bad && has_ended && other->source && other->why &&
+                                self->n_records < TRANSFERS_MAX / 2;
+        const uint64_t kept_s = is_notable ? FAILED_MOVE_KEPT_S : KEPT_S;
 
         self->n_records++;
-        if (is_dead && other->at_s + KEPT_S < api_call_wall_s(call) &&
+        if (is_dead && other->at_s + kept_s < api_call_wall_s(call) &&
             self->n_tidied < TIDIED_MAX) {
                 self->n_tidied++;
                 registry_write_delete(&call->write, record->key);

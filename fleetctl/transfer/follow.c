@@ -179,26 +179,44 @@ int request_run(Request *request, TransferVerb verb, Diag *diag) {
         return send_request(&follower, diag) ?: follow(&follower, diag);
 }
 
-int request_follow_back(Request *request, Diag *diag) {
+static bool await_record(const Follower *follower) {
         const Deadline deadline = deadline_begin(TAKE_MS);
-        const char *former = request->asked.source;
-        Follower follower = { request, .is_way_back = true };
 
-        start_way_back_id(request->outcome.id ?: "", 0, follower.id);
-        transfer_record_done(&request->outcome);
+        while (client_call(follower->request->client,
+                           &(ClientCall){ "GET", "transfers", follower->id }, &(Diag){ 0 }) < 0) {
+                if (deadline_has_passed(&deadline))
+                        return false;
+                sleep_ms(POLL_MS);
+        }
+        return true;
+}
+
+/* It follows each attempt, since a further one would bar the user's next command. */
+int request_follow_back(Request *request, Diag *diag) {
+        _cleanup_(freep) char *id = xstrdup(request->outcome.id ?: "");
+        const char *former = request->asked.source;
+        int r = diag_set(
+                diag, -ETIMEDOUT,
+                "the move back has not begun yet; see on machine %s: journalctl -u 'fleet-transfer@*'",
+                request_machine_name(request, request->asked.machine).text);
+
         strlist_done(&request->asked.starts);
         request->asked.source = request->asked.machine;
         request->asked.machine = former;
-        while (client_call(request->client, &(ClientCall){ "GET", "transfers", follower.id },
-                           &(Diag){ 0 }) < 0) {
-                if (deadline_has_passed(&deadline))
-                        return diag_set(
-                                diag, -ETIMEDOUT,
-                                "the move back has not begun yet; see on machine %s: journalctl -u 'fleet-transfer@*'",
-                                request_machine_name(request, request->asked.source).text);
-                sleep_ms(POLL_MS);
+        for (unsigned i = 0; i < START_BACK_ATTEMPTS; i++) {
+                Follower follower = { request, .is_way_back = true };
+
+                start_way_back_id(id, i, follower.id);
+                if (i > 0)
+                        text_print_line(stderr, "Waiting for another attempt: %s", diag->message);
+                if (!await_record(&follower))
+                        break;
+                transfer_record_done(&request->outcome);
+                r = follow(&follower, diag);
+                if (request->outcome.stage != TRANSFER_FAILED)
+                        break;
         }
-        return follow(&follower, diag);
+        return r;
 }
 
 /* A unit that keeps restarting is active most of the time. */
@@ -259,7 +277,6 @@ static int read_group(Request *request, Diag *diag) {
 int request_await_units(Request *request, Diag *diag) {
         _cleanup_(freep) StartWatch *starts = xcalloc(request->group.n_items, sizeof(StartWatch));
         const MachineName machine = request_machine_name(request, request->asked.machine);
-        const Deadline deadline = deadline_begin(START_MAX_MS);
         Deadline line = deadline_begin(LINE_MS);
         const char *name = request->unit;
         int r = -EAGAIN;
@@ -268,7 +285,7 @@ int request_await_units(Request *request, Diag *diag) {
         for (size_t i = 0; i < request->group.n_items; i++)
                 if (strlist_has(&request->asked.starts, request->group.items[i]))
                         starts[i].steady_ms = START_STEADY_MS;
-        while (r == -EAGAIN && !deadline_has_passed(&deadline)) {
+        while (r == -EAGAIN) {
                 sleep_ms(POLL_MS);
                 r = read_group(request, diag);
                 if (r < 0)

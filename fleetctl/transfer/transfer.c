@@ -8,6 +8,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/transfer/request.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/entity/start-watch.h"
 #include "lib/unit/data/data.h"
 
 enum { SNAPSHOT_SHORT = 8 };
@@ -245,6 +246,11 @@ static int run_move(Request *request, Diag *diag) {
         if (r == 0)
                 return 0;
         cli_warn("%s", diag_cause(&why, r));
+        if (request->outcome.stage == TRANSFER_FAILED)
+                return diag_set(diag, r,
+                                "the move back has failed, so the data stays on machine %s; %s",
+                                request_machine_name(request, request->asked.source).text,
+                                start_way_out(request->unit, source).message);
         return diag_set(
                 diag, r,
                 "not everything runs; to bring it back to machine %s, run: fleetctl data move %s --to=%.8s",

@@ -13,7 +13,6 @@
 enum {
         POLL_MS = 200,
         POLLS_PER_DATA = 10, /* the list of data can be long */
-        BACK_ATTEMPTS = 3,
 };
 
 /* Returns -ESTALE if the data has been moved, restored or forgotten since, or its unit destroyed. */
@@ -53,11 +52,10 @@ static int look_at(const Job *job, const char *name, StartWatch *watch, int *ret
         return r;
 }
 
-/* If a unit fails, `ret_failed` gets its name, and `diag` the reason. A start that is only slow is left
- * alone. */
+/* If a unit fails, `ret_failed` gets its name, and `diag` the reason. */
 static int await_units(const Job *job, Path *ret_failed, Diag *diag) {
         const StrList *names = &job->record.starts;
-        const Retry retry = retry_for((uint64_t)START_MAX_MS * US_PER_MS, POLL_MS);
+        const Retry retry = { UINT64_MAX, POLL_MS }; /* start_watch() has the limit */
         _cleanup_(freep)
                 StartWatch *watches = need_pointer(calloc(names->n_items, sizeof(StartWatch)));
 
@@ -68,6 +66,7 @@ static int await_units(const Job *job, Path *ret_failed, Diag *diag) {
                 for (size_t i = 0; r == 0 && i < names->n_items; i++) {
                         int verdict;
 
+                        watches[i].has_failed = job->record.stage == TRANSFER_DONE;
                         r = look_at(job, names->items[i], &watches[i], &verdict, diag);
                         if (verdict == -EIO) {
                                 *ret_failed = path_of("%s", names->items[i]);
@@ -101,7 +100,7 @@ static int request_back(const Job *job, const char *id, const char *failed, Diag
 
 /* Returns 0 with the ID of the next attempt, -EINPROGRESS during one, or -ESTALE after the last. */
 static int find_attempt(const Job *job, char ret_id[static TRANSFER_ID_BYTES], Diag *diag) {
-        for (unsigned i = 0; i < BACK_ATTEMPTS; i++) {
+        for (unsigned i = 0; i < START_BACK_ATTEMPTS; i++) {
                 _cleanup_(transfer_record_done) TransferRecord back = { 0 };
                 int r;
 

@@ -39,7 +39,7 @@ void job_done(Job *job) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 tree_done(&place->first);
                 tree_done(&place->last);
-                json_decref(place->labels);
+                json_decref(place->volume);
         }
         free(job->places);
         json_decref(job->stages);

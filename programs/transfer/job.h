@@ -53,7 +53,7 @@ typedef struct Place {
         bool is_staged;
         bool is_reused; /* the target's stale copy has the same contents, and becomes the data */
         bool is_linked; /* the copy shares the unchanged files with that stale copy */
-        json_t *labels; /* at the source: those of a volume, or NULL; owned */
+        json_t *volume; /* at the source: from volume_describe(); owned */
         dev_t device;   /* of its staging folder */
         uint64_t needed_bytes; /* there */
         Tree first, last;      /* at the source: before the first copy, and before the last */
@@ -145,7 +145,7 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount", "mounter", "labels", "parents"}}. */
+ * "mount", "mounter", "volume", "parents"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -161,6 +161,9 @@ int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, D
  * `from`. `run` is as for place_rsync(). Sets `is_reused` if so. */
 int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, Run *run,
                 Diag *diag);
+
+/* Fail unless the disks have room for the staged places' `needed_bytes`. */
+int places_check_room(const Job *job, Diag *diag);
 
 /* How much a copy may take of the disk that has this folder. */
 uint64_t disk_spare_bytes(const char *folder);
@@ -215,12 +218,26 @@ int former_take_out(const Location *location, const char *tag, char aside[static
 /* Right after place_prepare(): fill the copy with hard links to the files that are at the place. */
 int linked_begin(Job *job, const Place *place, Diag *diag);
 
+/* Set `needed_bytes` to the most that the next pass takes. `run` is as for place_rsync(). */
+int linked_measure(Place *place, Pass pass, Run *run, Diag *diag);
+
 /* Add the flags by which rsync does the work of tree_map_owners(). Otherwise the stale copy's files
  * would belong to the wrong users for a while. */
 void linked_map_owners(StrList *words, const json_t *owners);
 
 /* After location_install(): remove from its `aside` the files that are part of the data now. */
 void linked_separate(const Location *location, const char *aside);
+
+/* folders/volume.c */
+
+/* {"labels", "filled", "owned", "uid", "gid", "empty"} as a new reference; NULL for no volume. */
+json_t *volume_describe(const DataItem *item);
+
+/* Fail if podman would change the copy of that volume at the first use of this one. */
+int volume_check_existing(const DataItem *item, const json_t *volume, Diag *diag);
+
+/* Create a volume by such a description, which may be NULL. */
+int volume_create(const char *name, const json_t *volume, Diag *diag);
 
 /* folders/parents.c */
 

@@ -18,6 +18,7 @@
  * Only the source switches. Until it tries to, it can therefore start the units again without asking
  * anybody, even if the store is down. */
 
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "programs/transfer/job.h"
@@ -121,17 +122,36 @@ static const json_t *owners_of(const json_t *manifest, const Place *place) {
         return json_object_get(json_object_get(manifest, place->item.name), "owners");
 }
 
-static int fetch_places(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
-        int r = 0;
+/* A linked copy is made because room is short, and one changed byte costs it a whole file. */
+static int check_linked_room(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
+        bool has_linked = false;
 
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
+                _cleanup_(run_done) Run run = remote_rsync(job);
+                const uint64_t whole = manifest_number(json_object_get(manifest, place->item.name),
+                                                       "bytes");
+                const int r = place->is_linked ? linked_measure(place, pass, &run, diag) : 0;
+
+                if (r < 0)
+                        return r;
+                /* rsync counts the holes, too. */
+                place->needed_bytes = MIN(place->needed_bytes, whole);
+                has_linked |= place->is_linked;
+        }
+        return has_linked ? places_check_room(job, diag) : 0;
+}
+
+static int fetch_places(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
+        /* Each pass reads all of a linked copy, which only pays while the units run. */
+        const bool skips_linked = pass == PASS_EARLY && job->record.is_down;
+        int r = skips_linked ? 0 : check_linked_room(job, manifest, pass, diag);
+
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 _cleanup_(run_done) Run run = remote_rsync(job);
 
-                if (r < 0 || !place->is_staged)
+                if (r < 0 || !place->is_staged || (place->is_linked && skips_linked))
                         continue;
-                /* Each pass reads all of it, which only pays while the units run. */
-                if (place->is_linked && pass == PASS_EARLY && job->record.is_down)
-                        continue;
+                place->needed_bytes = 0;
                 if (place->is_linked)
                         linked_map_owners(&run.words, owners_of(manifest, place));
                 else if (pass == PASS_LAST)
@@ -146,6 +166,7 @@ static int prepare(Job *job, Place *place, const json_t *entry, Diag *diag) {
         _cleanup_(run_done) Run run = remote_rsync(job);
         const bool is_return = transfer_is_return(&job->record, data);
         const uint64_t bytes = manifest_number(entry, "bytes");
+        const uint64_t spare = disk_spare_bytes(place->item.path);
         int r = 0;
 
         if (job->record.is_down && is_return)
@@ -153,8 +174,8 @@ static int prepare(Job *job, Place *place, const json_t *entry, Diag *diag) {
         if (r < 0 || place->is_reused)
                 return r;
         place->is_linked = is_return && place->item.folder.content == FOLDER_FILLED &&
-                           !json_is_true(json_object_get(entry, "file")) &&
-                           job->news.total_bytes + bytes >= disk_spare_bytes(place->item.path);
+                           !json_is_true(json_object_get(entry, "file")) && spare > 0 &&
+                           job->news.total_bytes + bytes >= spare;
         if (place->is_linked)
                 return place_prepare(job, place, entry, 0, diag) ?: linked_begin(job, place, diag);
         return place_prepare(job, place, entry, bytes, diag);

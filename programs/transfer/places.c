@@ -183,16 +183,6 @@ static int check_inner(const Place *place, const Place *outer, Diag *diag) {
                         place->item.name, outer->item.name);
 }
 
-static void read_labels(Place *place) {
-        _cleanup_(freep) char *text = NULL;
-        const char *volume;
-
-        if (unit_data_kind(place->item.name, &volume) == DATA_VOLUME &&
-            run_words(&text, NULL, "podman", "volume", "inspect", "--format={{json .Labels}}", "--",
-                      volume, NULL) == 0)
-                place->labels = json_loads(text, 0, NULL);
-}
-
 static int expose(Place *place, Diag *diag) {
         _cleanup_(location_close) Location location = { 0 };
         _cleanup_(fd_closep) int fd = -1;
@@ -221,7 +211,7 @@ int places_expose(Job *job, Diag *diag) {
                         r = outer ? check_inner(place, outer, diag) : expose(place, diag);
                 if (r < 0)
                         return r;
-                read_labels(place);
+                place->volume = volume_describe(&place->item);
         }
         return 0;
 }
@@ -302,7 +292,7 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                                           is_service ? tree_name_owners(tree) : NULL, "mount",
                                           *place->foreign_mount.text ? place->foreign_mount.text
                                                                      : NULL,
-                                          "labels", place->labels, "mounter", (int)place->mounter,
+                                          "volume", place->volume, "mounter", (int)place->mounter,
                                           "parents", parents_describe(place))));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
@@ -315,7 +305,8 @@ uint64_t manifest_number(const json_t *entry, const char *key) {
 
 /* Staging */
 
-uint64_t disk_spare_bytes(const char *folder) {
+/* Negative if the disk has less than its reserve. */
+static int64_t bytes_above_reserve(const char *folder) {
         uint64_t reserve, available;
         struct statvfs fs;
 
@@ -325,7 +316,13 @@ uint64_t disk_spare_bytes(const char *folder) {
                 return 0;
         reserve = MIN((uint64_t)fs.f_blocks * fs.f_frsize / RESERVE_DIVISOR, RESERVE_MAX_BYTES);
         available = (uint64_t)fs.f_bavail * fs.f_frsize;
-        return available > reserve ? available - reserve : 0;
+        return (int64_t)available - (int64_t)reserve;
+}
+
+uint64_t disk_spare_bytes(const char *folder) {
+        const int64_t bytes = bytes_above_reserve(folder);
+
+        return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
 static uint64_t spare_bytes(const Place *place) {
@@ -343,34 +340,46 @@ int places_check_space(void *userdata, Diag *diag) {
         return 0;
 }
 
-static int fail_no_room(const Job *job, const Place *place, uint64_t spare, uint64_t needed,
-                        Diag *diag) {
+static int check_fit(const Job *job, const Place *place, const char *folder, uint64_t needed,
+                     Diag *diag) {
+        const int64_t spare = bytes_above_reserve(folder);
+
+        if ((int64_t)needed < spare)
+                return 0;
         return diag_set(diag, -ENOSPC,
-                        "the disk of %s has %" PRIu64 " MB to spare, and the copy needs %" PRIu64
-                        " MB; make room there%s",
-                        place->item.name, spare / MB, needed / MB + 1,
+                        "the disk of %s has %" PRId64 " MB to spare, and the copy needs %" PRIu64
+                        " MB; free %" PRIu64 " MB there%s",
+                        place->item.name, MAX(spare, 0) / MB, needed / MB + 1,
+                        (needed - (uint64_t)spare) / MB + 1,
                         job->record.verb == TRANSFER_BACKUP ? ", or use BackupCommand=" : "");
 }
 
 static int check_room(const Job *job, const Place *place, Diag *diag) {
-        const uint64_t spare = spare_bytes(place);
         uint64_t needed = 0;
 
         FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
                 if (other->is_staged && other->device == place->device)
                         needed += other->needed_bytes;
-        return needed < spare ? 0 : fail_no_room(job, place, spare, needed, diag);
+        return check_fit(job, place, place_stage_path(place).text, needed, diag);
+}
+
+int places_check_room(const Job *job, Diag *diag) {
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_staged)
+                        r = check_room(job, place, diag);
+        return r;
 }
 
 /* No unit may run while fleet has a folder inside its own. A restore discards what it would write
  * meanwhile anyway. */
 static int vacate_mount_point(Job *job, const Place *place, uint64_t bytes, Diag *diag) {
         _cleanup_(location_close) Location now = { 0 };
-        const uint64_t spare = disk_spare_bytes(place->item.path);
-        int r;
+        int r = check_fit(job, place, place->item.path, bytes, diag);
 
-        if (bytes >= spare)
-                return fail_no_room(job, place, spare, bytes, diag);
+        if (r < 0)
+                return r;
         r = services_stop_durably(job, diag) ?: location_open(&now, place->item.path, false, diag);
         if (r == 0 && !now.is_mount_point)
                 return diag_set(
@@ -415,21 +424,14 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
         return r;
 }
 
-static int create_volume(DataItem *item, json_t *labels, Diag *diag) {
-        _cleanup_(run_done) Run run = { 0 };
-        const char *volume, *key;
-        json_t *value;
+static int create_volume(DataItem *item, const json_t *description, Diag *diag) {
+        const char *volume;
         int r;
 
         if (unit_data_kind(item->name, &volume) != DATA_VOLUME ||
             item->folder.content != FOLDER_MISSING || *item->path)
                 return 0;
-        words_add(&run.words, "podman", "volume", "create", NULL);
-        json_object_foreach (labels, key, value)
-                need(strlist_addf(&run.words, "--label=%s=%s", key,
-                                  json_string_value(value) ?: ""));
-        words_add(&run.words, "--", volume, NULL);
-        r = run_program(&run, diag);
+        r = volume_create(volume, description, diag);
         data_item_examine(&arguments, item);
         return r;
 }
@@ -437,8 +439,10 @@ static int create_volume(DataItem *item, json_t *labels, Diag *diag) {
 static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
         DataItem *item = &place->item;
         int r = tree_map_owners(NULL, json_object_get(entry, "owners"), diag)
-                        ?: create_volume(item, json_object_get(entry, "labels"), diag);
+                        ?: create_volume(item, json_object_get(entry, "volume"), diag);
 
+        if (r == 0 && !job->record.is_down)
+                r = volume_check_existing(item, json_object_get(entry, "volume"), diag);
         if (r < 0)
                 return r;
         if (!*item->path || item->folder.content == FOLDER_UNCHECKED)

@@ -244,12 +244,27 @@ static int check_obeys_hold(const DataRecord *record, Diag *diag) {
                 record->unit, record->unit);
 }
 
+/* Older versions of systemd ignore try-restart while a unit starts. A job may finish its run. */
+static int interrupt_start(const Job *job, const char *service, Diag *diag) {
+        _cleanup_(freep) char *type = NULL;
+        const int r = run_show(service, "Type", &type, diag);
+
+        if (r != 0 || (streq(type, "oneshot") && !job->record.is_down))
+                return r;
+        return run_words(NULL, diag, "systemctl", "restart", "--no-block", "--", service, NULL);
+}
+
 /* systemd limits the time of a stop. */
 static int await_down(Job *job, const char *service, Diag *diag) {
-        for (;;) {
+        for (bool has_interrupted = false;;) {
                 _cleanup_(freep) char *state = NULL;
-                const int r = run_show(service, "SubState", &state, diag) ?: job_tick(job, diag);
+                int r = run_show(service, "SubState", &state, diag) ?: job_tick(job, diag);
 
+                if (r == 0 && !has_interrupted &&
+                    STREQ_ANY(state, "condition", "start-pre", "start", "start-post")) {
+                        has_interrupted = true;
+                        r = interrupt_start(job, service, diag);
+                }
                 if (r < 0 ||
                     STREQ_ANY(state, "dead", "failed", "auto-restart", "auto-restart-queued"))
                         return r;

@@ -13,6 +13,7 @@ POD = {
     "pair.pod": "[Pod]\nNetwork=none\nVolume=pair:/data\n",
     # It writes without a break, so a backup that did not freeze it would fail.
     "member.container": "[Container]\nImage=localhost/member:1\nPod=pair.pod\nStopSignal=SIGKILL\nVolume=own:/own\n"
+                        "Volume=emptied:/usr/share/zoneinfo\n"
                         "Exec=/bin/sh -c 'echo mine >>/own/starts; while :; do echo >/data/busy; /usr/bin/locale >/dev/null; done'\n"
                         "[X-Fleet]\nBackupCommand=/bin/sh -c 'read line </own/starts; echo $$line'\n",
 }
@@ -39,6 +40,12 @@ class Volumes(unittest.TestCase):
         podman(other, "rmi", "localhost/member:1")
         self.assertIn("member.container could not start: cannot pull localhost/member:1", data(cluster, "move", "member").err)
         podman(other, "tag", "localhost/ledger:1", "localhost/member:1")
+        emptied = "/var/lib/containers/storage/volumes/emptied/_data"
+        home.exec("sh", "-ec", f"cd {emptied}; rm UTC; chown 71:72 .; chmod 750 .").ok()
+        podman(other, "volume", "create", "emptied")
+        self.assertIn("podman volume rm emptied", data(cluster, "move", "member").err)
+        podman(other, "volume", "rm", "emptied")
         data(cluster, "move", "member").ok()
+        self.assertEqual(other.exec("find", emptied, "-printf", "%U:%G %m ").ok(), "71:72 750 ")
         self.assertIn("team:red", podman(other, "volume", "inspect", "--format={{.Labels}}", "own"))
         self.assertIn("mine\nmine\n", podman(other, "volume", "export", "own"))

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "lib/model/entity/state-health.h"
+#include "lib/unit/options/update.h"
 
 enum { LOOK_MAX_MS = 1000 }; /* a longer gap, as without the store, shows nothing about the unit */
 
@@ -29,6 +30,17 @@ int start_check(const Unit *unit, const UnitState *state, Diag *diag) {
         return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
 }
 
+static bool is_overdue(const StartWatch *watch, const Unit *unit) {
+        UpdateOptions options = { .timeout_ms = UPDATE_TIMEOUT_DEFAULT_MS };
+
+        if (watch->waiting_ms <= START_FAILING_MS)
+                return false;
+        if (unit && unit->options)
+                (void)update_options_read(unit->options, &options, NULL);
+        return watch->has_failed ||
+               (options.timeout_ms > 0 && watch->waiting_ms > options.timeout_ms);
+}
+
 int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uint64_t now_ms,
                 Diag *diag) {
         const uint64_t passed_ms = watch->seen_ms ? MIN(now_ms - watch->seen_ms, LOOK_MAX_MS) : 0;
@@ -41,6 +53,9 @@ int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uin
         watch->steady_ms = r < 0 || restarts ? 0 : watch->steady_ms + passed_ms;
         if (watch->steady_ms >= START_STEADY_MS)
                 return 0;
+        watch->waiting_ms += r < 0 ? passed_ms : 0;
+        if (r == -EAGAIN && is_overdue(watch, unit))
+                return diag_wrap(diag, -EIO, "it has not started within its UpdateTimeout=");
         if (restarts && r != -EIO)
                 r = diag_set(diag, -EIO, "%s", state->fell ?: "it keeps restarting");
         else if (r == 0)
@@ -48,6 +63,16 @@ int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uin
         if (r == -EIO || watch->has_restarted)
                 watch->failing_ms += passed_ms;
         return r == -EIO && watch->failing_ms > START_FAILING_MS ? r : -EAGAIN;
+}
+
+Diag start_way_out(const char *unit, const char *former) {
+        Diag advice = { 0 };
+
+        (void)diag_set(
+                &advice, 0,
+                "remove that cause, then run: fleetctl data move %s --to=%.8s; or choose a third machine: fleetctl data move %s --to=MACHINE",
+                unit, former, unit);
+        return advice;
 }
 
 void start_way_back_id(const char *id, unsigned attempt, char ret_id[static TRANSFER_ID_BYTES]) {

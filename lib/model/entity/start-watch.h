@@ -9,7 +9,7 @@
 enum {
         START_STEADY_MS = 3000,       /* a service is active before it finds its port taken */
         START_FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
-        START_MAX_MS = 600 * 1000,
+        START_BACK_ATTEMPTS = 3,
 };
 
 /* What the looks have shown of one unit. Zeroed is before the first. */
@@ -19,15 +19,21 @@ typedef struct StartWatch {
         uint64_t seen_ms;    /* the last look */
         uint64_t steady_ms;  /* how long it has been up without a restart */
         uint64_t failing_ms; /* how long it has been down or restarting, in all */
+        uint64_t waiting_ms; /* how long it has not been up, in all */
+        bool has_failed;     /* set by the caller: it has had its UpdateTimeout= already */
 } StartWatch;
 
 /* Returns 0 if the unit is as it should be; or with a message -EAGAIN, or -EIO if it has failed.
  * `state` has its facts. `unit` and `state` may be NULL. */
 int start_check(const Unit *unit, const UnitState *state, Diag *diag);
 
-/* Returns as start_check(), but -EAGAIN until that has lasted. `now_ms` is monotonic, and not 0. */
+/* Returns as start_check(), but -EAGAIN until that has lasted. A start that takes longer than the
+ * unit's UpdateTimeout= has failed. `now_ms` is monotonic, and not 0. */
 int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uint64_t now_ms,
                 Diag *diag);
+
+/* What to do if the unit has failed after a move from the machine `former`, and could not return. */
+Diag start_way_out(const char *unit, const char *former);
 
 /* The ID of the move that takes the units back if they fail after the move `id`. It is derived, so that
  * the request can be repeated, and the client can find it. `attempt` counts from 0. */

@@ -8,12 +8,16 @@
  * copied. */
 
 #include <fcntl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "programs/transfer/job.h"
 
-enum { DEPTH_MAX = 64 }; /* each level takes three descriptors */
+enum {
+        DEPTH_MAX = 64, /* each level takes three descriptors */
+        BLOCK_BYTES = 4096,
+};
 
 typedef enum Action { LINK_INTO_COPY, UNLINK_FROM_STALE } Action;
 
@@ -52,6 +56,10 @@ static void visit_folder(Action action, int stale_parent, const char *stale_name
                 if (STREQ_ANY(name, ".", "..") || (depth == 0 && tree_is_foreign(name)) ||
                     fstatat(stale, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
                         continue;
+                /* Folders and names take room, too. */
+                if (action == LINK_INTO_COPY &&
+                    disk_spare_bytes(path_of("/proc/self/fd/%d", copy).text) == 0)
+                        return;
                 if (S_ISDIR(st.st_mode))
                         visit_folder(action, stale, name, copy, name, depth + 1);
                 else if (S_ISREG(st.st_mode))
@@ -74,6 +82,39 @@ int linked_begin(Job *job, const Place *place, Diag *diag) {
         visit_folder(LINK_INTO_COPY, location.parent, location.name, stage, STAGED_NAME, 0);
         need(json_object_set_new(noted, "linked", json_true()));
         return job_save(job, diag);
+}
+
+/* What the disk gets back when rsync replaces this file: nothing, if the stale copy has it, too. */
+static uint64_t own_bytes(const Place *place, const char *name) {
+        struct stat st;
+
+        if (lstat(path_of("%s/%s", place_copy(place).text, name).text, &st) < 0 || st.st_nlink > 1)
+                return 0;
+        return (uint64_t)st.st_blocks * S_BLKSIZE;
+}
+
+int linked_measure(Place *place, Pass pass, Run *run, Diag *diag) {
+        uint64_t growth = 0, overlap = 0;
+        int r;
+
+        words_add(&run->words, "--dry-run", "--out-format=%i/%l/%n", NULL);
+        r = place_rsync(place, place_remote(place).text, pass, run, diag);
+        for (char *rest = run->output; r == 0 && rest;) {
+                char *name = strsep(&rest, "\n");
+                const char *change = strsep(&name, "/"), *length = strsep(&name, "/");
+
+                if (name && *change == '>') {
+                        const uint64_t size = strtoull(length, NULL, 10);
+                        const uint64_t bytes = roundup(size, BLOCK_BYTES);
+                        const uint64_t own = own_bytes(place, name), freed = MIN(own, bytes);
+
+                        growth += bytes - freed;
+                        overlap = MAX(overlap, freed);
+                } else if (name && *change == 'c')
+                        growth += BLOCK_BYTES;
+        }
+        place->needed_bytes = growth + overlap;
+        return r;
 }
 
 static void add_map(StrList *words, const char *flag, json_t *names) {

@@ -110,6 +110,15 @@ START_TEST(test_old_transfers_make_room) {
         fixture_advance(f, NULL, (uint64_t)601 * US_PER_S);
         expect(f, "PUT", SECOND, BACKUP, 204, "");
         expect(f, "GET", FIRST, NULL, 410, NULL);
+
+        /* A failed move stays for the doctor. */
+        expect(f, "DELETE", SECOND, NULL, 204, "");
+        expect(f, "PUT", FIRST, MOVE, 204, "");
+        expect(f, "DELETE", FIRST, NULL, 204, "");
+        fixture_advance(f, NULL, (uint64_t)601 * US_PER_S);
+        expect(f, "PUT", "/fleet/v1/transfers/00000000000c", BACKUP, 204, "");
+        expect(f, "GET", FIRST, NULL, 200, NULL);
+        expect(f, "GET", SECOND, NULL, 410, NULL);
         fixture_free(f);
 }
 END_TEST
