@@ -328,10 +328,15 @@ static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char *
                        : WAIT_PENDING;
 }
 
-/* A unit that fits on no machine has not stopped while its last machine still reports it. */
+/* A unit that fits on no machine has not stopped while its last machine still reports it. An
+ * Exclusive unit may run on a lost machine until the leader removes its lock. */
 static WaitOutcome judge_unplaced_stop(const WaitUnit *unit, const char **ret_why) {
         const StateRecord *stuck = find_stuck(unit);
 
+        if (unit->is_locked && unit->n_states == 0) {
+                *ret_why = "waits until it has certainly stopped on the machine that has its lock";
+                return WAIT_HELD_UP;
+        }
         if (is_global(unit) || unit->placement.machine || unit->n_states == 0)
                 return WAIT_UNPLACED;
         *ret_why = stuck ? stuck->why : NULL;

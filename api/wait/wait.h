@@ -67,6 +67,7 @@ typedef struct WaitUnit {
         bool has_generation;
         bool is_hint_present; /* the machine in `hint` is in the cluster */
         bool must_run;        /* if the unit ends, even cleanly, it has failed */
+        bool is_locked;       /* a machine has its lock; known only if the target is "loaded" */
         bool is_done;
         UnitRecord record;        /* owned; while it exists */
         uint64_t generation;      /* of the awaited request */

@@ -95,9 +95,9 @@ static int take_state(WaitUnit *unit, const Record *record) {
         return state_record_copy(&borrowed, &state->record);
 }
 
-/* Forgets the unit's record, its placement and its assignments. */
+/* Forgets the unit's record, its placement, its lock and its assignments. */
 static void unit_clear_records(WaitUnit *unit) {
-        unit->exists = unit->is_bad = false;
+        unit->exists = unit->is_bad = unit->is_locked = false;
         placement_record_done(&unit->placement);
         for (size_t i = 0; i < unit->n_assignments; i++)
                 free(unit->assignments[i].machine);
@@ -150,6 +150,8 @@ static void wait_take(WaitCall *wait, const Record *record) {
                 r = take_state(unit, record);
         else if (record->key.kind == RECORD_SCHEDULE)
                 r = wait_take_assignment(unit, record);
+        else if (record->key.kind == RECORD_LOCK)
+                unit->is_locked = !record->is_deleted;
 
         if (r < 0)
                 wait_abort(wait, r);
@@ -301,7 +303,7 @@ void wait_watch_follow_machines(WaitUnit *unit) {
 }
 
 static int narrow_start(WaitUnit *unit) {
-        RegistryFollowKey keys[4] = {
+        RegistryFollowKey keys[5] = {
                 { .key = { .kind = RECORD_UNIT, .unit = unit->name } },
                 { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name } },
         };
@@ -313,6 +315,8 @@ static int narrow_start(WaitUnit *unit) {
 
         unit->narrow->owner = unit;
         wait_watch_follow_machines(unit);
+        if (unit->wait->target == JOB_STATE_LOADED)
+                keys[n_keys++].key = (RecordKey){ .kind = RECORD_LOCK, .unit = unit->name };
         /* For a global unit, the assignments matter too. Their keys begin with the machine, so a
          * watch of all machines cannot be limited to one unit. */
         if (wait_is_for_arrival(unit->wait) && unit->hint) {
@@ -327,17 +331,21 @@ static int narrow_start(WaitUnit *unit) {
 /* Public */
 
 int wait_watch_start(WaitCall *wait) {
-        const RegistryFollowKey keys[] = {
+        RegistryFollowKey keys[5] = {
                 { .key = { .kind = RECORD_UNIT } },
                 { .key = { .kind = RECORD_PLACEMENT } },
                 { .key = { .kind = RECORD_STATE } },
-                { .key = { .kind = RECORD_SCHEDULE } },
         };
+        size_t n_keys = 3;
         int r = 0;
 
+        if (wait->wants_machines)
+                keys[n_keys++].key.kind = RECORD_SCHEDULE;
+        if (wait->target == JOB_STATE_LOADED)
+                keys[n_keys++].key.kind = RECORD_LOCK;
         if (wait->is_wide)
-                return registry_follow_start(wait->call.api->registry, &wait->wide, keys,
-                                             ELEMENTSOF(keys) - !wait->wants_machines, &wide_fns);
+                return registry_follow_start(wait->call.api->registry, &wait->wide, keys, n_keys,
+                                             &wide_fns);
 
         for (size_t i = 0; i < wait->n_units && r == 0; i++)
                 r = narrow_start(&wait->units[i]);

@@ -177,8 +177,7 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
 
         r = wait_for_all(cli, &sorted, how, &diag);
         if (r == 0 && how->confirms_stop)
-                r = lost_confirm_stop(cli->client, found, &machines,
-                                      cli->options.block_attempts.value * WAIT_ATTEMPT_MS, &diag);
+                r = lost_confirm_stop(cli->client, found, &machines, &diag);
         else if (r == 0)
                 lost_warn(cli->client, found, &machines);
         return conclude(&sorted, how, r, &diag);

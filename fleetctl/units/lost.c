@@ -4,9 +4,6 @@
 
 #include "fleetctl/units/lost.h"
 
-#include <stdio.h>
-#include <sys/param.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "lib/base/collections/foreach.h"
@@ -21,12 +18,24 @@ enum { RECORDING_MS = 1500 }; /* the leader writes the history once a second */
 typedef struct Losses {
         const Found *found;
         StrList absent; /* the awaited machines that have left the cluster during the command */
-        bool is_unconfirmed;  /* one of those has a copy that may never stop */
-        uint32_t exclusive_s; /* time until all copies of Exclusive units have stopped */
+        bool is_unconfirmed; /* one of those has a copy that may never stop */
 } Losses;
 
 static void losses_done(Losses *losses) {
         strlist_done(&losses->absent);
+}
+
+/* Returns the time within which an Exclusive unit stops, or 0 for other units. */
+static uint32_t exclusive_stop_s(const Unit *unit) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        uint32_t stop_s;
+
+        if (!unit->options)
+                return 0;
+        must(requirements_new(&requirements, unit->options, unit->name));
+        return requirements->exclusive && exclusive_stop_time(unit->options, &stop_s, NULL) == 0
+                       ? stop_s
+                       : 0;
 }
 
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
@@ -36,7 +45,8 @@ void lost_list_machines(Client *client, const Found *found, StrList *ret_machine
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
                 if (found_is_global(unit))
                         xstrlist_add(&globals, unit->name);
-                else if (unit->machine_id && !streq_optional(unit->current_state, "inactive"))
+                else if (unit->machine_id && !streq_optional(unit->current_state, "inactive") &&
+                         exclusive_stop_s(unit) == 0)
                         xstrlist_add_once(ret_machines, unit->machine_id);
         if (globals.n_items > 0)
                 (void)client_list(client, LIST_STATES, (ListScope){ .units = &globals }, &states,
@@ -83,29 +93,16 @@ static bool was_running(const HistoryPage *states, const char *unit, const Event
         return runs;
 }
 
-/* Returns the time within which an Exclusive unit stops, or 0 for other units. */
-static uint32_t exclusive_stop_s(const Unit *unit) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        uint32_t stop_s;
-
-        if (!unit->options)
-                return 0;
-        must(requirements_new(&requirements, unit->options, unit->name));
-        return requirements->exclusive && exclusive_stop_time(unit->options, &stop_s, NULL) == 0
-                       ? stop_s
-                       : 0;
-}
-
-/* The machine of an Exclusive unit begins to stop it before its lease expires. */
+/* The machine of an Exclusive unit begins to stop it before its lease expires. This clock
+ * decides only on a warning: the wait for a stop follows the lock. */
 static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool is_given_up) {
-        const uint64_t now_s = env_system_wall_s(), lost_s = loss->at_ms / 1000 + 1;
+        const uint64_t now_s = env_system_wall_s(), lost_s = (loss->at_ms - RECORDING_MS) / 1000;
         const uint64_t passed_s = now_s > lost_s ? now_s - lost_s : 0;
         const uint32_t stop_s = exclusive_stop_s(unit);
 
         if (stop_s > passed_s) {
                 const uint32_t left_s = stop_s - (uint32_t)passed_s;
 
-                losses->exclusive_s = MAX(losses->exclusive_s, left_s);
                 cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
                          machine_name(loss->machine, loss->hostname, false).text, left_s);
         } else if (stop_s == 0 && !is_given_up) {
@@ -139,15 +136,6 @@ static int check_machine(Client *client, Losses *losses, const Event *loss, bool
         return r;
 }
 
-/* Is there an Exclusive unit that its machine does not report? That may have been lost just now. */
-static bool has_unreported_exclusive(const Found *found) {
-        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                if (unit->machine_id && streq_optional(unit->current_state, "inactive") &&
-                    exclusive_stop_s(unit) > 0)
-                        return true;
-        return false;
-}
-
 /* Fills in `losses`, and prints the warnings. Fails only if a stop depends on the missing answer. */
 static int find_losses(Client *client, const StrList *awaited, Losses *losses, Diag *diag) {
         const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER);
@@ -157,7 +145,7 @@ static int find_losses(Client *client, const StrList *awaited, Losses *losses, D
         int r;
 
         list_absent(client, awaited, &losses->absent);
-        is_needed = losses->absent.n_items > 0 || has_unreported_exclusive(losses->found);
+        is_needed = losses->absent.n_items > 0;
         if (is_needed)
                 sleep_ms(RECORDING_MS);
         r = client_history(client, &query, &page, diag);
@@ -187,23 +175,12 @@ void lost_warn(Client *client, const Found *found, const StrList *awaited) {
         (void)find_losses(client, awaited, &losses, &(Diag){ 0 });
 }
 
-int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited,
-                      uint64_t timeout_ms, Diag *diag) {
+int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited, Diag *diag) {
         _cleanup_(losses_done) Losses losses = { .found = found };
         const int r = find_losses(client, awaited, &losses, diag);
-        const unsigned wait_ms = losses.exclusive_s * 1000;
 
         if (losses.is_unconfirmed)
                 return diag_set(diag, -EHOSTDOWN,
                                 "a machine was lost before it confirmed the stop");
-        if (r < 0 || wait_ms == 0)
-                return r;
-        if (timeout_ms > 0 && wait_ms > timeout_ms)
-                return diag_set(
-                        diag, -ETIMEDOUT,
-                        "an Exclusive unit may take longer to stop than --block-attempts allows");
-        (void)fprintf(stderr, "Waiting %u s, until the Exclusive units have certainly stopped\n",
-                      losses.exclusive_s);
-        sleep_ms(wait_ms);
-        return 0;
+        return r;
 }

@@ -6,15 +6,14 @@
 
 #include "fleetctl/units/found.h"
 
-/* Before the request: add the machines that report one of the units. Errors are ignored. */
+/* Before the request: add the machines that report one of the units, except Exclusive ones.
+ * Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines);
 
 /* After the wait: warn of each unit that may still run on a lost machine which has not returned, and
  * was not evicted or removed. `awaited` is the list from above. Errors are ignored. */
 void lost_warn(Client *client, const Found *found, const StrList *awaited);
 
-/* The same, but wait until Exclusive units have stopped there; at most `timeout_ms`, unless that is 0.
- * Returns 0, or a negative errno with a message: -EHOSTDOWN if another unit may still run on one of
- * the `awaited` machines, or -ETIMEDOUT. */
-int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited,
-                      uint64_t timeout_ms, Diag *diag);
+/* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if a unit may still run on
+ * one of the `awaited` machines. */
+int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited, Diag *diag);

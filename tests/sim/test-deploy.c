@@ -494,16 +494,13 @@ START_TEST(test_stop_notices_a_loss_without_a_history) {
 }
 END_TEST
 
-/* The unit cannot move, so no other machine waits for its lock. */
+/* The unit cannot move, so no other machine waits for its lock. The cluster has no history. */
 START_TEST(test_stop_awaits_an_exclusive_unit_on_a_lost_machine) {
         for (uint64_t before_ms = 0; before_ms <= 30000; before_ms += 30000) {
                 char text[256];
                 uint64_t cut_us;
 
                 set_up();
-                site->sim.keeps_history = true;
-                for (size_t i = 0; i < SITE_MACHINES; i++)
-                        sim_reload(&site->sim, i);
                 (void)snprintf(
                         text, sizeof(text),
                         "[Service]\nExecStart=/bin/a\n[X-Fleet]\nExclusive=true\nMachineID=%s\n",
