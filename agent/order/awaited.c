@@ -14,6 +14,7 @@
 
 #include "agent/order/awaited.h"
 
+#include "lib/unit/oneshot.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
@@ -82,6 +83,7 @@ typedef struct Found {
         PlacementRecord placement; /* owned */
         uint64_t ended;            /* generation for which it has succeeded as a job; 0 = none */
         bool is_job, is_global;    /* according to its unit file */
+        bool is_remaining_oneshot;
 } Found;
 
 struct Target {
@@ -319,6 +321,10 @@ static Readiness judge_copies(const Target *target) {
                                                       &copy->state);
                 else
                         is_open |= copy->queried_us == 0;
+                /* Its former content has failed, and is skipped (agent/units/job-once.c). */
+                if (readiness == READINESS_ENDED && found->is_remaining_oneshot &&
+                    found->record.skips_jobs)
+                        readiness = READINESS_READY;
                 best = better(best, readiness);
         }
         if (is_open && best != READINESS_READY)
@@ -379,6 +385,7 @@ static int take_file(Found *found, const Record *record) {
         if (r == 0)
                 r = requirements_new(&requirements, file, NULL);
         found->is_job = r == 0 && unit_runs_once(file);
+        found->is_remaining_oneshot = r == 0 && unit_is_remaining_oneshot(file);
         found->is_global = r == 0 && requirements->global;
         return r == -ENOMEM ? r : 0;
 }

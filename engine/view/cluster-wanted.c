@@ -233,7 +233,9 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
         wanted->follows_job = generation_before > 0 && record->follows_job;
-        wanted->skips_jobs = generation_before > 0 && record->skips_jobs;
+        /* A new machine skips no job, but must know that the content is a former one. */
+        wanted->skips_jobs = record->skips_jobs || (generation_before == 0 && record->has_run &&
+                                                    cluster_unit_is_global(assignment->unit));
         wanted->is_proven = record->is_proven;
         wanted->update = record->update;
         /* A global job must still run on a machine that joins, even if it is marked as having run. */

@@ -10,6 +10,7 @@
 #include "lib/base/config-text.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/oneshot.h"
 
 enum { FILE_MAX_BYTES = 64 * 1024 };
 
@@ -273,9 +274,7 @@ static void warn_of_remaining_oneshots(Folder *folder) {
                 _cleanup_(freep) char *prefix = NULL;
                 bool is_deployed = false;
 
-                if (!unit_remains_after_exit(unit->file) ||
-                    !streq_optional(unit_file_get_last(unit->file, "Service", "Type"), "oneshot") ||
-                    unit_file_get_last(unit->file, "Service", "ExecStop"))
+                if (!unit_is_remaining_oneshot(unit->file))
                         continue;
                 prefix = xformat("%s ", service_name(unit->name).text);
                 for (size_t i = 0; i < folder->variables.uses.n_items; i++)

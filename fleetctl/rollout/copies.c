@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "fleetctl/rollout/step.h"
+#include "lib/unit/oneshot.h"
 
 #include "fleetctl/alloc/alloc.h"
 
@@ -147,6 +148,13 @@ bool file_has_other_condition(const UnitFile *file, const UnitFile *other) {
         return false;
 }
 
+bool change_is_skipped_oneshot(const Change *change) {
+        return change->health == HEALTH_ENDED && change->file &&
+               streq(change->replaces, change->becomes) &&
+               unit_is_remaining_oneshot(change->file) &&
+               !file_has_other_condition(change->file, NULL);
+}
+
 /* Does a clean exit count as a failure? Note that a unit skipped by a condition looks the same. */
 static bool must_run(const Step *step, const Copy *copy) {
         const Change *change = step->change;
@@ -161,6 +169,8 @@ static bool must_run(const Step *step, const Copy *copy) {
                                                  change->current ? change->current->options : NULL);
         if (file_has_other_condition(change->file, NULL))
                 return false;
+        if (change_is_skipped_oneshot(change))
+                return true;
         /* A copy that was not up must run, too, if running replicas will get the same content, or if it
          * has exited in an earlier update. */
         return (service->is_replaced && service->had_replicas) ||

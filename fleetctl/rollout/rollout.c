@@ -443,6 +443,10 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                         continue;
                 request->unit.follows_job = has_run_job;
                 request->unit.skips_jobs = is_way_back(rollout->policy, request);
+                /* Another try at a former content must not leave its users unable to start. */
+                request->unit.skips_jobs |= rollout->policy->is_update &&
+                                            request->step->change->kind == CHANGE_STATE &&
+                                            change_is_skipped_oneshot(request->step->change);
         }
 }
 

@@ -13,6 +13,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/deployment.h"
+#include "fleetctl/rollout/step.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -75,7 +76,7 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (number > 0 && change->current->update == number &&
                     change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
-                    health_is_failing(change->health))
+                    (health_is_failing(change->health) || change_is_skipped_oneshot(change)))
                         return diag_set(
                                 diag, -EHOSTDOWN,
                                 "%s fails with its former version, too. Deploy a version that works, or remove the cause and deploy the former one",

@@ -166,6 +166,77 @@ class ReturnedMigration(UpdateTest):
         self.assertEqual((apply.wait(), self.runs_of("migrate")), (1, [1]))
 
 
+class FormerOneshots(UpdateTest):
+    n_machines = 2
+
+    def start(self, former="exit 1", service=(), fleet=(), web=()):
+        """The migration of version 1 runs `former` once the schema is newer. Version 9 of web fails."""
+        self.home = self.machines[1]
+        pin = f"MachineID={self.home.id}"
+        migrate = job(0, f"if test -e {SCRATCH}/newer -a $$VERSION = 1; then {former}; fi", service=["Type=oneshot", *service],
+                      fleet=fleet if "Global=true" in fleet else [pin, *fleet])
+        copy = server(0, "test $$VERSION != 9 || exit 1", unit=["Requires=migrate.service", "After=migrate.service"],
+                      fleet=[pin, "Instances=2", "HealthyFor=500ms", *web])
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "web@.service": versioned(copy)}, "--var=V=1", "--healthy-for=0")
+        self.mark("newer")
+
+    def boot(self, version):
+        self.home.power_off()
+        self.home.power_on()
+        self.assert_alive(replicas(version, version), timeout_s=30)
+
+    def test_one_that_remains_after_exit_fails(self):
+        self.start(service=["RemainAfterExit=yes"], fleet=["HealthyFor=0"], web=["WaitFor=migrate.service"])
+        for argument in "V=9", "--rollback":
+            said = self.fleetctl("deploy", "--set=site", argument, code=1)
+            self.assert_alive(replicas(1, 1), timeout_s=10)
+            self.assertIn("migrate.service fails with its former version", said)
+        self.home.end_daemon()
+        self.home.begin_daemon()
+        self.fleetctl("restart", "web@1")
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1])
+        self.fleetctl("apply", FOLDER, code=1)
+        self.boot(1)
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.fleetctl("deploy", "--set=site", "--rollback", code=1)
+        self.assert_alive(replicas(2, 2), timeout_s=10)
+
+    def test_a_job_hangs_after_a_boot(self):
+        self.start("sleep infinity", fleet=["UpdateTimeout=4s"])
+        self.fleetctl("deploy", "--set=site", "V=9", code=1)
+        self.boot(1)
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 2])
+
+    def test_a_global_job_fails_on_a_further_machine(self):
+        def admit(machine):
+            path = f"/{machine.id}/metadata/shop"
+            self.cluster.api("PATCH", "/fleet/v1/machines", [{"op": "add", "path": path, "value": "yes"}])
+            self.addCleanup(self.cluster.api, "PATCH", "/fleet/v1/machines", [{"op": "remove", "path": path}])
+
+        admit(self.machines[1])
+        self.start(fleet=["Global=true", "MachineMetadata=shop=yes"])
+        self.fleetctl("deploy", "--set=site", "V=9", code=1)
+        admit(self.desk)
+        wait_for(lambda: self.starts([self.desk]))
+        self.cluster.start({"user.service": server(1, unit=["Requires=migrate.service", "After=migrate.service"], fleet=[f"MachineID={self.desk.id}"])})
+        self.assert_alive([("user", 1)], [self.desk])
+        self.assertEqual(self.starts([self.desk]), [("migrate", 1), ("user", 1)])
+
+    def test_fleetd_remembers_that_a_job_has_not_run(self):
+        self.start("true")
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.fleetctl("stop", "web@*")
+        self.home.power_off()
+        self.home.power_on()
+        wait_for(lambda: "migrate.service has run and is not run again" in self.home.journal(), 30)
+        self.home.end_daemon()
+        self.home.begin_daemon()
+        self.fleetctl("deploy", "--set=site", "--rollback")
+        self.fleetctl("start", "web@1")
+        self.assertEqual(self.runs_of("migrate"), [1, 2, 1])
+
+
 class Deployments(UpdateTest):
     def start(self, files):
         self.apply(files, "--var=V=1", "--healthy-for=0")

@@ -19,6 +19,7 @@
 
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/state.h"
+#include "lib/unit/oneshot.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
@@ -76,7 +77,9 @@ void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitF
 
         if (!host->link_directory)
                 return;
-        skip_bind(host, name, is_oneshot);
+        skip_bind(host, name,
+                  is_oneshot || (file && unit_is_remaining_oneshot(file) &&
+                                 !unit_name_is_template(name)));
         had_rm = drop_in_remove(host->link_directory, name, rm_drop_in_name) > 0;
         if (!is_oneshot || !can_add_command(file)) {
                 if (drop_in_remove(host->link_directory, name, drop_in_name) > 0 || had_rm)
