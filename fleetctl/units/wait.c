@@ -455,6 +455,32 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag) 
                         tally->n_missed, tally->n_units, reported_state(state));
 }
 
+/* A unit that its machine cannot load never reports "loaded", but it is as stopped as it can be. */
+static bool is_stopped_unloaded(Client *client, const Unit *unit) {
+        _cleanup_(page_done) Page states = { 0 };
+        _cleanup_(unit_done) Unit entity = { 0 };
+        char *name = (char *)unit->name;
+        const StrList names = { &name, 1 };
+        bool is_reported = false;
+        Diag ignored = { 0 };
+
+        if (client_list(client, LIST_STATES, (ListScope){ .units = &names }, &states, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < states.n_states; i++) {
+                const UnitState *state = &states.states[i];
+
+                if (!streq(state->name, name) ||
+                    (unit->machine_id && !streq_optional(state->machine_id, unit->machine_id)))
+                        continue;
+                if (state->is_stale || streq_optional(state->load, "loaded") ||
+                    !STREQ_ANY(state->active, "inactive", "failed"))
+                        return false;
+                is_reported = true;
+        }
+        return is_reported && client_get_units(client, &names, &entity, &ignored) == 0 &&
+               streq_optional(entity.desired_state, "loaded");
+}
+
 /* Waits for the units of one request. */
 static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                          WaitTally *tally, Diag *diag) {
@@ -470,6 +496,11 @@ static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units
 
         r = wait_for_items(client, spec, pointers, n_units, diag);
         for (size_t i = 0; i < n_units; i++) {
+                if (spec->unplaced_is_done && items[i].end == WAIT_END_FAILED &&
+                    is_stopped_unloaded(client, &items[i].unit)) {
+                        (void)printf("Unit %s inactive\n", units[i].name);
+                        items[i].end = WAIT_END_REACHED;
+                }
                 wait_tally_add(tally, &items[i]);
                 free(items[i].printed);
         }
