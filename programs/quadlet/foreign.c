@@ -2,7 +2,8 @@
 
 /* The generator's command removes whatever container or pod has the unit's ContainerName= or PodName=,
  * with all it has written. The leader keeps fleet's own units apart, but knows of no others. So the
- * load waits while the name is taken, and each start checks again. */
+ * load waits while the name is taken, and each start checks again. A default name such as systemd-db is
+ * checked only at the load, so that most starts need no further run of podman. */
 
 #include <unistd.h>
 
@@ -100,15 +101,32 @@ int name_use_check(const NameUse *use, Diag *diag) {
         return 0;
 }
 
+/* As the generator, or adapt.c, names it. Returns NULL if out of memory. */
+static char *default_name(const Source *unit) {
+        QuadletName room;
+        const char *alias = unit->kind == QUADLET_CONTAINER
+                                    ? quadlet_alias(unit->file, unit->name, &room)
+                                    : NULL;
+        const char *base = alias ?: unit->name;
+        char *name = text_format("systemd-%.*s", (int)(strrchr(base, '.') - base), base);
+        char *at = name ? strchr(name, '@') : NULL;
+
+        if (at)
+                *at = '_';
+        return name;
+}
+
 int task_check_container_name(const Task *task, Diag *diag) {
         _cleanup_(freep) char *pattern = NULL, *name = NULL;
         const Source *unit = task->sources;
         int r = source_given_name(unit, &pattern);
 
         /* Another user has containers of their own. */
-        if (r < 0 || !pattern || !sandbox_runs_as_root(unit->file))
+        if (r < 0 || (unit->kind != QUADLET_CONTAINER && unit->kind != QUADLET_POD) ||
+            !sandbox_runs_as_root(unit->file))
                 return r;
-        r = specifier_expand(pattern, unit->service.text, &name);
+        pattern = pattern ?: default_name(unit);
+        r = pattern ? specifier_expand(pattern, unit->service.text, &name) : -ENOMEM;
         return r
                        ?: name_use_check(&(NameUse){ source_kind_word(unit), name,
                                                      unit->service.text, task->units_directory },

@@ -85,6 +85,16 @@ class Volumes(ClusterTest):
         machine.fleetctl("start", "--replace", "--healthy-for=0", "mine.container").ok()
         self.assertIn(container, podman(machine, "ps", "--no-trunc"))
 
+    def test_a_container_with_the_default_name_is_left_alone(self):
+        machine = self.machines[0]
+        container = podman(machine, "create", "--name=systemd-usual", IMAGE, "true").strip()
+        machine.put_unit("usual.container", self.redis("Tmpfs=/data"))
+        machine.fleetctl("start", "--no-block", "usual.container").ok()
+        self.await_reason("usual.container", "podman rename systemd-usual")
+        machine.fleetctl("stop", "usual.container").ok()
+        podman(machine, "rm", container)
+        machine.fleetctl("start", "usual.container").ok()
+
     def test_a_unit_that_is_started_by_hand_replaces_nothing_foreign(self):
         machine = self.machines[0]
         units = {"container": (self.redis("ContainerName=late", "Tmpfs=/data"), [IMAGE, "true"]),
