@@ -14,6 +14,7 @@
 #include "lib/base/text.h"
 
 enum { DEPTH_MAX = 64, NANOSECONDS_PER_S = 1000000000 };
+enum { SAMPLE_NAMES = 4, SAMPLE_BITS = 16, SAME_TICK_NS = 20000000 };
 
 /* What a walk looks for: a file from outside the periods, or anything that has changed near a time. */
 typedef struct Search {
@@ -211,6 +212,75 @@ bool folder_is_touched_outside(const char *path, const Period *periods, size_t n
 
         return statx(AT_FDCWD, path, 0, STATX_CTIME, &st) == 0 &&
                is_outside(&(Search){ periods, n_periods }, st.stx_ctime);
+}
+
+static const char *next_name(DIR *stream) {
+        const struct dirent *item;
+
+        while (stream && (item = readdir(stream)))
+                if (!STREQ_ANY(item->d_name, ".", "..", "lost+found"))
+                        return item->d_name;
+        return NULL;
+}
+
+static int64_t to_ns(struct statx_timestamp time) {
+        return time.tv_sec * NANOSECONDS_PER_S + time.tv_nsec;
+}
+
+bool folder_has_just_grown(const char *path) {
+        _cleanup_(directory_closep) DIR *stream = opendir(path);
+        struct statx top, st;
+        const char *name;
+
+        if (!stream || statx(AT_FDCWD, path, 0, STATX_CTIME, &top) < 0)
+                return false;
+        while ((name = next_name(stream)))
+                if (statx(dirfd(stream), name, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) == 0 &&
+                    (st.stx_mask & STATX_BTIME) &&
+                    llabs(to_ns(top.stx_ctime) - to_ns(st.stx_btime)) <= SAME_TICK_NS)
+                        return true;
+        return false;
+}
+
+static uint16_t digest_of(const char *name) {
+        return (uint16_t)(text_digest(0, name, strlen(name)) % UINT16_MAX + 1);
+}
+
+/* Is the entry a file that matches, or a folder with one? */
+static bool entry_matches(const char *path, const char *name, const Search *search) {
+        char entry[PATH_MAX];
+        struct statx st;
+
+        if (path_format(entry, "%s/%s", path, name) < 0 ||
+            statx(AT_FDCWD, entry, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
+                return false;
+        return S_ISDIR(st.stx_mode) ? find(entry, search) > 0 : matches(search, &st);
+}
+
+uint64_t folder_sample(const char *path) {
+        _cleanup_(directory_closep) DIR *stream = opendir(path);
+        uint64_t sample = 0;
+        const char *name;
+
+        for (size_t n = 0; n < SAMPLE_NAMES && (name = next_name(stream));)
+                if (entry_matches(path, name, &(Search){ 0 })) {
+                        sample = sample << SAMPLE_BITS | digest_of(name);
+                        n++;
+                }
+        return sample;
+}
+
+bool folder_has_sampled_file_outside(const char *path, uint64_t sample, const Period *periods,
+                                     size_t n_periods) {
+        _cleanup_(directory_closep) DIR *stream = opendir(path);
+        const char *name;
+
+        while ((name = next_name(stream)))
+                for (uint64_t rest = sample; rest != 0; rest >>= SAMPLE_BITS)
+                        if ((uint16_t)rest == digest_of(name) &&
+                            entry_matches(path, name, &(Search){ periods, n_periods }))
+                                return true;
+        return false;
 }
 
 static bool writes_below(const char *pid, const char *folder) {

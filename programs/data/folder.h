@@ -55,6 +55,16 @@ bool folder_has_file_outside(const char *path, const Period *periods, size_t n_p
 /* Was the folder itself last changed in none of them? */
 bool folder_is_touched_outside(const char *path, const Period *periods, size_t n_periods);
 
+/* Was the folder's last change the creation of one of its entries? */
+bool folder_has_just_grown(const char *path);
+
+/* A sample of the folder's entries: short digests of a few of their names. 0 if it has none. */
+uint64_t folder_sample(const char *path);
+
+/* Like folder_has_file_outside(), but only in entries whose names are in the sample. */
+bool folder_has_sampled_file_outside(const char *path, uint64_t sample, const Period *periods,
+                                     size_t n_periods);
+
 /* Look at the path, following links to the folder but none in it. What cannot be read is missing. */
 Folder folder_examine(const char *path);
 

@@ -34,9 +34,10 @@ enum {
         NOTE_PAUSE_MAX_MS = 64000, /* the last pause; each is twice the one before */
         COPY_QUIET_S = 10,         /* a copy counts as complete after this time without a change */
         ATTEMPT_PAUSE_MS = 50,
-        ATTEMPT_MAX_MS = 120000,  /* for a running unit to mount its disk */
-        ATTEMPT_AGAIN_MS = 60000, /* until ExecStartPre= gets another try */
-        STOP_WAIT_MS = 5000,      /* for systemd to act on a queued restart */
+        ATTEMPT_MAX_MS = 120000,   /* for a running unit to mount its disk */
+        ATTEMPT_AGAIN_MS = 60000,  /* until ExecStartPre= gets another try */
+        START_SCRIPT_US = 5000000, /* for ExecStart= to create its folders again */
+        STOP_WAIT_MS = 5000,       /* for systemd to act on a queued restart */
 };
 
 typedef enum Command { COMMAND_CHECK, COMMAND_PREPARED, COMMAND_STARTED, COMMAND_STOPPED } Command;
@@ -161,6 +162,8 @@ static void note_item(Run *run, const DataItem *item) {
 
         notes_remove(&run->notes, folder.note);
         notes_add(&run->notes, item->name, &item->folder);
+        if (item->folder.content == FOLDER_FILLED && item->folder.n_mount_bytes > 0)
+                notes_get(&run->notes, item->name)->sample = folder_sample(item->path);
         if (item->folder.content == FOLDER_MISSING && !notes_find(&run->notes, item->name)) {
                 const Folder above = folder_above(folder.path);
 
@@ -254,7 +257,7 @@ static void tell_missing(Run *run, const DataItem *item) {
 
         if (item->is_outdated) {
                 tell(run, data_file_missing,
-                     "waits for its data: %.300s is not mounted, and has only files from before its disk was used; mount the disk; or to start on those files, run on its machine: touch %.300s",
+                     "waits for its data: %.300s is not mounted, and has only older or unrelated files; mount the disk; or to start on those files, run on its machine: touch %.300s",
                      item->name, item->path);
                 return;
         }
@@ -264,7 +267,9 @@ static void tell_missing(Run *run, const DataItem *item) {
                 (void)snprintf(detail, sizeof(detail), ", and the unit cannot mount it from %s",
                                note->source);
         else if (note && note->folder.n_mount_bytes > item->folder.n_mount_bytes)
-                (void)snprintf(detail, sizeof(detail), ", and no longer mounted");
+                (void)snprintf(
+                        detail, sizeof(detail),
+                        ", and no longer mounted (the unit's own commands do not run until it is)");
         tell(run, data_file_missing,
              "waits for its data: %.500s is %s%s; mount its disk; or stop the unit, restore the data, and start it; or begin empty with: fleetctl data forget %s",
              item->name, fault_of(item), detail, run->unit.name.text);
@@ -382,6 +387,19 @@ static bool has_had_its_turn(Run *run, const Note *note, const DataItem *item) {
                !manager_is_activating(run->arguments.service);
 }
 
+/* A unit may empty a folder by removing and creating it. Once ExecStart= runs, a person may have done
+ * that instead; so it then counts only early on, and for a folder that was never seen with data. */
+static bool is_recreated_by_unit(const Run *run, const Note *note, const DataItem *item) {
+        if (item->folder.content != FOLDER_EMPTY || *item->name != '/' ||
+            item->folder.n_mount_bytes != note->folder.n_mount_bytes ||
+            notes_recognize(&run->notes, item->name, &item->folder))
+                return false;
+        if (run->command == COMMAND_PREPARED)
+                return mounts_is_created(&run->arguments, item, UINT64_MAX);
+        return note->folder.content == FOLDER_EMPTY &&
+               mounts_is_created(&run->arguments, item, START_SCRIPT_US);
+}
+
 /* Returns whether the item may be noted as it is now. */
 static bool check_mounted(Run *run, const DataItem *item) {
         Note *note = notes_get(&run->notes, item->name);
@@ -389,6 +407,8 @@ static bool check_mounted(Run *run, const DataItem *item) {
         if (!note)
                 return true;
         if (note->attempt_us == 0) {
+                if (is_recreated_by_unit(run, note, item))
+                        note->folder = item->folder;
                 if (run->command == COMMAND_STOPPED || !mounts_have_changed(&run->arguments, item))
                         return true;
                 /* The check has noted the bare mount point. */
@@ -414,6 +434,8 @@ static bool check_mounted(Run *run, const DataItem *item) {
 static void note_mounter(Run *run, const DataItem *item) {
         const bool is_prepared = run->command == COMMAND_PREPARED;
         Note *note = notes_get(&run->notes, item->name);
+        const bool was_seen_mounting = note && note->mounter == MOUNTER_START &&
+                                       note->folder.seen_us < mounts_recorded_us(&run->arguments);
 
         /* A user's service manager cannot mount anything. */
         if (!note || *item->name != '/' || item->folder.n_mount_bytes == 0 || getuid() != 0 ||
@@ -428,7 +450,8 @@ static void note_mounter(Run *run, const DataItem *item) {
                         note->mounter = is_prepared ? MOUNTER_START_PRE : MOUNTER_START;
         } else if (is_prepared && note->mounter == MOUNTER_OTHER && !manager_mounts(item->path))
                 note->mounter = MOUNTER_UNKNOWN; /* a script may have found the disk mounted */
-        if (note->mounter == MOUNTER_START && !*note->source)
+        /* At a later start, a device that the unit has unlocked would seem to exist without it. */
+        if (note->mounter == MOUNTER_START && !*note->source && !was_seen_mounting)
                 source_find(item, mounts_recorded_us(&run->arguments), note->source);
 }
 
@@ -437,6 +460,26 @@ static bool is_settled(Run *run, const DataItem *item) {
         return has_had_data(run, item) && !is_attempted(run, item) &&
                (*item->name != '/' || strlen(folder_find_mount(item->name).point) <=
                                               notes_find(&run->notes, item->name)->n_mount_bytes);
+}
+
+/* Says now what the unit would wait for after the next boot. */
+static void warn_of_boot(Run *run) {
+        const DataArguments *arguments = &run->arguments;
+
+        for (size_t i = 0; i < run->unit.n_items; i++) {
+                const DataItem *item = &run->unit.items[i];
+                const Folder *noted = notes_find(&run->notes, item->name);
+                const NewFolder folder = new_folder(run, item);
+
+                if (!noted || noted->is_in_memory || notes_unit_mounts(&run->notes, item->name) ||
+                    !manager_loses_mount(folder.path))
+                        continue;
+                tell(run, data_file_boot,
+                     "its data is on %.300s, which systemd will not mount at the next boot, so it may then wait: add that to /etc/fstab, and run systemctl daemon-reload; this warning then ends at the unit's next start",
+                     folder_find_mount(folder.path).point);
+                return;
+        }
+        (void)data_file_set(arguments->data_directory, arguments->service, data_file_boot, NULL);
 }
 
 static int started_round(Run *run) {
@@ -458,6 +501,8 @@ static int started_round(Run *run) {
                 is_open |= item->folder.content == FOLDER_MISSING ||
                            item->folder.content == FOLDER_EMPTY;
         }
+        if (run->command == COMMAND_STARTED && !run->is_refused && !run->awaits_mount)
+                warn_of_boot(run);
         return !run->is_refused && (is_open || run->awaits_mount);
 }
 

@@ -38,6 +38,14 @@ bool manager_mounts(const char *path) {
                                  *show(mount.point, "WantedBy,RequiredBy,TriggeredBy").text);
 }
 
+bool manager_loses_mount(const char *path) {
+        static const char since[] = "ActiveEnterTimestampMonotonic";
+        const Mount mount = folder_find_mount(path);
+
+        return !manager_mounts(path) &&
+               show_time(mount.point, since) > show_time("basic.target", since);
+}
+
 Mounter manager_find_mounter(const char *service, const DataUnit *unit, const char *path) {
         const Mount mount = folder_find_mount(path);
         const uint64_t begun_us = *mount.point

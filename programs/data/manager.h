@@ -8,6 +8,10 @@
 /* Does systemd mount the file system of this path by itself, from /etc/fstab or a mount unit? */
 bool manager_mounts(const char *path);
 
+/* Is it known that systemd does not, and that it was mounted after the boot? The initrd and ZFS, for
+ * example, mount file systems early and without units. */
+bool manager_loses_mount(const char *path);
+
 /* Who has mounted the file system of this path, for a service whose start was not observed? In doubt it
  * is not ExecStart=, which would be let run without the disk. */
 Mounter manager_find_mounter(const char *service, const DataUnit *unit, const char *path);

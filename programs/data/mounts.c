@@ -25,6 +25,8 @@ void mounts_record(const DataArguments *arguments, const DataUnit *unit) {
                 if (*unit->items[i].name == '/')
                         r = buf_printf(&text, "%" PRIu64 " %s\n", unit->items[i].folder.mount_id,
                                        unit->items[i].name);
+        /* The file's time is that of the start, even if its text stays. */
+        (void)data_file_set(arguments->data_directory, arguments->service, data_file_mounts, NULL);
         (void)data_file_set(arguments->data_directory, arguments->service, data_file_mounts,
                             r == 0 ? text.data : NULL);
 }
@@ -62,6 +64,14 @@ bool mounts_have_changed(const DataArguments *arguments, const DataItem *item) {
         return false;
 }
 
+bool mounts_is_created(const DataArguments *arguments, const DataItem *item, uint64_t span_us) {
+        const uint64_t start_us = mounts_recorded_us(arguments);
+        const uint64_t born_us = item->folder.identity.born_ns / 1000;
+
+        return start_us > 0 && born_us >= start_us && born_us - start_us <= span_us &&
+               !mounts_have_changed(arguments, item);
+}
+
 void attempt_begin(Note *note) {
         note->attempt_us = env_wall_us(env_system()) - FILE_CLOCK_LAG_US;
 }
@@ -84,6 +94,12 @@ static Period attempt_period(const Note *note) {
         return (Period){ note->attempt_us ?: UINT64_MAX, UINT64_MAX };
 }
 
+/* False if the clock was set back, since the times of files then tell nothing. */
+static bool lacks_mount(const Note *note, const DataItem *item) {
+        return item->folder.n_mount_bytes < note->folder.n_mount_bytes &&
+               !note->folder.is_in_memory && item->folder.seen_us >= note->folder.seen_us;
+}
+
 /* People copy data to a new disk, and mount that over the original. If the mount is missing, what is
  * older than the disk's first use is not a restore. Touching the folder says that it is. Returns that
  * period, or an empty one. */
@@ -92,8 +108,7 @@ static Period hidden_period(const Note *note, const DataItem *item) {
                                    note->failed,
                                    attempt_period(note) };
 
-        if (item->folder.n_mount_bytes >= note->folder.n_mount_bytes || note->folder.is_in_memory ||
-            item->folder.seen_us < note->folder.seen_us ||
+        if (!lacks_mount(note, item) ||
             folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)))
                 return (Period){ 0 };
         return periods[0];
@@ -110,13 +125,32 @@ static void discount(const Note *note, DataItem *item) {
         item->is_outdated = has_file_outside(item, periods + 1, ELEMENTSOF(periods) - 1);
 }
 
+/* Another program may write to the bare mount point. A restore brings back names that the disk had.
+ * While ExecStart= has yet to mount the disk, such files would be taken for its own, and stop it. */
+static bool has_only_strays(const Note *note, const DataItem *item) {
+        const Period periods[] = { { 0, note->folder.seen_us },
+                                   note->failed,
+                                   attempt_period(note) };
+
+        if (note->sample == 0 || note->mounter == MOUNTER_START || !lacks_mount(note, item) ||
+            folder_has_sampled_file_outside(item->path, note->sample, periods, ELEMENTSOF(periods)))
+                return false;
+        return !folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)) ||
+               folder_has_just_grown(item->path);
+}
+
 void mounts_discount(Notes *notes, DataItem *item) {
         const Note *note = notes_get(notes, item->name);
 
         item->is_outdated = false;
-        if (note && item->folder.content == FOLDER_FILLED &&
-            !notes_recognize(notes, item->name, &item->folder))
-                discount(note, item);
+        if (!note || item->folder.content != FOLDER_FILLED ||
+            notes_recognize(notes, item->name, &item->folder))
+                return;
+        discount(note, item);
+        if (item->folder.content == FOLDER_FILLED && has_only_strays(note, item)) {
+                item->folder.content = FOLDER_EMPTY;
+                item->is_outdated = true;
+        }
 }
 
 bool attempt_has_written(const Note *note, const DataItem *item) {

@@ -21,12 +21,15 @@ uint64_t mounts_recorded_us(const DataArguments *arguments);
 /* Is the examined item on another mount than was recorded? */
 bool mounts_have_changed(const DataArguments *arguments, const DataItem *item);
 
+/* Was the examined item created on the recorded mount, at most `span_us` after that record? */
+bool mounts_is_created(const DataArguments *arguments, const DataItem *item, uint64_t span_us);
+
 /* Begin an attempt, or end the present one, if any, as failed. */
 void attempt_begin(Note *note);
 void attempt_fail(Note *note);
 
 /* Take the examined item for empty if it is not the noted folder, and has only what attempts have
- * written, or what the mount of its disk has hidden. */
+ * written, what the mount of its disk has hidden, or stray files in place of that mount. */
 void mounts_discount(Notes *notes, DataItem *item);
 
 /* For an item that was thus found empty: has the present attempt written to it? */

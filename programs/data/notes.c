@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL SEEN TMPFS INODE BIRTH
- * filled|empty disk|memory NAME"; one with "from SOURCE" may follow it. The last one is "end", since a
+ * filled|empty disk|memory NAME"; lines "from SOURCE" and "has SAMPLE" may follow it. The last one is "end", since a
  * file that was cut off must not pass for one with fewer folders. */
 
 #include "programs/data/notes.h"
@@ -13,9 +13,9 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + NOTE_SOURCE_BYTES + 224) };
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + NOTE_SOURCE_BYTES + 256) };
 
-static const char last_line[] = "end\n", source_prefix[] = "from ";
+static const char last_line[] = "end\n", source_prefix[] = "from ", sample_prefix[] = "has ";
 
 static int parse_line(const char *line, Notes *notes) {
         char content[8], place[8];
@@ -27,6 +27,11 @@ static int parse_line(const char *line, Notes *notes) {
         if (begins_with(line, source_prefix) && notes->n_items > 0) {
                 (void)snprintf(notes->items[notes->n_items - 1].source, NOTE_SOURCE_BYTES, "%s",
                                line + strlen(source_prefix));
+                return 0;
+        }
+        if (begins_with(line, sample_prefix) && notes->n_items > 0) {
+                notes->items[notes->n_items - 1].sample = strtoull(line + strlen(sample_prefix),
+                                                                   NULL, 10);
                 return 0;
         }
         if (sscanf(line, "%u %zu %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &mounter,
@@ -76,6 +81,8 @@ int notes_write(const char *path, const Notes *notes) {
                                folder->tmpfs_id, folder->identity.inode, folder->identity.born_ns,
                                folder->content == FOLDER_EMPTY ? "empty" : "filled",
                                folder->is_in_memory ? "memory" : "disk", notes->items[i].name);
+                if (r == 0 && note->sample != 0)
+                        r = buf_printf(&text, "%s%" PRIu64 "\n", sample_prefix, note->sample);
                 if (r == 0 && *note->source)
                         r = buf_printf(&text, "%s%s\n", source_prefix, note->source);
         }

@@ -30,6 +30,7 @@ typedef struct Note {
         /* FOLDER_FILLED if it was ever seen so. Otherwise FOLDER_EMPTY: the unit may have filled it
          * since, unnoticed. */
         Folder folder;
+        uint64_t sample; /* from folder_sample(), if it is not on the root file system; or 0 */
         Mounter mounter;
         char source[NOTE_SOURCE_BYTES]; /* with MOUNTER_START: from source_find() */
         /* Starts without that mount (mounts.h): */

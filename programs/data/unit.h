@@ -24,7 +24,7 @@ typedef struct DataItem {
         /* Set by data_item_examine(): */
         char path[PATH_MAX]; /* empty for a volume that has no folder */
         Folder folder;
-        bool is_outdated; /* set by mounts_discount(): it has files from before its disk was used */
+        bool is_outdated; /* set by mounts_discount(): its files are old or unrelated ones */
 } DataItem;
 
 /* A unit with its data. */

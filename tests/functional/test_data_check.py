@@ -53,7 +53,7 @@ class DataCheck(ClusterTest):
         self.assertEqual(self.machine.fleetctl("start", "--block-attempts=1", "db.service").rc, 1)
         self.shell("mount --bind /disk /var/lib/db")
         self.await_starts("/disk", 2)
-        wait_for(lambda: "its data" not in self.machine.fleetctl("doctor").out, WAIT_S, "doctor is content", DOCTOR_PAUSE_S)
+        wait_for(lambda: "waits for its data" not in self.machine.fleetctl("doctor").out, WAIT_S, "doctor is content", DOCTOR_PAUSE_S)
 
     def test_a_boot_without_the_store_waits_for_the_disk(self):
         self.shell("mkdir -p /disk2 /srv/pg; mount --bind /disk2 /srv/pg")
@@ -116,6 +116,18 @@ class DataCheck(ClusterTest):
         self.shell("touch /var/lib/over")
         self.machine.fleetctl("start", "over.service").ok()
         self.await_starts("/var/lib/over", 2)
+
+    def test_a_stray_file_is_no_restore(self):
+        self.shell("mkdir /disk4 /var/lib/stray; mount --bind /disk4 /var/lib/stray")
+        self.start("stray.service", "/var/lib/stray", "StateDirectory=stray")
+        wait_for(lambda: "/var/lib/stray, which systemd will not mount" in self.machine.fleetctl("doctor").out, WAIT_S, "doctor warns", DOCTOR_PAUSE_S)
+        self.shell("umount /var/lib/stray; echo x >/var/lib/stray/cron.log; systemctl kill stray.service")
+        self.await_reason("stray.service", "/var/lib/stray is not mounted")
+        self.machine.fleetctl("stop", "stray.service").ok()
+        self.shell("cp /disk4/starts /var/lib/stray")
+        self.machine.fleetctl("start", "stray.service").ok()
+        self.await_starts("/var/lib/stray", 2)
+        wait_for(lambda: "Warning:" not in self.machine.fleetctl("why", "stray.service").out, WAIT_S, "the warning ends")
 
     def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
         self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")

@@ -79,6 +79,15 @@ class Check(unittest.TestCase):
         self.take_away()
         self.waits("missing")
 
+    def test_a_folder_that_the_unit_creates_again_passes(self):
+        self.run_once()
+        for command in "prepared", "stopped":
+            self.passes()
+            self.folder.rename(self.top / command)
+            self.folder.mkdir()
+            self.passes(command)
+        self.passes()
+
     def test_a_folder_that_was_filled_by_hand_passes(self):
         self.run_once()
         self.take_away()
