@@ -81,6 +81,9 @@ static int on_data(ApiCall *call, const Record *record) {
                 registry_write_put(&call->write, &marked);
         else
                 registry_write_delete(&call->write, record->key);
+        if (!self->has_unit) /* the leader's marker (engine/view/cluster-data.h) */
+                registry_write_delete(&call->write,
+                                      (RecordKey){ RECORD_TRIES, .unit = call->name });
         return api_call_commit(call);
 }
 

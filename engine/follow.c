@@ -14,6 +14,7 @@
  */
 
 #include "engine/state.h"
+#include "engine/view/cluster-data.h"
 #include "engine/view/cluster-refresh.h"
 #include "lib/base/log.h"
 
@@ -153,6 +154,10 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Engine *engine = container_of(follow, Engine, follow);
         int r;
 
+        if (record->key.kind == RECORD_TRIES) {
+                cluster_data_list_marker(&engine->cluster, record->key.unit);
+                return;
+        }
         catch_up_on_record(&engine->catch_up, record);
         if (record->key.kind == RECORD_UPDATE) {
                 if (takeovers_apply(&engine->takeovers, record) < 0)
@@ -224,6 +229,7 @@ static void on_synced(RegistryFollow *follow) {
                 return;
         }
 
+        cluster_data_check_markers(&engine->cluster);
         if (scope != FOLLOW_LISTS_SHORT)
                 engine->units_revision = revision;
         engine->view = VIEW_INCOMPLETE;
@@ -270,6 +276,7 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_METADATA } },
         { .key = { .kind = RECORD_OPERATION } },
         { .key = { .kind = RECORD_UPDATE } },
+        { .key = { .kind = RECORD_TRIES }, .is_list_only = true }, /* the markers of data */
         { .key = { .kind = RECORD_UNIT }, .is_long = true },
         { .key = { .kind = RECORD_PLACEMENT }, .is_long = true, .is_noticed = true },
         { .key = { .kind = RECORD_SCHEDULE }, .is_long = true, .is_noticed = true },

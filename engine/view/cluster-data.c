@@ -44,6 +44,7 @@ int cluster_data_take_request(Cluster *cluster, ClusterUnit *unit, const UnitRec
         data = data_of(cluster, unit);
         if (!data)
                 return -ENOMEM;
+        data->is_marker_due |= !unit->is_known && !cluster->is_mirror;
         update_open(data);
         cluster_mark_waiting_dirty(cluster);
         strlist_done(&data->of);
@@ -68,6 +69,7 @@ static void set_record(ClusterData *data, DataRecord *record, bool is_stored, in
         data->record = *record;
         *record = (DataRecord){ 0 };
         data->is_stored = is_stored;
+        data->is_marker_lost = false;
         data->revision = revision;
         update_open(data);
         cluster_mark_dirty(data->cluster, data->unit);
@@ -100,7 +102,7 @@ int cluster_data_apply(Cluster *cluster, const Record *record) {
 
 void cluster_data_refresh_begin(Cluster *cluster) {
         FOREACH_IN_LIST (ClusterData, data, &cluster->data, node)
-                data->is_listed = false;
+                data->is_listed = data->is_marker_listed = false;
 }
 
 void cluster_data_refresh_end(Cluster *cluster) {
@@ -109,12 +111,36 @@ void cluster_data_refresh_end(Cluster *cluster) {
                         set_record(data, &(DataRecord){ 0 }, false, 0);
 }
 
+bool cluster_data_needs_marker(const DataRecord *record) {
+        return record->is_dropped && !record->is_in_doubt && !record->is_forgotten &&
+               record->destroyed == 0;
+}
+
+void cluster_data_list_marker(Cluster *cluster, const char *name) {
+        const ClusterUnit *unit = cluster_find_unit(cluster, name);
+
+        if (unit && unit->extra->data)
+                unit->extra->data->is_marker_listed = true;
+}
+
+void cluster_data_check_markers(Cluster *cluster) {
+        FOREACH_IN_LIST (ClusterData, data, &cluster->data, node) {
+                if (data->is_marker_due || data->written)
+                        continue;
+                data->is_marker_lost = cluster_data_needs_marker(&data->record) &&
+                                       !data->is_marker_listed;
+                if (data->is_marker_lost)
+                        cluster_mark_dirty(cluster, data->unit);
+        }
+}
+
 int cluster_data_note_written(ClusterData *data, const DataRecord *record) {
         assert(!data->written);
 
         data->written = calloc(1, sizeof(DataRecord));
         if (!data->written)
                 return -ENOMEM;
+        data->is_marker_due = false;
         list_append(&data->cluster->written_data, &data->written_node);
         return data_record_copy(record, data->written);
 }
@@ -123,6 +149,10 @@ bool cluster_data_end_commit(Cluster *cluster, int64_t revision) {
         const bool had_data = !list_is_empty(&cluster->written_data);
 
         FOREACH_IN_LIST_SAFE (ClusterData, data, &cluster->written_data, written_node) {
+                if (cluster_data_needs_marker(data->written)) {
+                        data->is_marker_listed |= revision > 0;
+                        data->is_marker_due |= revision == 0;
+                }
                 if (revision > data->revision) {
                         set_record(data, data->written, data->written->machine != NULL, revision);
                         data->is_listed = true;

@@ -5,7 +5,11 @@
  * have a ClusterData. It keeps its ClusterUnit in the view after the unit is destroyed.
  *
  * Agents and the API write these records, too. So the view has them as the store has them: a commit
- * changes the view only once it has succeeded, and the higher revision wins. */
+ * changes the view only once it has succeeded, and the higher revision wins.
+ *
+ * A record with `dropped` is true only until the unit is added again, which an older leader does not
+ * note there. So an empty tries/<unit> is written with it, as a marker: every version deletes that
+ * key when it removes the unit once more. */
 
 #include "engine/view/cluster.h"
 
@@ -26,6 +30,9 @@ struct ClusterData {
         ListNode written_node; /* Cluster.written_data */
         bool is_stored;        /* the store has a record, perhaps a damaged one */
         bool is_listed;        /* the current list has shown the record, or is older than it */
+        bool is_marker_listed; /* likewise for the marker */
+        bool is_marker_due;    /* a removal that this leader has seen has deleted it */
+        bool is_marker_lost;   /* one that it has not seen has done so */
 };
 
 /* The readable record of this data, or NULL. Takes NULL. */
@@ -43,6 +50,13 @@ int cluster_data_apply(Cluster *cluster, const Record *record);
 /* Call these before and after a list, to drop the records that it has not shown. */
 void cluster_data_refresh_begin(Cluster *cluster);
 void cluster_data_refresh_end(Cluster *cluster);
+
+/* Is this record written with a marker? */
+bool cluster_data_needs_marker(const DataRecord *record);
+
+/* Call the first for each tries/<unit> of a list, and the second once that list is complete. */
+void cluster_data_list_marker(Cluster *cluster, const char *name);
+void cluster_data_check_markers(Cluster *cluster);
 
 /* Note that the pending commit writes this record, which is copied. Returns 0 or -ENOMEM. */
 int cluster_data_note_written(ClusterData *data, const DataRecord *record);

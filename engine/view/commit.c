@@ -25,7 +25,7 @@ enum {
         /* No further assignment of the current unit goes in at this size: leaves room for its
          * placement. */
         COMMIT_ASSIGNMENTS_MAX = STORE_TXN_OPS_MAX - 1,
-        COMMIT_DATA_OPS = 2, /* the records of data that one unit can change */
+        COMMIT_DATA_OPS = 4, /* the records of data that one unit can change, with markers */
         COMMIT_BYTES_MAX = STORE_REQUEST_MAX_BYTES / 2,
         /* With this many machines, one transaction cannot bring each machine a unit. */
         COMMIT_MANY_MACHINES = STORE_TXN_OPS_MAX / 2,
@@ -287,12 +287,17 @@ static int commit_placement(Fill *fill, ClusterUnit *unit) {
 /* A zeroed record is deleted. Returns 0 or -ENOMEM. */
 static int put_data(Fill *fill, ClusterData *data, const DataRecord *record) {
         const RecordKey key = { RECORD_DATA, .unit = data->unit->name };
+        const RecordKey marker = { RECORD_TRIES, .unit = data->unit->name };
 
         registry_write_if_modified_at(fill->write, key, data->is_stored ? data->revision : 0);
         if (record->machine)
                 registry_write_put(fill->write, &(Record){ key, .data = *record });
         else
                 registry_write_delete(fill->write, key);
+        if (cluster_data_needs_marker(record))
+                registry_write_put(fill->write, &(Record){ .key = marker });
+        else if (cluster_data_needs_marker(&data->record))
+                registry_write_delete(fill->write, marker);
         return cluster_data_note_written(data, record);
 }
 

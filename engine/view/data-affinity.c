@@ -47,7 +47,10 @@ bool affinity_is_in_doubt(const ClusterData *data) {
             record->destroyed > 0 || data->unit->stored.home || data->unit->n_assignments > 0 ||
             cluster_placement(data->unit)->found)
                 return false;
-        return record->is_in_doubt || (!record->is_dropped && data->unit->stored.generation == 0);
+        if (record->is_in_doubt)
+                return true;
+        return (!record->is_dropped || (data->is_marker_lost && !data->written)) &&
+               data->unit->stored.generation == 0;
 }
 
 const char *affinity_switched_home(const ClusterUnit *unit) {

@@ -163,7 +163,8 @@ static int confirm_last_home(const ClusterUnit *unit, DataChange *change) {
         const char *placed = unit->stored.home ?: unit->stored.machine;
         DataRecord next = unit->extra->data->record;
 
-        if (!next.machine || next.is_dropped || unit->stored.generation == 0 ||
+        if (!next.machine || (next.is_dropped && !unit->extra->data->is_marker_lost) ||
+            unit->stored.generation == 0 ||
             (placed && !next.is_switched && !streq(placed, next.machine)))
                 return 0;
         next.is_dropped = true;
@@ -178,7 +179,7 @@ static int record_doubt(const ClusterData *data, DataChange *change) {
         return data_record_copy(&next, &change->record);
 }
 
-int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
+static int find_change(const ClusterUnit *unit, DataChange *ret_change) {
         const ClusterData *own = unit->extra->data;
         const DataRecord *former;
         int r;
@@ -207,4 +208,14 @@ int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
         if (r == 0 && data_record_equals(&ret_change->record, &own->record))
                 data_record_done(&ret_change->record);
         return r;
+}
+
+int data_change_find(const ClusterUnit *unit, DataChange *ret_change) {
+        const ClusterData *own = unit->extra->data;
+        const int r = find_change(unit, ret_change);
+
+        if (r < 0 || ret_change->record.machine || !own || !own->is_marker_due ||
+            own->is_marker_lost || !cluster_data_needs_marker(&own->record))
+                return r;
+        return data_record_copy(&own->record, &ret_change->record);
 }

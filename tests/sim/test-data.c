@@ -156,6 +156,25 @@ START_TEST(test_a_unit_that_was_pruned_while_unloaded_returns) {
 }
 END_TEST
 
+START_TEST(test_a_removal_that_the_leader_has_seen_raises_no_doubt) {
+        char path[sizeof(site.folder) + sizeof("/fleet.states")];
+
+        begin_with(LOCAL);
+        prune();
+        put("a.service", GOOD, LOCAL);
+        site_write_file(&site, "fleet.states", "a.service inactive\n");
+        expect("apply", 0, "");
+        ck_assert_uint_eq(n_begun, 0);
+        (void)snprintf(path, sizeof(path), "%s/fleet.states", site.folder);
+        ck_assert_int_eq(remove(path), 0);
+        prune();
+        change_leader();
+        put("a.service", GOOD, LOCAL);
+        expect("apply", 0, "goes to the data that");
+        end();
+}
+END_TEST
+
 START_TEST(test_each_replica_keeps_its_own_data) {
         size_t homes[3];
 
@@ -525,6 +544,7 @@ int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_pruned_unit_returns_to_its_data,
                 test_a_unit_that_was_pruned_while_unloaded_returns,
+                test_a_removal_that_the_leader_has_seen_raises_no_doubt,
                 test_each_replica_keeps_its_own_data,
                 test_a_rename_waits_for_prune_and_can_be_undone,
                 test_a_rename_may_change_the_instance,
