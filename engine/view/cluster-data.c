@@ -111,11 +111,6 @@ void cluster_data_refresh_end(Cluster *cluster) {
                         set_record(data, &(DataRecord){ 0 }, false, 0);
 }
 
-bool cluster_data_needs_marker(const DataRecord *record) {
-        return record->is_dropped && !record->is_in_doubt && !record->is_forgotten &&
-               record->destroyed == 0;
-}
-
 void cluster_data_list_marker(Cluster *cluster, const char *name) {
         const ClusterUnit *unit = cluster_find_unit(cluster, name);
 

@@ -52,7 +52,10 @@ void cluster_data_refresh_begin(Cluster *cluster);
 void cluster_data_refresh_end(Cluster *cluster);
 
 /* Is this record written with a marker? */
-bool cluster_data_needs_marker(const DataRecord *record);
+static inline bool cluster_data_needs_marker(const DataRecord *record) {
+        return record->is_dropped && !record->is_in_doubt && !record->is_forgotten &&
+               record->destroyed == 0;
+}
 
 /* Call the first for each tries/<unit> of a list, and the second once that list is complete. */
 void cluster_data_list_marker(Cluster *cluster, const char *name);

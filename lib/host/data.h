@@ -18,5 +18,5 @@ const char *host_missing_data(const Host *host, const char *name);
 /* That text while a restore or a move holds the data. Such a wait is no fault. */
 static const char data_why_held[] = "waits for its data, which is being moved or restored";
 
-/* Likewise, which data the unit has begun without, loses at each restart, or would lack after a boot. */
+/* Likewise, which data the unit has begun without, loses at each restart, or lacks after a boot. */
 const char *host_data_warning(const Host *host, const char *name);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL SEEN TMPFS INODE BIRTH
- * filled|empty disk|memory NAME"; lines "from SOURCE" and "has SAMPLE" may follow it. The last one is "end", since a
- * file that was cut off must not pass for one with fewer folders. */
+ * filled|empty disk|memory NAME"; lines "from SOURCE" and "has SAMPLE" may follow it. The last one
+ * is "end", since a file that was cut off must not pass for one with fewer folders. */
 
 #include "programs/data/notes.h"
 
