@@ -8,7 +8,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
 
-enum { N_MACHINES = 4, N_UNITS = 8, SETTLE_MS = 40 * 1000, SHORT_KINDS = 9 };
+enum { N_MACHINES = 4, N_UNITS = 8, SETTLE_MS = 40 * 1000, SHORT_KINDS = 10 };
 
 static const char text[] = "[Service]\nExecStart=/bin/true\n";
 
