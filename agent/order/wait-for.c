@@ -451,7 +451,8 @@ static bool awaits_own_copy(const Gate *gate) {
                 const AgentUnit *other = agent_find_meant(unit->agent, gate->names.items[i]);
 
                 if (other && agent_unit_is_to_run(other) && !agent_unit_is_done(other) &&
-                    agent_knows_down(unit->agent, other->name))
+                    agent_knows_down(unit->agent, other->name) &&
+                    awaited_readiness(gate->items[i].awaited) == READINESS_READY)
                         return true;
         }
         return false;
