@@ -8,7 +8,7 @@
  *   it has no assignment                      done
  *
  * Assignments on machines that are also leaving do not count. While the leader may still replace a
- * successor that has failed or is in its healthy period (engine/drain/moves.h), the wait goes on.
+ * successor that has failed or is in its healthy period (engine/drain/moves.h), the wait continues.
  */
 
 #include "agent/moves/takeover.h"

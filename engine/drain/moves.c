@@ -220,8 +220,8 @@ static bool may_return(const Move *move) {
         return !move->is_return && !move->is_update;
 }
 
-/* Should it go on to a third machine instead, since the old one is leaving or gone? */
-static bool must_go_on(const Move *move) {
+/* Should it move to a third machine instead, since the old one is leaving or gone? */
+static bool must_try_next(const Move *move) {
         return may_return(move) && !move->from.machine->is_present;
 }
 
@@ -278,7 +278,7 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
         if (why)
                 *ret_why = why;
         /* A shutdown may have stopped the old copy before it was seen to be up. */
-        if (why && must_go_on(move) && is_meant_to_run(unit))
+        if (why && must_try_next(move) && is_meant_to_run(unit))
                 return MOVE_FAILED;
         if (!from->has_state && why && must_run(move, unit))
                 return MOVE_FAILED;
@@ -370,7 +370,7 @@ static int replace_successor(Moves *moves, ClusterUnit *unit, const ClusterMachi
         return cluster_want_placement(cluster, unit, next->id, NULL);
 }
 
-static int go_on(Moves *moves, const Move *move) {
+static int try_next(Moves *moves, const Move *move) {
         ClusterMachine *next;
         Group group;
         int r;
@@ -407,7 +407,7 @@ int moves_turn(Moves *moves) {
                                          cluster_find_unit(moves->cluster, move->unit));
                         r = report_ended(moves, move);
                 } else if (move->stage == MOVE_FAILED && may_return(move) && is_current(move))
-                        r = must_go_on(move) ? go_on(moves, move) : take_back(moves, move);
+                        r = must_try_next(move) ? try_next(moves, move) : take_back(moves, move);
         }
         return r < 0 ? r : moves_watch(moves);
 }

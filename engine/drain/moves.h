@@ -6,7 +6,7 @@
  * the unit's two states, and ends the move, or moves the unit back if the new copy (the successor)
  * fails. A new leader finds the moves in the placements.
  *
- * The units of a leaving machine move in the same way. They cannot move back, so they go on to the next
+ * The units of a leaving machine move in the same way. They cannot move back, so they try the next
  * machine. When none is left to try, the move ends, which tells the old agent to wait no longer. */
 
 #include "engine/view/cluster-wanted.h"

@@ -182,6 +182,7 @@ static void apply_placement(MirrorUnit *unit, StoreBytes value, bool is_deletion
                           placement_record_decode((const char *)value.data, value.n_bytes, &record,
                                                   NULL) == 0 &&
                           record.machine;
+        unit->is_moving = unit->is_placed && record.from;
         (void)snprintf(unit->machine, sizeof(unit->machine), "%s",
                        unit->is_placed ? record.machine : "");
         placement_record_done(&record);

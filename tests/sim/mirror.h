@@ -46,6 +46,7 @@ typedef struct MirrorUnit {
         bool has_placement; /* it has a placement record */
         bool is_placed;     /* the placement names a machine... */
         char machine[33];   /* ...this one */
+        bool is_moving;     /* the placement has `from` */
         MirrorRow rows[SIM_MACHINES_MAX];
         bool has_state[SIM_MACHINES_MAX];
         uint64_t state_generation[SIM_MACHINES_MAX];

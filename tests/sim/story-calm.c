@@ -167,17 +167,18 @@ static const char *daemon_keeps(const Story *story, size_t machine) {
         uint64_t n_rows = story_timers_count_rows(story, machine) +
                           story_wait_for_count_rows(story, machine) +
                           story_jobs_count_rows(story, machine),
-                 n_kept = 0;
+                 n_kept = 0, n_moves = 0;
 
         for (size_t u = 0; u < story->options.n_units; u++) {
                 n_rows += story->mirror.units[u].rows[machine].exists;
                 n_kept += is_kept(story, u, machine);
+                n_moves += story->mirror.units[u].is_moving;
         }
         if (agent.n_units != n_rows + n_kept)
                 return "knows units that are not its own";
         if (store.n_pending > 0)
                 return "has requests to the store under way";
-        if (store.n_watches != (leads ? REST_WATCHES_LEADER + 2 * story_orders_count_moves(story)
+        if (store.n_watches != (leads ? REST_WATCHES_LEADER + 2 * n_moves
                                 : engine_stats(daemon->engine).is_standby ? REST_WATCHES_LEADER
                                                                           : REST_WATCHES) +
                                        n_kept * KEPT_WATCHES +

@@ -150,14 +150,6 @@ uint64_t story_orders_cause_us(const Story *story, const StoryUnit *unit, size_t
                        : operations->rebalanced_us;
 }
 
-size_t story_orders_count_moves(const Story *story) {
-        size_t n = 0;
-
-        for (size_t u = 0; u < story->options.n_units; u++)
-                n += story->operations.from[u] != 0;
-        return n;
-}
-
 static void check_rebalanced(Story *story, size_t u) {
         uint64_t *moved_us = &story->operations.moved_us[u];
 

@@ -39,9 +39,6 @@ void story_orders_check_commit(Story *story, const MirrorKey *key, const StoreKv
                                bool is_deletion);
 void story_orders_look(Story *story);
 
-/* How many moves the leader watches. */
-size_t story_orders_count_moves(const Story *story);
-
 /* Trouble is over: every order must come to its end, with nothing left on a drained machine unnamed. */
 void story_orders_settle(Story *story);
 

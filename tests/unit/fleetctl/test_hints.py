@@ -141,7 +141,8 @@ class Apart(HintTest):
         self.expect({"db.container": BOX + "Volume=v:/v\n", "web.container": VOLUME})
         for source in ("/keys:", "%N:", "${KEYS}:", ".:", ""):
             files = {name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env") for name in ("db.container", "web.container")}
-            self.expect(files | {"a.env": ""}, *["add Data=disposable"] * (2 if source in ("", ".:") else 0))
+            warning = {"": "add Data=disposable", ".:": "add Data=disposable", "${KEYS}:": "spell it out"}.get(source)
+            self.expect(files | {"a.env": ""}, *[warning] * (2 if warning else 0))
 
     def test_names_of_podman(self):
         for line, name, text, *parts in (
