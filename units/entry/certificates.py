@@ -4,6 +4,7 @@
 import codecs
 import hashlib
 import json
+import threading
 import time
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from pathlib import Path
@@ -55,7 +56,7 @@ def read_secret(listing: Listing, name: str) -> bytes:
 
 
 def parse(text: bytes) -> Optional[Certificate]:
-    path = RUNTIME / "certificate.pem"
+    path = RUNTIME / f"certificate-{threading.get_ident()}.pem"
     replace_file(path, text)
     try:
         return read_certificate(path)
@@ -63,6 +64,21 @@ def parse(text: bytes) -> Optional[Certificate]:
         return None
     finally:
         path.unlink()
+
+
+def check_issued(text: bytes, host: str, has_valid: bool) -> None:
+    """Raise Refusal if it must not replace what the store has. Without a valid one, the dates are ignored, since this machine's clock may be wrong."""
+    certificate = parse(text)
+    if not certificate:
+        flaw = "is malformed or belongs to another key"
+    elif not certificate.covers(host):
+        flaw = f"is for {certificate.names[0]}"
+    elif has_valid and certificate.expires <= max(time.time(), certificate.begins):
+        flaw = f"ends, or whose issuer ends, at {date(certificate.expires)}"
+    else:
+        return
+    # It counts against the authority's limits, so the next order is not made at once.
+    raise Refusal(f"the authority has sent a certificate that {flaw}", retry_after_s=ERROR_PAUSES_S[1], has_order=True)
 
 
 def load_stored() -> dict[str, Stored]:
@@ -145,6 +161,7 @@ class Keeper:
     def order(self, account: Account, host: str, attempt: Attempt) -> None:
         """Runs in a worker."""
         text = self.origin + account.order(host)
+        check_issued(text, host, self.left_s(host) > 0)
         while True:
             try:
                 call("PUT", "secrets/" + secret_name(host), text)

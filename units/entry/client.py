@@ -20,6 +20,19 @@ from common import BINDING
 from refusal import ORDER_TIMEOUT_S, REQUEST_TIMEOUT_S, Cause, Refusal, read_retry_after
 
 NONCE_RETRIES = 4
+RESPONSE_MAX_BYTES = 1 << 20
+READY_POLLS_MAX = 30
+
+
+def read_body(response: Any, **_: Any) -> None:
+    """requests has no limit of its own, and no public way to hand it a body that has been read."""
+    body = bytearray()
+    for piece in response.iter_content(4096):
+        body += piece
+        if len(body) > RESPONSE_MAX_BYTES:
+            response.close()
+            raise Refusal(f"the authority's response has more than {RESPONSE_MAX_BYTES} bytes; check the variable ACME")
+    response._content = bytes(body)
 
 
 class Network(ClientNetwork):
@@ -29,7 +42,7 @@ class Network(ClientNetwork):
         super().__init__(key, alg=ES256, user_agent="fleet-entry", timeout=REQUEST_TIMEOUT_S)
         self.deadline = datetime.datetime.now() + datetime.timedelta(seconds=ORDER_TIMEOUT_S)
         self.status, self.retry_after_s, self.has_created = 0, 0.0, False
-        self.session.hooks["response"].append(self.note)
+        self.session.hooks["response"] += [self.note, read_body]
 
     def note(self, response: Any, **_: Any) -> None:
         self.status, self.retry_after_s = response.status_code, read_retry_after(response.headers.get("Retry-After", ""))
@@ -39,7 +52,20 @@ class Network(ClientNetwork):
         # A last look comes at the deadline in any case, since giving up leads to a whole new order.
         if arguments[1] is None:  # it only reads
             time.sleep(max(0, min(self.retry_after_s, (self.deadline - datetime.datetime.now()).total_seconds())))
-        # The library gives up at the second refused nonce, which would waste the order.
+        # An order may become ready later than its authorizations become valid, and so may each new order.
+        for _ in range(READY_POLLS_MAX):
+            try:
+                return self.post_with_nonce(*arguments, **options)
+            except messages.Error as problem:
+                if problem.code != "orderNotReady":
+                    raise
+                if datetime.datetime.now() + datetime.timedelta(seconds=self.retry_after_s) > self.deadline:
+                    raise
+            time.sleep(max(1, self.retry_after_s))
+        return self.post_with_nonce(*arguments, **options)
+
+    def post_with_nonce(self, *arguments: Any, **options: Any) -> Any:
+        """The library gives up at the second refused nonce, which would waste the order."""
         for _ in range(NONCE_RETRIES):
             try:
                 return super().post(*arguments, **options)
@@ -115,6 +141,8 @@ def explain(error: Exception, status: int, server: str) -> tuple[str, Cause]:
         error = error.error
     if isinstance(error, messages.Error) and (error.detail or error.code):
         return error.detail or str(error), Cause.NO_ACCOUNT if error.code == "accountDoesNotExist" else cause
+    if type(error) is errors.Error and status == 200:  # such as an order that is invalid without a reason
+        return str(error), cause
     if status >= 400:
         return f"the authority answers with HTTP status {status}", cause
     if status == 0:

@@ -21,6 +21,7 @@ OWN = "entry.own."  # and any name
 STATE = Path("/var/lib/fleet-entry/state.json")  # sync.py writes it, and configure.py reads it
 PROXY = Path("/run/fleet-entry-proxy")
 DECRYPTED = PROXY / "decrypted"
+REFUSED = PROXY / "refused"  # why the last run of configure.py has failed
 
 FAULTS_MAX = 15  # fleetd reads 8,192 bytes
 FAULT_MAX_BYTES = 500
@@ -54,7 +55,7 @@ class Balancer(TypedDict):
 class State(TypedDict):
     domains: list[Claim]
     secrets: dict[str, Secret]
-    former: dict[str, list[Secret]]  # of own certificates: the values that were in use when the present one came
+    former: dict[str, list[Secret]]  # of certificates: the values that were in use when the present one came
     balancer: Balancer
 
 

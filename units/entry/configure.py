@@ -8,7 +8,7 @@ import sys
 from collections import Counter, defaultdict
 from pathlib import Path
 
-from common import ACCOUNT, PROXY, Failure, State, decrypt, hosts_of, is_valid, load_state, replace_file, report_faults, run, thumbprint
+from common import ACCOUNT, PROXY, REFUSED, Failure, State, decrypt, hosts_of, is_valid, load_state, replace_file, report_faults, run, thumbprint
 from copies import Copies
 from keys import find_next_change, list_certificates, make_default, unpack_all
 from local import Local, globals_first, read_local
@@ -157,10 +157,13 @@ def main() -> None:
         faults.append(f"it cannot keep copies of the files that local.cfg names: {error}")
     report_faults(PROXY, faults)
     (PROXY / "next.cfg").rename(PROXY / "haproxy.cfg")
+    REFUSED.unlink(missing_ok=True)
 
 
 if __name__ == "__main__":
     try:
         main()
     except Failure as failure:
+        with contextlib.suppress(OSError):
+            replace_file(REFUSED, str(failure).encode())
         sys.exit(str(failure))

@@ -14,6 +14,8 @@ MEMORY = PROXY / "copies"  # what an admin keeps in /run, such as a key, must no
 # The word before it tells a file from the path of a URL.
 NAMED = re.compile(rb"""#.*|((?:(?<!\S)(?:-f|crt|crt-list|[a-z-]*file|errorfile[ \t]+\d+|lua-load\S*|config|tls-ticket-keys)[ \t]+|map\w*\()["']?)"""
                    rb"""(/[^\s"',)]+)""")
+# In a crt-list: the certificate that begins a line, and the files of its options.
+LISTED = re.compile(rb"(?m)#.*|(^[ \t]*|-file[ \t]+)(/[^\s\]]+)")
 
 
 class Copies:
@@ -21,7 +23,11 @@ class Copies:
 
     def __init__(self, text: bytes) -> None:
         self.digest = hashlib.sha256(text).hexdigest()
-        self.paths = sorted({Path(os.fsdecode(path)) for _, path in NAMED.findall(text) if path})
+        named = NAMED.findall(text)
+        self.lists = {Path(os.fsdecode(path)) for word, path in named if word.startswith(b"crt-list")}
+        for path in self.lists:
+            named += LISTED.findall(read_list(path)) + LISTED.findall(read_list(self.copy_of(path)))
+        self.paths = sorted({Path(os.fsdecode(path)) for _, path in named if path})
 
     def copy_of(self, path: Path) -> Path:
         plain = Path(os.path.normpath(path))
@@ -37,10 +43,18 @@ class Copies:
         return list(filter(None, [missing, *([*missing, path] for path in changed if path not in missing), changed]))
 
     def substitute(self, config: bytes, paths: list[Path]) -> bytes:
+        """A crt-list that names one of the paths is replaced by a list that names the copy."""
+        substitutes = {path: self.copy_of(path) for path in paths}
+
         def replace(found: re.Match[bytes]) -> bytes:
             path = Path(os.fsdecode(found[2] or b""))
-            return found[1] + bytes(self.copy_of(path)) if path in paths else found[0]
+            return found[1] + bytes(substitutes[path]) if path in substitutes else found[0]
 
+        for number, path in enumerate(sorted(self.lists)):
+            text = read_list(substitutes.get(path, path))
+            if (changed := LISTED.sub(replace, text)) != text:
+                substitutes[path] = PROXY / f"crt-list-{number}"
+                replace_file(substitutes[path], changed)
         return NAMED.sub(replace, config)
 
     def save(self, but: list[Path]) -> None:
@@ -55,6 +69,13 @@ class Copies:
         for folder in (*DISK.glob("*"), *MEMORY.glob("*")):
             if folder.name != self.digest:
                 shutil.rmtree(folder)
+
+
+def read_list(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError:
+        return b""  # HAProxy reports it
 
 
 def read_files(path: Path) -> dict[Path, bytes]:

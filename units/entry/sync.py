@@ -9,7 +9,7 @@ from pathlib import Path
 
 import proxy
 from cluster import NO_DIGEST, REST_S, Listing, Next, fetch_secret, read_listing, run_on_changes
-from common import OWN, PROXY, STATE, Claim, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
+from common import ORDERED, OWN, PROXY, REFUSED, STATE, Claim, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
 from settings import read_balancer
 from stalled import Stalled
 
@@ -46,7 +46,7 @@ def take_listing(state: State, listing: Listing, key: str) -> None:
         known = state["secrets"].get(name)
         # A new key of the cluster encrypts the same version again.
         secrets[name] = known if known and (known["version"], known["key"]) == (version, key) else fetch_secret(name, version)
-        if known and name.startswith(OWN):
+        if known and name.startswith((OWN, ORDERED)):
             former[name] = state["former"].get(name, [])
             if known["version"] != version:
                 former[name] = [one for one in [*former[name], known] if decrypted_path(name, one).exists()]
@@ -70,6 +70,15 @@ def update_copy() -> Next:
     return following
 
 
+def explain_refusal() -> list[str]:
+    try:
+        lines = REFUSED.read_text(errors="replace").splitlines()
+    except FileNotFoundError:
+        return []
+    alerts = [line.partition(" : ")[2] for line in lines if line.startswith("[ALERT]")]
+    return ["the proxy cannot start or reload: " + " ".join(alerts or lines)]
+
+
 def explain_silence() -> list[str]:
     own = run("systemctl", "show", "--value", "--property=ActiveState", "entry.service").strip()
     if own == b"active":
@@ -86,13 +95,13 @@ def update_proxy() -> tuple[list[str], float]:
     """Return the faults, and the time until the next look."""
     info = proxy.ask("show info")
     if not info:
-        return explain_silence(), RETRY_S
+        return explain_refusal() + explain_silence(), RETRY_S
     if load_state()[1] not in info or until_next_change_s() <= 0:
         began = time.monotonic()
         try:
             run("systemctl", "reload", "--job-mode=fail", "entry.service")  # by default, it would cancel a stop
         except Failure:
-            return ["HAProxy refuses its new configuration; see `fleetctl journal entry.service`", *proxy.find_silent_ports()], RETRY_S
+            return ["HAProxy refuses its new configuration; see `fleetctl journal entry.service`", *explain_refusal(), *proxy.find_silent_ports()], RETRY_S
         finally:
             time.sleep(max(0, began + RELOAD_S - time.monotonic()))
     silent = proxy.find_silent_ports()

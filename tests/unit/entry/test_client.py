@@ -81,6 +81,19 @@ class Client(unittest.TestCase):
         self.assertEqual(self.order(), {"url": mock.ANY, "chain": "the chain"})
         self.sleep.assert_any_call(7)
 
+    def test_an_order_may_become_ready_late(self):
+        self.answers["/order"][:0] = [(403, {"type": ERROR + "orderNotReady"})] * 8
+        self.assertEqual(self.order(), {"url": mock.ANY, "chain": "the chain"})
+
+    def test_an_order_may_fail_without_a_reason(self):
+        self.answers["/order"] = [(200, {"status": "invalid"})]
+        self.assertNotIn("as an ACME server", self.order()["why"])
+
+    def test_the_size_of_a_response_is_limited(self):
+        self.answers["/chain"] = [(200, b"x" * (2**20 + more)) for more in (0, 1)]
+        self.assertEqual(len(self.order()["chain"]), 2**20)
+        self.assertIn("more than 1048576 bytes", self.order()["why"])
+
     @unittest.skipUnless(os.getuid() == 0 and "FAKEROOTKEY" not in os.environ, "needs root")
     def test_it_asks_as_nobody_and_without_keys_in_its_arguments(self):
         children = []

@@ -17,11 +17,12 @@ sys.path.insert(0, str(FOLDER))
 import settings  # noqa: E402
 from certificates import Keeper, Stored  # noqa: E402
 from common import Certificate, Failure, read_certificate  # noqa: E402
+from copies import Copies  # noqa: E402
 from keys import Unpacked, list_certificates  # noqa: E402
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
 from refusal import Cause, Refusal, read_retry_after  # noqa: E402
-from sync import choose_claims  # noqa: E402
+from sync import choose_claims, take_listing, update_proxy  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
 
@@ -84,6 +85,41 @@ class Scripts(unittest.TestCase):
             leaf = Path(folder, "leaf")
             leaf.write_text(leaf.read_text() + Path(folder, "issuer").read_text().partition("END PRIVATE KEY-----\n")[2])
             self.assertAlmostEqual(read_certificate(leaf).expires, time.time() + DAY_S, delta=600)
+
+    def test_a_bad_certificate_from_the_authority_is_not_stored(self):
+        with mock.patch.dict(os.environ, GOOD):
+            keeper = Keeper()
+        keeper.stored = {"entry.acme.a.test": Stored("1", good := Certificate(["a.test"], 0, time.time() + DAY_S, True), True)}
+        for issued in None, good._replace(names=["b.test"]), good._replace(expires=1):
+            with mock.patch("certificates.parse", return_value=issued), mock.patch("certificates.call") as call, self.assertRaises(Refusal):
+                keeper.order(mock.Mock(order=lambda _: b""), "a.test", Attempt())
+            call.assert_not_called()
+
+    def test_the_former_ordered_certificate_stays_on_the_disk(self):
+        name, old = "entry.acme.a.test", {"version": "1", "key": "k"}
+        state = {"secrets": {name: old}, "former": {}, "domains": []}
+        with mock.patch("sync.fetch_secret"), mock.patch("sync.decrypted_path"):
+            take_listing(state, mock.Mock(versions={name: "2"}, domains=[]), "k")
+        self.assertEqual(state["former"], {name: [old]})
+
+    def test_the_files_of_a_crt_list_are_copied(self):
+        with tempfile.TemporaryDirectory() as top, mock.patch.multiple("copies", PROXY=Path(top), DISK=Path(top, "disk"), MEMORY=Path(top, "memory")):
+            config = f"bind :1 ssl crt-list {top}/list".encode()
+            for name, text in ("a", "A"), ("b", "B"), ("list", f"{top}/a [ca-file {top}/b] a.test\n"):
+                Path(top, name).write_text(text)
+            Copies(config).save(but=[])
+            for name in "a", "b", "list":
+                Path(top, name).unlink()
+                copies = Copies(config)
+                lost = copies.list_choices()[0]
+                used = Path(copies.substitute(config, lost).split()[-1].decode()).read_text()
+                copies.save(but=lost)
+                self.assertEqual([Path(path).read_text() for path in re.findall(r"/[^ \]]+", used)], ["A", "B"])
+
+    def test_what_keeps_the_proxy_from_starting_is_reported(self):
+        refused = mock.Mock(read_text=lambda **_: "[NOTICE] (1) : version\n[ALERT] (1) : cannot open /etc/lost")
+        with mock.patch.multiple("sync", REFUSED=refused, explain_silence=list), mock.patch("proxy.ask", return_value=""):
+            self.assertEqual(update_proxy()[0], ["the proxy cannot start or reload: cannot open /etc/lost"])
 
     def test_the_successor_of_an_own_certificate_is_ordered_in_time(self):
         with mock.patch.dict(os.environ, GOOD):
