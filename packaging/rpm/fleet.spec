@@ -144,6 +144,7 @@ fi
 %{_prefix}/lib/firewalld/services/fleet-store.xml
 %{_unitdir}/fleet*.service
 %{_unitdir}/fleet*.socket
+%{_unitdir}/address.service.d/
 %{_unitdir}/wg-quick@.service.d/
 %{_userunitdir}/fleet-*.service
 %{_mandir}/man5/fleet-access.conf.5*

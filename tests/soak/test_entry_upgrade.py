@@ -107,6 +107,11 @@ class AddressUpgrade(JoinedTest):
 
 class AddressUpgradeWhileAway(JoinedTest):
     n_machines = 2
+    selection = "entry!=false"
+    delay_s = 5
+
+    def await_update(self, machine, former):
+        wait_for(lambda: machine.main_pid("address.service") not in (0, former), 90, "it runs the new version")
 
     def test_a_machine_that_has_missed_the_update_keeps_its_address(self):
         one, two = self.machines
@@ -115,12 +120,20 @@ class AddressUpgradeWhileAway(JoinedTest):
         # The correction must not depend on being faster than the stop.
         slow = two.root / "etc/systemd/system/address-upgrade.service.d/slow.conf"
         slow.parent.mkdir()
-        slow.write_text("[Service]\nExecStartPre=sleep 5\n")
+        slow.write_text(f"[Service]\nExecStartPre=sleep {self.delay_s}\n")
         former = two.main_pid("address.service")
         two.cut()
         wait_for(lambda: len(self.cluster.machine_ids()) == 1, 60, "its lease has ended")
-        one.fleetctl("apply", "--var", "ADDRESS=10.77.9.9/16", EXAMPLE).ok()
+        one.fleetctl("apply", "--var", "ADDRESS=10.77.9.9/16", "--var", "MACHINES=" + self.selection, EXAMPLE).ok()
         self.assertEqual(two.main_pid("address.service"), former)
         two.heal()
-        wait_for(lambda: two.main_pid("address.service") not in (0, former), 90, "it runs the new version")
+        self.await_update(two, former)
         self.assertIn(two.address + "/", two.exec("ip", "-o", "address").ok())
+
+
+class AddressTakenOutWhileAway(AddressUpgradeWhileAway):
+    selection = "hostname=m1"
+    delay_s = 60  # fleetd waits 30 s before it stops a unit that is no longer assigned
+
+    def await_update(self, machine, former):
+        wait_for(lambda: machine.show("address.service", "ActiveState") in ("inactive", "failed"), 90, "the old version has stopped")
