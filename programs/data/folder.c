@@ -14,7 +14,7 @@
 #include "lib/base/text.h"
 
 enum { DEPTH_MAX = 64, NANOSECONDS_PER_S = 1000000000 };
-enum { SAMPLE_NAMES = 4, SAMPLE_BITS = 16, SAME_TICK_NS = 20000000 };
+enum { SAMPLE_NAMES = 4, SAMPLE_BITS = 16 };
 
 /* What a walk looks for: a file from outside the periods, or anything that has changed near a time. */
 typedef struct Search {
@@ -223,23 +223,11 @@ static const char *next_name(DIR *stream) {
         return NULL;
 }
 
-static int64_t to_ns(struct statx_timestamp time) {
-        return time.tv_sec * NANOSECONDS_PER_S + time.tv_nsec;
-}
+bool folder_entries_changed_last(const char *path) {
+        struct stat st;
 
-bool folder_has_just_grown(const char *path) {
-        _cleanup_(directory_closep) DIR *stream = opendir(path);
-        struct statx top, st;
-        const char *name;
-
-        if (!stream || statx(AT_FDCWD, path, 0, STATX_CTIME, &top) < 0)
-                return false;
-        while ((name = next_name(stream)))
-                if (statx(dirfd(stream), name, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &st) == 0 &&
-                    (st.stx_mask & STATX_BTIME) &&
-                    llabs(to_ns(top.stx_ctime) - to_ns(st.stx_btime)) <= SAME_TICK_NS)
-                        return true;
-        return false;
+        return stat(path, &st) == 0 && st.st_ctim.tv_sec == st.st_mtim.tv_sec &&
+               st.st_ctim.tv_nsec == st.st_mtim.tv_nsec;
 }
 
 static uint16_t digest_of(const char *name) {

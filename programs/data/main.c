@@ -246,7 +246,7 @@ static bool is_left_to_unit(Run *run, const DataItem *item) {
                 return false;
         if (notes_get(&run->notes, item->name)->mounter == MOUNTER_START)
                 return !run->is_refused &&
-                       !source_is_missing(&run->notes, notes_get(&run->notes, item->name));
+                       !mounts_lack_source(&run->notes, notes_get(&run->notes, item->name));
         return run->unit.has_second_check &&
                (!run->is_refused || run->waited_ms >= ATTEMPT_AGAIN_MS);
 }
@@ -257,13 +257,13 @@ static void tell_missing(Run *run, const DataItem *item) {
 
         if (item->is_outdated) {
                 tell(run, data_file_missing,
-                     "waits for its data: %.300s is not mounted, and has only older or unrelated files; mount the disk; or to start on those files, run on its machine: touch %.300s",
+                     "waits for its data: %.300s is not mounted, and has only older or unrelated files; mount the disk; or to start on those files, run on its machine: touch -a %.300s",
                      item->name, item->path);
                 return;
         }
         if (run->is_refused)
                 (void)snprintf(detail, sizeof(detail), " even after the unit's own commands");
-        else if (note && source_is_missing(&run->notes, note))
+        else if (note && mounts_lack_source(&run->notes, note))
                 (void)snprintf(detail, sizeof(detail), ", and the unit cannot mount it from %s",
                                note->source);
         else if (note && note->folder.n_mount_bytes > item->folder.n_mount_bytes)

@@ -125,18 +125,30 @@ static void discount(const Note *note, DataItem *item) {
         item->is_outdated = has_file_outside(item, periods + 1, ELEMENTSOF(periods) - 1);
 }
 
+bool mounts_lack_source(const Notes *notes, const Note *note) {
+        Folder source;
+
+        if (!*note->source)
+                return false;
+        source = folder_examine(note->source);
+        return notes_miss(notes, note->name, &source);
+}
+
 /* Another program may write to the bare mount point. A restore brings back names that the disk had.
- * While ExecStart= has yet to mount the disk, such files would be taken for its own, and stop it. */
-static bool has_only_strays(const Note *note, const DataItem *item) {
+ * While ExecStart= may yet mount the disk, such files would be taken for its own, and stop it. */
+static bool has_only_strays(const Notes *notes, const Note *note, const DataItem *item) {
         const Period periods[] = { { 0, note->folder.seen_us },
                                    note->failed,
                                    attempt_period(note) };
 
-        if (note->sample == 0 || note->mounter == MOUNTER_START || !lacks_mount(note, item) ||
+        if (note->mounter == MOUNTER_START &&
+            (note->attempt_us || !mounts_lack_source(notes, note)))
+                return false;
+        if (note->sample == 0 || !lacks_mount(note, item) ||
             folder_has_sampled_file_outside(item->path, note->sample, periods, ELEMENTSOF(periods)))
                 return false;
         return !folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)) ||
-               folder_has_just_grown(item->path);
+               folder_entries_changed_last(item->path);
 }
 
 void mounts_discount(Notes *notes, DataItem *item) {
@@ -147,7 +159,7 @@ void mounts_discount(Notes *notes, DataItem *item) {
             notes_recognize(notes, item->name, &item->folder))
                 return;
         discount(note, item);
-        if (item->folder.content == FOLDER_FILLED && has_only_strays(note, item)) {
+        if (item->folder.content == FOLDER_FILLED && has_only_strays(notes, note, item)) {
                 item->folder.content = FOLDER_EMPTY;
                 item->is_outdated = true;
         }

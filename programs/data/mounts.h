@@ -34,3 +34,6 @@ void mounts_discount(Notes *notes, DataItem *item);
 
 /* For an item that was thus found empty: has the present attempt written to it? */
 bool attempt_has_written(const Note *note, const DataItem *item);
+
+/* Does the note have a source (source.h), and is that missing, or another and empty folder? */
+bool mounts_lack_source(const Notes *notes, const Note *note);

@@ -106,12 +106,3 @@ void source_find(const DataItem *item, uint64_t start_us, char ret_source[NOTE_S
                 memcpy(ret_source, path, strlen(path) + 1);
         (void)fclose(table);
 }
-
-bool source_is_missing(const Notes *notes, const Note *note) {
-        Folder source;
-
-        if (!*note->source)
-                return false;
-        source = folder_examine(note->source);
-        return notes_miss(notes, note->name, &source);
-}

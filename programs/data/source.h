@@ -9,6 +9,3 @@
  * device, or the link in /dev/disk/by-uuid. `ret_source` is left alone if there is none, as for NFS, or
  * if it has appeared after `start_us`: a unit may unlock or attach its disk itself. */
 void source_find(const DataItem *item, uint64_t start_us, char ret_source[NOTE_SOURCE_BYTES]);
-
-/* Does the note have a source, and is that missing, or another and empty folder? */
-bool source_is_missing(const Notes *notes, const Note *note);

@@ -110,10 +110,10 @@ class DataCheck(ClusterTest):
         self.shell("systemctl start over.service")
         self.await_starts("/disk3", 2)
         self.shell("umount /var/lib/over; systemctl kill over.service")
-        self.await_reason("over.service", "touch /var/lib/over")
+        self.await_reason("over.service", "touch -a /var/lib/over")
         self.await_starts("/var/lib/over", 1)
         self.machine.fleetctl("stop", "over.service").ok()
-        self.shell("touch /var/lib/over")
+        self.shell("touch -a /var/lib/over")
         self.machine.fleetctl("start", "over.service").ok()
         self.await_starts("/var/lib/over", 2)
 
@@ -128,6 +128,31 @@ class DataCheck(ClusterTest):
         self.machine.fleetctl("start", "stray.service").ok()
         self.await_starts("/var/lib/stray", 2)
         wait_for(lambda: "Warning:" not in self.machine.fleetctl("why", "stray.service").out, WAIT_S, "the warning ends")
+
+    def test_strays_that_were_renamed_or_deleted_are_no_restore(self):
+        self.shell("mkdir /disk5 /var/lib/logs; echo x >/var/lib/logs/a; echo x >/disk5/rows; mount --bind /disk5 /var/lib/logs")
+        self.start("logs.service", "/var/lib/logs", "StateDirectory=logs")
+        for change in "umount logs; mv logs/a logs/b; ln logs/b logs/c", "rm logs/c":
+            self.machine.fleetctl("stop", "logs.service").ok()
+            self.shell(f"cd /var/lib; {change}")
+            self.machine.fleetctl("start", "--no-block", "logs.service").ok()
+            self.await_reason("logs.service", "touch -a /var/lib/logs")
+        self.machine.fleetctl("stop", "logs.service").ok()
+        self.shell("test ! -e /var/lib/logs/starts && touch -a /var/lib/logs && ls /var/lib/logs")
+        self.machine.fleetctl("start", "logs.service").ok()
+        self.await_starts("/var/lib/logs", 1)
+
+    def test_strays_do_not_stand_in_for_a_disk_that_the_server_mounts(self):
+        self.shell("mkdir -p /disks/own /srv/own; echo x >/disks/own/rows")
+        script = "mount --bind /disks/own /srv/own; echo start >>/srv/own/starts; exec sleep infinity"
+        self.cluster.start({"own.service": service(f"/bin/sh -c '{script}'", fleet_lines=["DataPath=/srv/own"])}).ok()
+        wait_for(lambda: self.shell("grep -r /disks/own /var/lib/fleet/data"), WAIT_S, "the source is noted")
+        self.machine.fleetctl("stop", "own.service").ok()
+        self.shell("umount /srv/own; mv /disks/own /disks/own.away; echo x >/srv/own/cron.log")
+        self.machine.fleetctl("start", "--no-block", "own.service").ok()
+        self.await_reason("own.service", "/srv/own is not mounted")
+        self.shell("test ! -e /srv/own/starts && mv /disks/own.away /disks/own")
+        self.await_starts("/disks/own", 2)
 
     def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
         self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")
