@@ -22,7 +22,9 @@
  * Two kinds of units do run their former content for a request: a oneshot with RemainAfterExit=yes,
  * and a global job on a machine that joins. If that run fails, the agent has systemd skip the unit, and
  * starts it again. That start succeeds, and brings back the units that have stopped with it. Any run
- * of former content that exceeds UpdateTimeout= is stopped, and then treated in the same way. */
+ * of former content that exceeds UpdateTimeout= is stopped, and then treated in the same way.
+ *
+ * With RemainAfterExit=yes, the skipped unit is active in systemd, so only a restart runs it again. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -87,8 +89,10 @@ typedef struct Once {
         bool is_starting : 1; /* systemd may have yet to start the units that it requires */
         bool is_followed : 1; /* for a job: a unit of its update is starting */
         bool is_new : 1;      /* it was not on this machine before its request */
-        bool is_taken_along : 1; /* scratch of list_pulled() */
-        bool is_skipped : 1;     /* for a job: systemd skips its starts */
+        bool is_taken_along : 1;  /* scratch of list_pulled() */
+        bool is_skipped : 1;      /* for a job: systemd skips its starts */
+        bool was_left_active : 1; /* it is active from a skipped start for an earlier request */
+        bool is_retried : 1;      /* its request has restarted it from that state */
 } Once;
 
 typedef struct Skipping {
@@ -286,6 +290,12 @@ static int once_begin(AgentOp *op) {
                 once->boot = agent_unit_is_present(unit) ? BOOT_HAS_RUN : BOOT_NOT_RUN;
         if (once->former == FORMER_TO_START && agent_step_starts(op->step))
                 once->former = FORMER_SKIPPED;
+        if (once->was_left_active && op->step == AGENT_STEP_RESTART) {
+                /* If it fails again, systemd does not bring back the units that stop with it. */
+                once->is_retried = true;
+                agent_needs_stop(unit);
+        }
+        once->was_left_active &= op->step != AGENT_STEP_RESTART && op->step != AGENT_STEP_STOP;
         once->may_retry = false;
         once->is_new |= op->step == AGENT_STEP_LOAD && !agent_unit_is_present(unit);
         if (!agent_unit_is_to_run(unit) ||
@@ -346,6 +356,7 @@ static void skip_former(AgentUnit *unit, OnceFormer next) {
         agent_link_write(unit, link_prefix, next == FORMER_TO_START ? generation : NULL);
         limit_free(unit);
         once->former = next;
+        once->was_left_active = false;
         once->boot = BOOT_HAS_RUN;
         once->is_noted_not_run = false;
         skip_if_returned(unit);
@@ -369,7 +380,8 @@ static void watch_former(AgentUnit *unit) {
         UpdateOptions options;
         RunLimit *limit;
 
-        if ((!unit->assignment.has_run && !unit->assignment.skips_jobs) ||
+        if ((!unit->assignment.has_run && !unit->assignment.skips_jobs &&
+             !once_of(unit)->is_retried) ||
             unit->agent->is_closing || !agent_unit_is_to_run(unit) ||
             !agent_unit_has_content(unit) || agent_unit_read(unit, &file) != 0)
                 return;
@@ -394,6 +406,7 @@ static void follow_former(AgentUnit *unit) {
         Once *once = once_of(unit);
         const char *active = agent_unit_active(unit);
 
+        once->was_left_active &= streq(active, "active");
         if (once->former == FORMER_NONE && streq(active, "activating"))
                 watch_former(unit);
         if (once->former == FORMER_RUNNING && !counts_as_run(unit) && has_failed(unit))
@@ -413,6 +426,11 @@ static AgentStep once_filter(AgentUnit *unit, AgentStep step) {
         if (former == FORMER_TO_START && step == AGENT_STEP_NONE && agent_unit_is_to_run(unit) &&
             agent_unit_is_done(unit))
                 return AGENT_STEP_START;
+        /* An update tries it again. A plain start does not, since that would stop its users. */
+        if (once_of(unit)->was_left_active && unit->assignment.skips_jobs &&
+            unit->assignment.keeps == 0 && agent_unit_is_to_run(unit) &&
+            (step == AGENT_STEP_START || step == AGENT_STEP_DONE))
+                return AGENT_STEP_RESTART;
         return step;
 }
 
@@ -453,10 +471,25 @@ static void recall_link(const AgentUnit *unit) {
                 agent_link_write(unit, link_prefix, NULL);
 }
 
+static bool is_active_without_run(const AgentUnit *unit) {
+        return (once_of(unit)->former >= FORMER_TO_START || once_of(unit)->was_left_active) &&
+               streq(agent_unit_active(unit), "active");
+}
+
+/* Clients must not take the skipped start for a success of the unit's commands. */
+static void once_report(const AgentUnit *unit, StateRecord *state) {
+        if (!is_active_without_run(unit))
+                return;
+        state->active = "inactive";
+        state->sub = "dead";
+}
+
 /* A new request ends the skipping of a former content. */
 static void reset_former(AgentUnit *unit, bool is_first_request) {
         Once *once = once_of(unit);
 
+        once->is_retried = false;
+        once->was_left_active = is_active_without_run(unit);
         if (once->former >= FORMER_TO_START)
                 agent_link_write(unit, link_prefix, NULL);
         limit_free(unit);
@@ -535,6 +568,9 @@ static void once_request_done(AgentUnit *unit) {
                 once_of(unit)->since = UINT32_MAX;
         if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
                 note_success(unit);
+        if (once_of(unit)->was_left_active && agent_unit_is_to_run(unit) &&
+            agent_unit_is_done(unit))
+                skip_former(unit, FORMER_TO_START);
         note_not_run(unit, once_of(unit)->boot == BOOT_NOT_RUN);
         skip_if_returned(unit);
 }
@@ -610,6 +646,7 @@ const AgentFeature job_once_feature = {
         .begin = once_begin,
         .ended = once_ended,
         .request_done = once_request_done,
+        .report = once_report,
         .close = once_clear,
         .free = once_clear,
 };

@@ -177,6 +177,12 @@ static bool must_run(const Step *step, const Copy *copy) {
                (copy->health == HEALTH_ENDED && (change->is_marked || change->is_unconfirmed));
 }
 
+/* A global oneshot whose former content is skipped on one machine must still return on the others. */
+static bool may_be_skipped(const Change *change, const RolloutPolicy *policy) {
+        return policy->is_take_back && change->is_global && change->file &&
+               unit_is_remaining_oneshot(change->file);
+}
+
 /* Is the copy started, so that it has a healthy period? */
 static bool is_started(const Step *step, const Copy *copy) {
         if (step->change->workload == WORKLOAD_ON_DEMAND)
@@ -204,7 +210,8 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
                 copy->is_started = is_started(step, copy);
                 copy->is_proven = policy->is_proven;
                 copy->healthy_ms = copy->is_started ? step->healthy_ms : 0;
-                copy->wait.unit.must_run = policy->is_update && must_run(step, copy);
+                copy->wait.unit.must_run = policy->is_update && must_run(step, copy) &&
+                                           !may_be_skipped(step->change, policy);
                 if (copy->was_deferred)
                         copy->stage = STAGE_DEFERRED;
                 else

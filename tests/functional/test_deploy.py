@@ -169,13 +169,13 @@ class ReturnedMigration(UpdateTest):
 class FormerOneshots(UpdateTest):
     n_machines = 2
 
-    def start(self, former="exit 1", service=(), fleet=(), web=()):
+    def start(self, former="exit 1", service=(), fleet=(), web=(), need="Requires"):
         """The migration of version 1 runs `former` once the schema is newer. Version 9 of web fails."""
         self.home = self.machines[1]
         pin = f"MachineID={self.home.id}"
         migrate = job(0, f"if test -e {SCRATCH}/newer -a $$VERSION = 1; then {former}; fi", service=["Type=oneshot", *service],
                       fleet=fleet if "Global=true" in fleet else [pin, *fleet])
-        copy = server(0, "test $$VERSION != 9 || exit 1", unit=["Requires=migrate.service", "After=migrate.service"],
+        copy = server(0, "test $$VERSION != 9 || exit 1", unit=[f"{need}=migrate.service", "After=migrate.service"],
                       fleet=[pin, "Instances=2", "HealthyFor=500ms", *web])
         self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "web@.service": versioned(copy)}, "--var=V=1", "--healthy-for=0")
         self.mark("newer")
@@ -196,10 +196,50 @@ class FormerOneshots(UpdateTest):
         self.fleetctl("restart", "web@1")
         self.assertEqual(self.runs_of("migrate"), [1, 9, 1])
         self.fleetctl("apply", FOLDER, code=1)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1])
         self.boot(1)
         self.fleetctl("deploy", "--set=site", "V=2")
         self.fleetctl("deploy", "--set=site", "--rollback", code=1)
         self.assert_alive(replicas(2, 2), timeout_s=10)
+
+    def take_back(self, need):
+        self.start(service=["RemainAfterExit=yes"], fleet=["HealthyFor=0"], need=need)
+        self.assertIn("migrate.service fails with its former version", self.fleetctl("deploy", "--set=site", "V=9", code=1))
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+
+    def test_bound_units_return(self):
+        self.take_back("BindsTo")
+        self.boot(1)
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1, 2])
+
+    def test_units_with_requisite_return(self):
+        self.take_back("Requisite")
+        self.fleetctl("start", "migrate")
+        self.assert_alive(replicas(1, 1))
+        self.fleetctl("restart", "migrate", code=1)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.unmark("newer")
+        self.fleetctl("restart", "migrate")
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1, 1])
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+
+    def test_one_with_a_stop_command_keeps_its_users_down(self):
+        self.start(service=["RemainAfterExit=yes", "ExecStop=/bin/true"], fleet=["HealthyFor=0"])
+        said = self.fleetctl("deploy", "--set=site", "V=9", code=1)
+        self.assertIn("migrate.service: 1 down with V=1\n  web@.service: 2 down with V=1", said)
+        self.assert_alive([])
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assert_alive(replicas(2, 2), timeout_s=10)
+
+    def test_a_global_one_is_taken_back_everywhere(self):
+        self.start(service=["RemainAfterExit=yes"], fleet=["Global=true", "HealthyFor=500ms"])
+        said = self.fleetctl("deploy", "--set=site", "V=9", code=1)
+        for machine in self.machines:
+            self.assertIn("VERSION=1", machine.exec("systemctl", "show", "-pEnvironment", "migrate").ok())
+        self.assertIn("migrate.service fails with its former version", said)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
 
     def test_a_job_hangs_after_a_boot(self):
         self.start("sleep infinity", fleet=["UpdateTimeout=4s"])

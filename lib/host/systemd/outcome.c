@@ -11,6 +11,8 @@
  * Nothing that the job's user can change may affect it: see programs/finish and can_add_command().
  *
  * Another drop-in has systemd skip the service while a second marker exists (host_skip_starts()).
+ * A service with RemainAfterExit=yes must become active, for BindsTo= and Requisite=. So while it has
+ * that marker, the drop-in replaces its commands instead. A load of any content restores them.
  *
  * The signal of a failure does not say whether the time limit caused it. The unit's properties do, and
  * systemd keeps those of a failed unit. */
@@ -34,27 +36,68 @@ static const char skip_marker_name[] = "fleet-has-just-run";
 
 /* Skipping starts (host_skip_starts()) */
 
-static void skip_bind(const HostSystemd *host, const char *name, bool is_oneshot) {
-        char text[2 * PATH_MAX];
+/* The prefix "-" covers a sandbox that cannot be set up, or that lacks the program. */
+static const char no_commands[] =
+        "# Written by fleet: this version has failed, and the units that need it start anyway.\n"
+        "[Service]\nEnvironmentFile=\nExecCondition=\nExecStartPre=\nExecStartPost=\nExecStopPost=\n"
+        "ExecStart=\nExecStart=-/bin/true\n";
 
+static void format_condition(const HostSystemd *host, char ret_text[2 * PATH_MAX]) {
         (void)snprintf(
-                text, sizeof(text),
+                ret_text, (size_t)2 * PATH_MAX,
                 "# Written by fleet: the units that require this one do not repeat its run.\n"
                 "[Unit]\nConditionPathExists=!%s/%%n.d/%s\n",
                 host->link_directory, skip_marker_name);
+}
+
+static void skip_bind(const HostSystemd *host, const char *name, bool is_job, bool remains) {
+        char text[2 * PATH_MAX];
+
+        format_condition(host, text);
         /* A rollback loads a job while the units that require it are starting. */
-        if (!is_oneshot)
+        if (!is_job)
                 (void)drop_in_remove(host->link_directory, name, skip_marker_name);
-        (void)drop_in_set(host->link_directory, name, skip_drop_in_name, is_oneshot ? text : NULL);
+        (void)drop_in_set(host->link_directory, name, skip_drop_in_name,
+                          is_job || remains ? text : NULL);
+}
+
+/* If the unit is a oneshot with RemainAfterExit=yes, has its next start check whether systemd must
+ * reload, and returns true. */
+static bool mark_if_remaining(HostSystemd *host, const char *name) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        HostEntry *entry = host_entry_find(&host->base, name);
+
+        if (!entry || unit_directory_parse(&host->directory, name, &file) != 0 ||
+            !unit_is_remaining_oneshot(file))
+                return false;
+        container_of(entry, SystemdUnit, base)->changed_at = ++host->n_changes;
+        return true;
+}
+
+/* Replaces or restores its commands. Returns 0, also for other units, or a negative errno. */
+static int skip_commands(HostSystemd *host, const char *name, bool skips) {
+        char condition[2 * PATH_MAX];
+
+        if (!mark_if_remaining(host, name))
+                return 0;
+        format_condition(host, condition);
+        return drop_in_write(host->link_directory, name, skip_drop_in_name,
+                             skips ? no_commands : condition);
 }
 
 void systemd_outcome_skip(Host *base, const char *name, bool skips) {
-        const char *directory = systemd_of(base)->link_directory;
+        HostSystemd *host = systemd_of(base);
+        const char *directory = host->link_directory;
 
-        if (!skips)
+        if (skips == drop_in_exists(directory, name, skip_marker_name))
+                return;
+        if (!skips) {
+                if (skip_commands(host, name, false) < 0)
+                        (void)drop_in_remove(directory, name, skip_drop_in_name);
                 (void)drop_in_remove(directory, name, skip_marker_name);
-        else if (drop_in_exists(directory, name, skip_drop_in_name))
-                (void)drop_in_write(directory, name, skip_marker_name, "");
+        } else if (drop_in_exists(directory, name, skip_drop_in_name) &&
+                   drop_in_write(directory, name, skip_marker_name, "") == 0)
+                (void)skip_commands(host, name, true);
 }
 
 /* The marker of an unfinished run */
@@ -77,9 +120,8 @@ void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitF
 
         if (!host->link_directory)
                 return;
-        skip_bind(host, name,
-                  is_oneshot || (file && unit_is_remaining_oneshot(file) &&
-                                 !unit_name_is_template(name)));
+        skip_bind(host, name, is_oneshot,
+                  file && unit_is_remaining_oneshot(file) && !unit_name_is_template(name));
         had_rm = drop_in_remove(host->link_directory, name, rm_drop_in_name) > 0;
         if (!is_oneshot || !can_add_command(file)) {
                 if (drop_in_remove(host->link_directory, name, drop_in_name) > 0 || had_rm)
@@ -97,6 +139,9 @@ void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitF
 bool systemd_outcome_adopt(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
+        /* An earlier daemon may have ended between skip_commands() and the reload. */
+        if (drop_in_exists(host->link_directory, name, skip_drop_in_name))
+                (void)mark_if_remaining(host, name);
         if (!drop_in_exists(host->link_directory, name, rm_drop_in_name))
                 return false;
         (void)unit_directory_parse(&host->directory, name, &file);
