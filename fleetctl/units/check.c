@@ -30,6 +30,7 @@
 #include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
+#include "lib/unit/value.h"
 
 enum {
         MACHINE_ID_BYTES = 32,      /* length, machine-id(5) */
@@ -288,7 +289,8 @@ static void check_labels(const char *name, const UnitFile *file, StrList *ret_wa
 }
 
 static bool has_own_user(const UnitFile *file) {
-        const char *user = unit_file_get_last(file, "Service", "User");
+        char room[UNIT_VALUE_BYTES];
+        const char *user = unit_value_join(unit_file_get_last(file, "Service", "User"), room);
 
         return user ? !STREQ_ANY(user, "root", "0")
                     : unit_file_is_true(file, "Service", "DynamicUser");

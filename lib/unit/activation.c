@@ -3,6 +3,7 @@
 #include "lib/unit/activation.h"
 
 #include "lib/unit/unit-name.h"
+#include "lib/unit/value.h"
 
 /* The unit types that start other units, and the option that names the unit to start. */
 static const struct {
@@ -17,6 +18,7 @@ static const struct {
 
 int unit_activates(const UnitFile *file, const char *name, char **ret_other) {
         const char *suffix = strrchr(name, '.'), *other;
+        char room[UNIT_VALUE_BYTES];
 
         for (size_t i = 0; suffix && i < ELEMENTSOF(types); i++) {
                 if (!streq(suffix, types[i].suffix))
@@ -26,7 +28,7 @@ int unit_activates(const UnitFile *file, const char *name, char **ret_other) {
                 if (!other)
                         other = unit_file_is_true(file, "Socket", "Accept") ? "%p@.service"
                                                                             : "%N.service";
-                return specifier_expand(other, name, ret_other);
+                return specifier_expand(unit_value_join(other, room), name, ret_other);
         }
         *ret_other = NULL;
         return 0;

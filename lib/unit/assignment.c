@@ -11,6 +11,7 @@
 #include "lib/unit/options/memory.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
+#include "lib/unit/value.h"
 
 enum {
         /* The kinds of value that systemd accepts besides Rule.values. systemd ignores an
@@ -128,7 +129,10 @@ static const char *read_value(const Rule *rule, const char *written) {
 /* `value` is not empty. */
 static bool accepts(const Rule *rule, const char *value) {
         const unsigned flags = rule->flags;
+        char room[UNIT_VALUE_BYTES];
 
+        if (flags & (TIME | UNIT))
+                value = unit_value_join(value, room);
         return flags & ANY || matches(rule->values, value) ||
                (flags & BOOLEAN && boolean_parse(value) >= 0) ||
                (flags & TIME && timespan_parse(value, &(uint64_t){ 0 }) == 0) ||

@@ -3,6 +3,7 @@
 #include "lib/unit/sandbox.h"
 
 #include "lib/unit/needs.h"
+#include "lib/unit/value.h"
 
 const SandboxDirectory sandbox_directories[SANDBOX_DIRECTORIES] = {
         { "RuntimeDirectory", "RUNTIME_DIRECTORY", 't', "/run" },
@@ -82,7 +83,10 @@ const char *sandbox_own_network(const UnitFile *file) {
 }
 
 bool sandbox_runs_as_root(const UnitFile *file) {
-        return STREQ_ANY(unit_file_get_last(file, "Service", "User") ?: "root", "root", "0") &&
+        char room[UNIT_VALUE_BYTES];
+        const char *user = unit_value_join(unit_file_get_last(file, "Service", "User"), room);
+
+        return STREQ_ANY(user ?: "root", "root", "0") &&
                !unit_file_is_true(file, "Service", "DynamicUser");
 }
 

@@ -14,6 +14,7 @@
 #include "lib/unit/needs.h"
 #include "lib/unit/options/ports.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/value.h"
 #include "programs/quadlet/task.h"
 #include "programs/transfer/job.h"
 
@@ -24,14 +25,17 @@ enum { UNUSED_LOOPBACK = 0x7f464c54 };
 
 /* Users */
 
-static const char *owner_name(const UnitFile *file, const char *option) {
-        const char *name = unit_file_get_last(file, "Service", option);
+static const char *owner_name(const UnitFile *file, const char *option,
+                              char room[UNIT_VALUE_BYTES]) {
+        const char *name = unit_value_join(unit_file_get_last(file, "Service", option), room);
 
         return name && name[strspn(name, "0123456789")] && !strchr(name, '%') ? name : NULL;
 }
 
 static int check_owners(const UnitFile *file, Diag *diag) {
-        const char *user = owner_name(file, "User"), *group = owner_name(file, "Group");
+        char user_room[UNIT_VALUE_BYTES], group_room[UNIT_VALUE_BYTES];
+        const char *user = owner_name(file, "User", user_room);
+        const char *group = owner_name(file, "Group", group_room);
 
         if (unit_file_is_true(file, "Service", "DynamicUser"))
                 return 0;

@@ -23,6 +23,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-file.h"
+#include "lib/unit/value.h"
 
 enum { PAUSES_MAX = 16, INVOCATION_BYTES = 32 };
 
@@ -56,8 +57,10 @@ static bool can_run_await(const UnitFile *service) {
 static size_t count_pauses(const UnitFile *service) {
         const char *value = service_value(service, "TimeoutStartSec")
                                     ?: service_value(service, "TimeoutSec");
+        char room[UNIT_VALUE_BYTES];
         uint64_t us;
 
+        value = unit_value_join(value, room);
         if (!value || timespan_parse(value, &us) < 0 || check_pause_step_us(us) == 0 ||
             check_pause_step_us(us) >= CHECK_PAUSE_MAX_US)
                 return 1;

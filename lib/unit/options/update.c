@@ -8,6 +8,7 @@
 #include "lib/base/macro.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
+#include "lib/unit/value.h"
 
 enum {
         PARALLEL_MAX = 1000000,
@@ -24,10 +25,12 @@ enum {
 static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
         static const char sections[][8] = { "Service", "Socket", "Mount", "Swap" };
         const char *value = unit_file_get_last(file, sections[0], name);
+        char room[UNIT_VALUE_BYTES];
         uint64_t us;
 
         for (size_t i = 1; !value && i < ELEMENTSOF(sections); i++)
                 value = unit_file_get_last(file, sections[i], "TimeoutSec");
+        value = unit_value_join(value, room);
         if (!value || timespan_parse(value, &us) < 0 || us == 0 || us == UINT64_MAX)
                 return SYSTEMD_TIMEOUT_MS;
         return us / US_PER_MS;
@@ -36,8 +39,10 @@ static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
 uint64_t unit_start_timeout_ms(const UnitFile *file) {
         const char *value = unit_file_get_last(file, "Service", "TimeoutStartSec")
                                     ?: unit_file_get_last(file, "Service", "TimeoutSec");
+        char room[UNIT_VALUE_BYTES];
         uint64_t us;
 
+        value = unit_value_join(value, room);
         if (value && timespan_parse(value, &us) == 0)
                 return us == UINT64_MAX ? 0 : us / US_PER_MS;
         return streq_optional(unit_file_get_last(file, "Service", "Type"), "oneshot")

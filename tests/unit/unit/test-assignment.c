@@ -4,6 +4,9 @@
 
 #include <stdio.h>
 
+#include "lib/unit/activation.h"
+#include "lib/unit/options/update.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/unit-file.h"
 #include "tests/unit/fault.h"
 
@@ -70,9 +73,24 @@ START_TEST(test_a_keyword_before_a_last_backslash) {
 }
 END_TEST
 
+START_TEST(test_a_name_or_time_before_a_last_backslash) {
+        static const char text[] = "[Service]\nUser=root \\\n\nTimeoutStartSec=1h\\\n 1s \\\n\n"
+                                   "[Timer]\nUnit=work.service \\";
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(freep) char *service = NULL;
+
+        ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
+        ck_assert_int_eq(unit_activates(file, "daily.timer", &service), 0);
+        ck_assert_pstr_eq(service, "work.service");
+        ck_assert(sandbox_runs_as_root(file));
+        ck_assert_uint_eq(unit_start_timeout_ms(file), 3601000);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_assignments_in_force,
                                        test_a_keyword_before_a_last_backslash,
+                                       test_a_name_or_time_before_a_last_backslash,
                                        test_a_value_on_a_continuation_line };
 
         return tests_run("assignment", tests, ELEMENTSOF(tests));
