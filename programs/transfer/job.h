@@ -59,6 +59,8 @@ typedef struct Place {
         Tree first, last;      /* at the source: before the first copy, and before the last */
         Path foreign_mount;    /* at the source: see mounts_check_source() */
         Mounter mounter;       /* by the notes of this machine, or else of the source */
+        /* podman's name of the .volume that has this folder as its Device=, or empty. */
+        char device_of[NAME_MAX + 1];
 } Place;
 
 /* How far a job has got. */
@@ -230,14 +232,15 @@ void linked_separate(const Location *location, const char *aside);
 
 /* folders/volume.c */
 
-/* {"labels", "filled", "owned", "uid", "gid", "empty"} as a new reference; NULL for no volume. */
-json_t *volume_describe(const DataItem *item);
+/* {"labels", "filled", "owned", "uid", "gid", "empty", "options"} as a new reference; NULL for no
+ * volume. */
+json_t *volume_describe(const Place *place);
 
 /* Fail if podman would change the copy of that volume at the first use of this one. */
-int volume_check_existing(const DataItem *item, const json_t *volume, Diag *diag);
+int volume_check_existing(const Place *place, const json_t *volume, Diag *diag);
 
-/* Create a volume by such a description, which may be NULL. */
-int volume_create(const char *name, const json_t *volume, Diag *diag);
+/* Create the place's volume by such a description, which may be NULL, if the copy needs it. */
+int volume_create(const Place *place, const json_t *volume, Diag *diag);
 
 /* folders/parents.c */
 

@@ -68,13 +68,16 @@ int place_mount(const char *from, const char *to, Diag *diag) {
 
 /* Listing */
 
-static int add_items(DataUnit *items, const UnitFile *file, const char *name, Diag *diag) {
+/* For a .volume file, `ret_volume` gets podman's name, which the caller frees. */
+static int add_items(DataUnit *items, const UnitFile *file, const char *name, char **ret_volume,
+                     Diag *diag) {
         _cleanup_(unit_done) Unit volume = { 0 };
         const char *rest;
         int r;
 
         if (unit_data_kind(name, &rest) == DATA_VOLUME && quadlet_kind(rest) == QUADLET_VOLUME) {
-                r = unit_fetch(rest, &volume, diag);
+                r = unit_fetch(rest, &volume, diag)
+                            ?: unit_data_resolve_volume(volume.options, rest, ret_volume);
                 return r ?: data_unit_add_volume(items, volume.options, rest);
         }
         r = data_unit_add(&arguments, items, file, name);
@@ -86,18 +89,27 @@ static int add_items(DataUnit *items, const UnitFile *file, const char *name, Di
         return r;
 }
 
+static Place *find_or_add(Job *job, size_t i_part, const DataItem *item) {
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (streq(place->item.name, item->name))
+                        return place;
+        need(ARRAY_RESERVE(job->places, job->n_places + 1));
+        job->places[job->n_places] = (Place){ *item, job->n_places, i_part };
+        data_item_examine(&arguments, &job->places[job->n_places].item);
+        return &job->places[job->n_places++];
+}
+
 static int add_place(Job *job, size_t i_part, const char *name, Diag *diag) {
         _cleanup_(freep) DataUnit *items = need_pointer(calloc(1, sizeof(*items)));
-        const int r = add_items(items, job->units[i_part].options, name, diag);
+        _cleanup_(freep) char *volume = NULL;
+        const int r = add_items(items, job->units[i_part].options, name, &volume, diag);
+        Place *place;
 
         if (r < 0 || items->n_items == 0)
                 return r;
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
-                if (streq(place->item.name, items->items[0].name))
-                        return 0;
-        need(ARRAY_RESERVE(job->places, job->n_places + 1));
-        job->places[job->n_places] = (Place){ items->items[0], job->n_places, i_part };
-        data_item_examine(&arguments, &job->places[job->n_places++].item);
+        place = find_or_add(job, i_part, &items->items[0]);
+        if (volume && *place->item.name == '/')
+                (void)snprintf(place->device_of, sizeof(place->device_of), "%s", volume);
         return 0;
 }
 
@@ -211,7 +223,7 @@ int places_expose(Job *job, Diag *diag) {
                         r = outer ? check_inner(place, outer, diag) : expose(place, diag);
                 if (r < 0)
                         return r;
-                place->volume = volume_describe(&place->item);
+                place->volume = volume_describe(place);
         }
         return 0;
 }
@@ -424,14 +436,17 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
         return r;
 }
 
-static int create_volume(DataItem *item, const json_t *description, Diag *diag) {
+static int create_volume(Place *place, const json_t *description, Diag *diag) {
+        DataItem *item = &place->item;
         const char *volume;
         int r;
 
+        if (*place->device_of)
+                return volume_create(place, description, diag);
         if (unit_data_kind(item->name, &volume) != DATA_VOLUME ||
             item->folder.content != FOLDER_MISSING || *item->path)
                 return 0;
-        r = volume_create(volume, description, diag);
+        r = volume_create(place, description, diag);
         data_item_examine(&arguments, item);
         return r;
 }
@@ -439,10 +454,10 @@ static int create_volume(DataItem *item, const json_t *description, Diag *diag) 
 static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
         DataItem *item = &place->item;
         int r = tree_map_owners(NULL, json_object_get(entry, "owners"), diag)
-                        ?: create_volume(item, json_object_get(entry, "volume"), diag);
+                        ?: create_volume(place, json_object_get(entry, "volume"), diag);
 
         if (r == 0 && !job->record.is_down)
-                r = volume_check_existing(item, json_object_get(entry, "volume"), diag);
+                r = volume_check_existing(place, json_object_get(entry, "volume"), diag);
         if (r < 0)
                 return r;
         if (!*item->path || item->folder.content == FOLDER_UNCHECKED)
