@@ -392,6 +392,9 @@ static int vacate_mount_point(Job *job, const Place *place, uint64_t bytes, Diag
 
         if (r < 0)
                 return r;
+        if (access(place->item.path, W_OK) < 0 && errno == EROFS)
+                return diag_set(diag, -EROFS, "%s is mounted read-only; mount it for writing",
+                                place->item.path);
         r = services_stop_durably(job, diag) ?: location_open(&now, place->item.path, false, diag);
         if (r == 0 && !now.is_mount_point)
                 return diag_set(

@@ -157,6 +157,17 @@ class Backups(TransferTest):
         self.cluster.fleetctl("start", "script").ok()
         wait_for((self.m2.root / "srv/shown/rows").exists, WAIT_S)
 
+    def test_a_restore_to_a_read_only_disk_does_not_stop_the_unit(self):
+        self.mount_disk(self.m2, "/srv/fixed", "10m")
+        self.m2.exec("touch", "/srv/fixed/rows").ok()
+        self.start_on_m2({"fixed.service": service(fleet_lines=["DataPath=/srv/fixed"])})
+        back_up(self.cluster, "fixed")
+        self.m2.exec("mount", "-o", "remount,bind,ro", "/srv/fixed").ok()
+        show = ("systemctl", "show", "--property=MainPID", "fixed")
+        before = self.m2.exec(*show).ok()
+        self.assert_fails("/srv/fixed is mounted read-only", "restore", "fixed")
+        self.assertEqual(self.m2.exec(*show).ok(), before)
+
     def test_a_unit_on_its_own_disk_sees_nothing_of_a_restore_after_a_wipe(self):
         self.mount_disk(self.m2, "/srv/above", "4m")
         self.mount_disk(self.m2, "/srv/above/db", "20m")
