@@ -207,13 +207,6 @@ bool folder_has_file_outside(const char *path, const Period *periods, size_t n_p
         return has_match(path, &(Search){ periods, n_periods });
 }
 
-bool folder_is_touched_outside(const char *path, const Period *periods, size_t n_periods) {
-        struct statx st;
-
-        return statx(AT_FDCWD, path, 0, STATX_CTIME, &st) == 0 &&
-               is_outside(&(Search){ periods, n_periods }, st.stx_ctime);
-}
-
 static const char *next_name(DIR *stream) {
         const struct dirent *item;
 
@@ -221,13 +214,6 @@ static const char *next_name(DIR *stream) {
                 if (!STREQ_ANY(item->d_name, ".", "..", "lost+found"))
                         return item->d_name;
         return NULL;
-}
-
-bool folder_entries_changed_last(const char *path) {
-        struct stat st;
-
-        return stat(path, &st) == 0 && st.st_ctim.tv_sec == st.st_mtim.tv_sec &&
-               st.st_ctim.tv_nsec == st.st_mtim.tv_nsec;
 }
 
 static uint16_t digest_of(const char *name) {

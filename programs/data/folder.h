@@ -52,13 +52,6 @@ Mount folder_find_mount(const char *path);
 /* Was any file in the folder created, or last changed, in none of these periods? */
 bool folder_has_file_outside(const char *path, const Period *periods, size_t n_periods);
 
-/* Was the folder itself last changed in none of them? */
-bool folder_is_touched_outside(const char *path, const Period *periods, size_t n_periods);
-
-/* May the folder's last change be the creation, renaming or deletion of an entry? Those set its mtime
- * along with its ctime. So does a plain `touch`, but not `touch -a`. */
-bool folder_entries_changed_last(const char *path);
-
 /* A sample of the folder's entries: short digests of a few of their names. 0 if it has none. */
 uint64_t folder_sample(const char *path);
 

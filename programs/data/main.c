@@ -257,8 +257,8 @@ static void tell_missing(Run *run, const DataItem *item) {
 
         if (item->is_outdated) {
                 tell(run, data_file_missing,
-                     "waits for its data: %.300s is not mounted, and has only older or unrelated files; mount the disk; or to start on those files, run on its machine: touch -a %.300s",
-                     item->name, item->path);
+                     "waits for its data: %.300s is not mounted, and has only older or unrelated files; mount the disk; or give it up, and start on those files, with: fleetctl data forget %s",
+                     item->name, run->unit.name.text);
                 return;
         }
         if (run->is_refused)

@@ -85,9 +85,12 @@ void attempt_fail(Note *note) {
 }
 
 /* The files of a disk that was mounted since the item was examined are not that folder's. */
+static bool is_covered(const DataItem *item) {
+        return folder_find_mount(item->path).id != item->folder.mount_id;
+}
+
 static bool has_file_outside(const DataItem *item, const Period *periods, size_t n_periods) {
-        return folder_has_file_outside(item->path, periods, n_periods) &&
-               folder_find_mount(item->path).id == item->folder.mount_id;
+        return folder_has_file_outside(item->path, periods, n_periods) && !is_covered(item);
 }
 
 static Period attempt_period(const Note *note) {
@@ -101,17 +104,9 @@ static bool lacks_mount(const Note *note, const DataItem *item) {
 }
 
 /* People copy data to a new disk, and mount that over the original. If the mount is missing, what is
- * older than the disk's first use is not a restore. Touching the folder says that it is. Returns that
- * period, or an empty one. */
+ * older than the disk's first use is not a restore. Returns that period, or an empty one. */
 static Period hidden_period(const Note *note, const DataItem *item) {
-        const Period periods[] = { { 0, note->folder.seen_us },
-                                   note->failed,
-                                   attempt_period(note) };
-
-        if (!lacks_mount(note, item) ||
-            folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)))
-                return (Period){ 0 };
-        return periods[0];
+        return (Period){ 0, lacks_mount(note, item) ? note->folder.seen_us : 0 };
 }
 
 static void discount(const Note *note, DataItem *item) {
@@ -134,21 +129,15 @@ bool mounts_lack_source(const Notes *notes, const Note *note) {
         return notes_miss(notes, note->name, &source);
 }
 
-/* Another program may write to the bare mount point. A restore brings back names that the disk had.
- * While ExecStart= may yet mount the disk, such files would be taken for its own, and stop it. */
-static bool has_only_strays(const Notes *notes, const Note *note, const DataItem *item) {
-        const Period periods[] = { { 0, note->folder.seen_us },
-                                   note->failed,
-                                   attempt_period(note) };
+/* Another program may write to the bare mount point. A restore brings back names that the disk had. */
+static bool has_only_strays(const Note *note, const DataItem *item) {
+        const Period periods[] = { hidden_period(note, item), note->failed, attempt_period(note) };
 
-        if (note->mounter == MOUNTER_START &&
-            (note->attempt_us || !mounts_lack_source(notes, note)))
+        if (note->sample == 0 || !lacks_mount(note, item))
                 return false;
-        if (note->sample == 0 || !lacks_mount(note, item) ||
-            folder_has_sampled_file_outside(item->path, note->sample, periods, ELEMENTSOF(periods)))
-                return false;
-        return !folder_is_touched_outside(item->path, periods, ELEMENTSOF(periods)) ||
-               folder_entries_changed_last(item->path);
+        return !folder_has_sampled_file_outside(item->path, note->sample, periods,
+                                                ELEMENTSOF(periods)) ||
+               is_covered(item);
 }
 
 void mounts_discount(Notes *notes, DataItem *item) {
@@ -159,14 +148,12 @@ void mounts_discount(Notes *notes, DataItem *item) {
             notes_recognize(notes, item->name, &item->folder))
                 return;
         discount(note, item);
-        if (item->folder.content == FOLDER_FILLED && has_only_strays(notes, note, item)) {
+        if (item->folder.content == FOLDER_FILLED && has_only_strays(note, item)) {
                 item->folder.content = FOLDER_EMPTY;
                 item->is_outdated = true;
         }
 }
 
 bool attempt_has_written(const Note *note, const DataItem *item) {
-        const Period periods[] = { hidden_period(note, item), note->failed };
-
-        return has_file_outside(item, periods, ELEMENTSOF(periods));
+        return has_file_outside(item, &(Period){ 0, attempt_period(note).from_us }, 1);
 }

@@ -101,8 +101,14 @@ class DataCheck(ClusterTest):
         script = "rm /root/may-mount && mount --bind /disks/web /srv/web; exec systemd-socket-activate -l 127.0.0.1:8070 true"
         self.cluster.start({"web.service": service(f"/bin/sh -c '{script}'", fleet_lines=["DataPath=/srv/web"])}).ok()
         wait_for(lambda: self.shell("mountpoint /srv/web"), WAIT_S, "it has mounted its disk")
-        self.shell("systemctl stop web.service fleet-data-note@web.service; umount /srv/web; systemctl start web.service")
+        self.machine.fleetctl("stop", "web.service").ok()
+        self.shell("systemctl stop fleet-data-note@web.service; umount /srv/web; touch /srv/web/cron.log")
+        self.machine.fleetctl("start", "--no-block", "web.service").ok()
         self.await_reason("web.service", "/srv/web is not mounted")
+        self.machine.fleetctl("stop", "web.service").ok()
+        self.shell("touch /root/may-mount")
+        self.machine.fleetctl("start", "web.service").ok()
+        wait_for(lambda: self.shell("mountpoint /srv/web; ss -Hltn 'sport = 8070'").count("8070"), WAIT_S, "it serves from its disk")
 
     def test_a_copy_that_the_disk_has_hidden_is_not_the_data(self):
         self.start("over.service", "/var/lib/over", "StateDirectory=over")
@@ -110,11 +116,9 @@ class DataCheck(ClusterTest):
         self.shell("systemctl start over.service")
         self.await_starts("/disk3", 2)
         self.shell("umount /var/lib/over; systemctl kill over.service")
-        self.await_reason("over.service", "touch -a /var/lib/over")
+        self.await_reason("over.service", "start on those files, with: fleetctl data forget over.service")
         self.await_starts("/var/lib/over", 1)
-        self.machine.fleetctl("stop", "over.service").ok()
-        self.shell("touch -a /var/lib/over")
-        self.machine.fleetctl("start", "over.service").ok()
+        self.machine.fleetctl("data", "forget", "over.service").ok()
         self.await_starts("/var/lib/over", 2)
 
     def test_a_stray_file_is_no_restore(self):
@@ -132,13 +136,14 @@ class DataCheck(ClusterTest):
     def test_strays_that_were_renamed_or_deleted_are_no_restore(self):
         self.shell("mkdir /disk5 /var/lib/logs; echo x >/var/lib/logs/a; echo x >/disk5/rows; mount --bind /disk5 /var/lib/logs")
         self.start("logs.service", "/var/lib/logs", "StateDirectory=logs")
-        for change in "umount logs; mv logs/a logs/b; ln logs/b logs/c", "rm logs/c":
+        for change in "umount logs; mv logs/a logs/b; ln logs/b logs/c", "rm logs/c", "chown -R nobody logs":
             self.machine.fleetctl("stop", "logs.service").ok()
             self.shell(f"cd /var/lib; {change}")
             self.machine.fleetctl("start", "--no-block", "logs.service").ok()
-            self.await_reason("logs.service", "touch -a /var/lib/logs")
+            self.await_reason("logs.service", "older or unrelated files")
         self.machine.fleetctl("stop", "logs.service").ok()
-        self.shell("test ! -e /var/lib/logs/starts && touch -a /var/lib/logs && ls /var/lib/logs")
+        self.shell("test ! -e /var/lib/logs/starts")
+        self.machine.fleetctl("data", "forget", "logs.service").ok()
         self.machine.fleetctl("start", "logs.service").ok()
         self.await_starts("/var/lib/logs", 1)
 
