@@ -200,6 +200,7 @@ class Faults(EntryTest):
         entry.admin.exec("fleetctl", "secret", "set", "entry.own.wild", stdin=text[:-100]).ok()
         entry.wait_for_finding("on m2.*cannot use the secret entry.own.wild")
         self.assertEqual(entry.curl("https://a.wild.test/", authority=own).ok(), "more 1", "the former value stays")
+        wait_for(lambda: "entry.acme.a.wild.test" in entry.fleetctl("secret", "list").ok(), what="its successor is ordered meanwhile, as the guide says")
         for name in "junk", "wild":
             entry.fleetctl("secret", "remove", "entry.own." + name).ok()
         entry.wait_for_page("https://new.test/", "more 1")

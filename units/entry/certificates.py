@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sees to it that each domain has a certificate in the store, and reports those that have none. One copy runs in the cluster."""
 
-import codecs
 import hashlib
 import json
 import threading
@@ -12,7 +11,7 @@ from typing import NamedTuple, Optional
 
 from account import Account, make_key
 from cluster import NO_DIGEST, REST_S, Listing, Next, call, fetch_secret, read_listing, run_on_changes
-from common import ACCOUNT, BINDING, ORDERED, OWN, Certificate, Failure, decrypt, hosts_of, read_certificate, replace_file, report_faults
+from common import ACCOUNT, BINDING, ORDERED, OWN, Certificate, Failure, date, decrypt, hosts_of, normalize_pem, read_certificate, replace_file, report_faults
 from pauses import DAY_S, ERROR_PAUSES_S, MINUTE_S, ORDERS_MAX, ORDERS_WINDOW_S, PROBE_PAUSES_S, Attempt, Pauses, doubled
 from refusal import Cause, Refusal
 from settings import read_authority, read_balancer
@@ -39,10 +38,6 @@ def secret_name(host: str) -> str:
     return name if len(name) <= SECRET_NAME_MAX else ORDERED + hashlib.sha256(host.encode()).hexdigest()
 
 
-def date(seconds: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(seconds))
-
-
 def renewal_time(certificate: Certificate) -> float:
     return certificate.expires - (certificate.expires - certificate.begins) / 3
 
@@ -52,7 +47,7 @@ def warning_time(certificate: Certificate) -> float:
 
 
 def read_secret(listing: Listing, name: str) -> bytes:
-    return decrypt(name, fetch_secret(name, listing.versions[name])).replace(codecs.BOM_UTF8, b"")
+    return normalize_pem(decrypt(name, fetch_secret(name, listing.versions[name])))
 
 
 def parse(text: bytes) -> Optional[Certificate]:

@@ -2,6 +2,7 @@
 """What the programs of the entry share: the names of its secrets and files, and reading keys and certificates."""
 
 import base64
+import codecs
 import contextlib
 import hashlib
 import json
@@ -97,6 +98,10 @@ def replace_file(path: Path, content: bytes, mode: int = 0o600) -> None:
     temporary.rename(path)
 
 
+def date(seconds: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(seconds))
+
+
 def report_faults(folder: Path, faults: list[str]) -> None:
     """`fleetctl doctor` shows these lines."""
     lines = [" ".join(fault.split()).encode()[:FAULT_MAX_BYTES] for fault in faults[:FAULTS_MAX]]
@@ -129,6 +134,11 @@ def decrypt(name: str, secret: Secret) -> bytes:
     return run("fleetd", "secrets-key", "decrypt", stdin=f"{name} {secret['version']} {secret['key']} {secret['data']}".encode())
 
 
+def normalize_pem(text: bytes) -> bytes:
+    """The files that were concatenated may begin with a byte order mark, or lack the final newline."""
+    return re.sub(rb"(-----END [A-Z0-9 ]+-----)(?![\r\n])", rb"\1\n", text.replace(codecs.BOM_UTF8, b""))
+
+
 def decrypted_path(name: str, secret: Secret) -> Path:
     return DECRYPTED / f"{name}.{secret['version']}.pem"
 
@@ -158,10 +168,12 @@ def read_certificate(path: Path) -> Certificate:
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(path, password=b"")
     except ssl.SSLError as error:
         raise Failure(f"it is not a certificate with its unencrypted key, in PEM format ({error.reason or error.strerror})") from error
-    text = run("openssl", "x509", "-in", str(path), "-noout", "-dates", "-ext", "subjectAltName").decode(errors="replace")
+    text = run("openssl", "x509", "-in", str(path), "-noout", "-dates", "-ext", "subjectAltName,extendedKeyUsage").decode(errors="replace")
     names = re.findall(r"dns:([^,\s]+)", text.lower())
     if not names:
         raise Failure("the certificate has no host name as a subject alternative name")
+    if "X509v3 Extended Key Usage" in text and not re.search("TLS Web Server Authentication|Any Extended Key Usage", text):
+        raise Failure("the certificate is not for servers: its extended key usage lacks serverAuth")
     (begins, expires), issuers = read_dates(text.encode()), find_issuers(path)
     if issuers:
         # Clients accept it only while its issuer is valid, too.

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from common import ACCOUNT, PROXY, REFUSED, Failure, State, decrypt, hosts_of, is_valid, load_state, replace_file, report_faults, run, thumbprint
 from copies import Copies
-from keys import find_next_change, list_certificates, make_default, unpack_all
+from keys import describe_not_yet_valid, find_next_change, list_certificates, make_default, unpack_all
 from local import Local, globals_first, read_local
 from proxy import TEST_SOURCE
 
@@ -144,6 +144,7 @@ def main() -> None:
     write_lines("trusted", state["balancer"]["ranges"])
     usable = unpack_all(state, faults)
     write_lines("next-change", [str(find_next_change(usable))])
+    faults += describe_not_yet_valid(usable, hosts_of(state["domains"]))
     write_lines("certificates", [str(make_default()), *list_certificates(usable)])  # the first serves all other names
     # Each certificate has been checked. Loading hundreds once more would double the time of a reload.
     write_lines("default-only", [str(make_default())])

@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decrypts the certificates for the proxy, and chooses which one serves each name."""
 
-import codecs
 import contextlib
 import json
 import math
+import re
 import time
 from pathlib import Path
 from typing import NamedTuple
 
-from common import DECRYPTED, ORDERED, OWN, PROXY, Certificate, Failure, Secret, State, decrypt, decrypted_path, read_certificate, replace_file, run
+from common import (DECRYPTED, ORDERED, OWN, PROXY, Certificate, Failure, Secret, State, date, decrypt, decrypted_path, normalize_pem, read_certificate,
+                    replace_file, run)
+
+NAMES_PER_LINE = 100  # a line of a crt-list may have 64 kB
+_NAME = re.compile(r"(\*\.)?[a-z0-9_.-]{1,253}")  # other characters may be syntax there
 
 
 class Unpacked(NamedTuple):
@@ -31,7 +35,7 @@ def inspect(name: str, path: Path) -> Unpacked:
 def unpack(name: str, secret: Secret) -> Unpacked:
     path = decrypted_path(name, secret)
     if not path.exists():
-        replace_file(path, decrypt(name, secret).replace(codecs.BOM_UTF8, b""))
+        replace_file(path, normalize_pem(decrypt(name, secret)))
     return inspect(name, path)
 
 
@@ -76,7 +80,7 @@ def unpack_all(state: State, faults: list[str]) -> list[Unpacked]:
 
 def list_certificates(usable: list[Unpacked]) -> list[str]:
     """Return the lines of a crt-list. For a name, HAProxy takes the first certificate that has it, else the first wildcard. So each group gets only the
-    names that no better group covers."""
+    names that no better group covers. They are always listed, or HAProxy would add the common name, which clients ignore."""
     own = sorted((one for one in usable if one.name.startswith(OWN) and one.certificate.is_in_force()), key=lambda one: -one.certificate.expires)
     ordered = [one for one in usable if one.name.startswith(ORDERED)]
     groups = ([one for one in own if one.certificate.has_chain], [one for one in ordered if one.certificate.is_in_force()],
@@ -85,13 +89,22 @@ def list_certificates(usable: list[Unpacked]) -> list[str]:
     better: list[Certificate] = []
     for group in groups:
         for one in group:
-            names = [name for name in one.certificate.names if not any(other.covers(name) for other in better)]
-            if names == one.certificate.names:
-                lines.append(str(one.path))
-            else:
-                lines += [f"{one.path} {name}" for name in names]
+            names = [name for name in one.certificate.names if _NAME.fullmatch(name) and not any(other.covers(name) for other in better)]
+            lines += [" ".join([str(one.path), *names[first:first + NAMES_PER_LINE]]) for first in range(0, len(names), NAMES_PER_LINE)]
         better += [one.certificate for one in group]
     return lines
+
+
+def describe_not_yet_valid(usable: list[Unpacked], hosts: list[str]) -> list[str]:
+    """Return a fault for each certificate that is not valid yet, if one of its hosts has no valid one on this machine."""
+    valid = [one.certificate for one in usable if one.certificate.is_in_force()]
+    faults = []
+    for one in (one for one in usable if one.certificate.begins > time.time()):
+        lacking = [host for host in hosts if one.certificate.covers(host) and not any(other.covers(host) for other in valid)]
+        if lacking:
+            faults.append(f"the certificate in the secret {one.name} is not valid before {date(one.certificate.begins)}, and {lacking[0]} has no other; "
+                          "check the clocks of this machine and of the authority")
+    return faults
 
 
 def find_next_change(usable: list[Unpacked]) -> float:

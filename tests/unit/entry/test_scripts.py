@@ -16,9 +16,9 @@ FOLDER = Path(__file__).resolve().parents[3] / "units/entry"
 sys.path.insert(0, str(FOLDER))
 import settings  # noqa: E402
 from certificates import Keeper, Stored  # noqa: E402
-from common import Certificate, Failure, read_certificate  # noqa: E402
+from common import Certificate, Failure, normalize_pem, read_certificate  # noqa: E402
 from copies import Copies  # noqa: E402
-from keys import Unpacked, list_certificates  # noqa: E402
+from keys import Unpacked, describe_not_yet_valid, list_certificates  # noqa: E402
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
 from refusal import Cause, Refusal, read_retry_after  # noqa: E402
@@ -75,7 +75,31 @@ class Scripts(unittest.TestCase):
 
         usable = [one("own.bare", "a.test b.test x.w.test", False), one("own.wild", "*.w.test"), one("acme.a", "a.test"), one("acme.b", "b.test", left_s=-1),
                   one("acme.y", "y.w.test")]
-        self.assertEqual(list_certificates(usable), ["own.wild", "acme.a", "own.bare b.test"])
+        self.assertEqual(list_certificates(usable), ["own.wild *.w.test", "acme.a a.test", "own.bare b.test"])
+
+    def test_a_certificate_serves_only_its_well_formed_alternative_names(self):
+        names = [f"n{number}.test" for number in range(101)]
+        own = Unpacked("entry.own.a", Path("a"), Certificate(["[::1]", "*", "!a.test", *names], 0, time.time() + DAY_S, True))
+        self.assertEqual([line.split() for line in list_certificates([own])], [["a", *names[:100]], ["a", names[100]]])
+
+    def test_a_certificate_that_is_not_valid_yet_is_reported_if_it_is_needed(self):
+        valid, early = (Unpacked("entry.acme.a", Path("a"), Certificate(["a.test"], begins, 2**33, True)) for begins in (0, 2**32))
+        self.assertRegex(describe_not_yet_valid([early], ["a.test"])[0], "entry.acme.a is not valid before 2106-02-07.* a.test has no other")
+        self.assertEqual(describe_not_yet_valid([early, valid], ["a.test"]), [])
+        self.assertEqual(describe_not_yet_valid([early], ["b.test"]), [])
+
+    def test_a_certificate_needs_a_usage_for_servers_but_no_final_newlines(self):
+        def read(usage):
+            text = subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-", "-subj", "/CN=a", "-addext",
+                                   "subjectAltName=DNS:a.test", "-addext", "extendedKeyUsage=" + usage], check=True, capture_output=True).stdout
+            with tempfile.NamedTemporaryFile(buffering=0) as file:
+                file.write(normalize_pem(text.replace(b"-\n-", b"--").strip()))
+                return read_certificate(Path(file.name))
+
+        for usage in "clientAuth,serverAuth", "anyExtendedKeyUsage":
+            self.assertEqual(read(usage).names, ["a.test"])
+        with self.assertRaisesRegex(Failure, "not for servers"):
+            read("clientAuth")
 
     def test_a_certificate_expires_with_its_issuer(self):
         with tempfile.TemporaryDirectory() as folder:
