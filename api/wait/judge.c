@@ -96,6 +96,9 @@ static bool is_overruled(const WaitUnit *unit, const char **ret_why) {
         if (unit->record.generation <= unit->generation ||
             unit->record.desired == unit->wait->target)
                 return false;
+        /* A request that only records a job as run does not undo its stop. */
+        if (unit->record.has_run && unit->wait->target == JOB_STATE_LOADED)
+                return false;
         *ret_why = reasons[unit->record.desired];
         return true;
 }

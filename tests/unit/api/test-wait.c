@@ -211,6 +211,29 @@ START_TEST(test_asked_again_meanwhile) {
 }
 END_TEST
 
+/* A deployment takes a stopped migration back, perhaps before its machine has reported the stop. */
+START_TEST(test_stopped_job_is_taken_back) {
+        Fixture *f = start();
+        Client client;
+
+        put_unit(f, "a.service", "loaded", 7);
+        put(f, "/fleet/placement/a.service", "{\"generation\":7,\"machine\":\"m1\"}");
+        put_state(f, "a.service", "launched", "activating", 5, NULL);
+        client = wait_open(
+                f, "{\"state\":\"loaded\",\"timeoutMs\":0,\"units\":[{\"name\":\"a.service\"}]}");
+        put(f, "/fleet/unit/a.service",
+            "{\"desired\":\"launched\",\"file\":\"e32a2bc91e4d08e955db775b4cc032f45ba7685b\","
+            "\"generation\":8,\"global\":false,\"hasRun\":true}");
+        fixture_settle(f, &client);
+        ck_assert_ptr_null(strstr(client.text, "outcome"));
+        put_state(f, "a.service", "launched", "inactive", 8, NULL);
+        fixture_settle(f, &client);
+        expect_line(&client, "\"outcome\":\"reached\"");
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
 /* Unknown units, global units, and units for which another request wants something else end at
  * once, each with its own outcome. */
 START_TEST(test_special_units) {
@@ -314,6 +337,7 @@ int main(void) {
                 test_lost_machine,
                 test_outcomes,
                 test_asked_again_meanwhile,
+                test_stopped_job_is_taken_back,
                 test_special_units,
                 test_departure,
                 test_stuck,
