@@ -10,7 +10,7 @@
  *       ADDRESS INSTANCE PORTS LEASE UNIT MACHINE
  *       10.0.0.7 1 http:8080/tcp,:53/udp 694d77aa9e38260f web@1.service 0c1f...
  *
- * If fleet has published a container's ports at ADDRESS, PORTS may go on with "@", the container's own
+ * If fleet has published a container's ports at ADDRESS, PORTS may also have "@", the container's own
  * address and its other ports: http:61234/tcp,@10.89.0.2,:53/udp. That counts as a second endpoint.
  *
  * "-" stands for an empty field. The resolver reads the first three fields; fleetd reads the others

@@ -116,7 +116,7 @@ static void follow_routes(Answers *answers) {
                                 continue;
                         answers->routes_digest = answers->routes_digest ?: ip_route_digest();
                         if (answers->routes_digest != former)
-                                registry_follow_stop(&name->follow); /* name_follow() begins anew */
+                                registry_follow_stop(&name->follow); /* name_follow() starts over */
                 }
         }
         if (answers->routes_digest != 0)

@@ -65,7 +65,7 @@ static void end_by_errno(Checked *unit, int error) {
 static void connect_first(Checked *unit);
 
 /* An application that sends clients to its canonical name, such as the one with "www.", does so before
- * it does any work. So it is asked again under that name. Returns whether the probe goes on. */
+ * it does any work. So it is asked again under that name. Returns whether the probe continues. */
 static bool follow_redirect(Checked *unit, const ReplyStatus *status, bool has_ended) {
         Probe *probe = &unit->probe;
         int r;

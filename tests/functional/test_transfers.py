@@ -99,21 +99,21 @@ class Backups(TransferTest):
         self.assertRegex(self.m1.journal(), "restore-data.*lost.service")
 
     def test_an_empty_start_costs_no_snapshot_and_demands_a_choice(self):
-        self.start_db("anew", "Backup=2199-01-01", "BackupKeep=last=1 days=0")
-        good = back_up(self.cluster, "anew")
-        self.m2.exec("rm", "-r", "/var/lib/private/anew").ok()
-        self.assert_fails("/var/lib/anew is missing", "backup", "anew")
-        self.data("forget", "anew").ok()
-        self.cluster.fleetctl("restart", "--healthy-for=0", "anew").ok()
-        wait_for(self.rows(self.m2, "anew").exists, WAIT_S)
-        back_up(self.cluster, "anew")
-        latest = back_up(self.cluster, "anew")
-        self.assertEqual(self.snapshots("anew"), [good, latest])
+        self.start_db("refilled", "Backup=2199-01-01", "BackupKeep=last=1 days=0")
+        good = back_up(self.cluster, "refilled")
+        self.m2.exec("rm", "-r", "/var/lib/private/refilled").ok()
+        self.assert_fails("/var/lib/refilled is missing", "backup", "refilled")
+        self.data("forget", "refilled").ok()
+        self.cluster.fleetctl("restart", "--healthy-for=0", "refilled").ok()
+        wait_for(self.rows(self.m2, "refilled").exists, WAIT_S)
+        back_up(self.cluster, "refilled")
+        latest = back_up(self.cluster, "refilled")
+        self.assertEqual(self.snapshots("refilled"), [good, latest])
 
-        self.assert_fails("different data", "restore", "anew")
-        self.rows(self.m2, "anew").write_text("second")
-        self.assertIn("anew.replaced-", self.data("restore", "anew", good).ok())
-        self.assertEqual(self.m2.exec("sh", "-c", "cat /var/lib/private/anew.replaced-*/rows").ok(), "second")
+        self.assert_fails("different data", "restore", "refilled")
+        self.rows(self.m2, "refilled").write_text("second")
+        self.assertIn("refilled.replaced-", self.data("restore", "refilled", good).ok())
+        self.assertEqual(self.m2.exec("sh", "-c", "cat /var/lib/private/refilled.replaced-*/rows").ok(), "second")
         wait_for(lambda: self.m2.exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
 
     def test_a_folder_that_outlasts_its_data_costs_no_snapshot(self):
@@ -127,9 +127,9 @@ class Backups(TransferTest):
         self.cluster.fleetctl("restart", "--healthy-for=0", "wiped").ok()
         wait_for(lambda: self.rows(self.m2, "wiped").exists() and self.record("wiped")["id"] != former, WAIT_S)
         back_up(self.cluster, "wiped")
-        first, empty, anew = json.loads(self.data("snapshots", "wiped", "--output=json").ok())["snapshots"]
+        first, empty, refilled = json.loads(self.data("snapshots", "wiped", "--output=json").ok())["snapshots"]
         self.assertEqual((first["id"][:8], first["origin"]), (good, empty["origin"]))
-        self.assertNotEqual(first["origin"], anew["origin"])
+        self.assertNotEqual(first["origin"], refilled["origin"])
 
     def test_rsync_cannot_follow_a_link_and_an_unmount_ends_a_restore(self):
         self.m2.exec("sh", "-ec", """cd /srv; mkdir real shown; echo row >real/rows; echo other >outside; ln -s /srv/outside real/link

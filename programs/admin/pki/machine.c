@@ -73,7 +73,7 @@ bool machine_certificate_names(const char *host) {
                strlist_has(&hosts, host);
 }
 
-/* Writes a CA file anew. It keeps its CRLs, or it would admit what they revoke. */
+/* Rewrites a CA file. It keeps its CRLs, or it would admit what they revoke. */
 static int install_authority(StateFile file, const char *authority, Diag *diag) {
         enum { OLD_MAX_BYTES = 16 * 1024 * 1024, NEW_MAX_BYTES = 2 * OLD_MAX_BYTES };
         _cleanup_(buf_done) Buf next = buf_make(NEW_MAX_BYTES);
