@@ -349,22 +349,22 @@ class Moves(TransferTest):
 
     def test_a_start_that_hangs_and_has_no_room_to_return_names_the_way_out(self):
         for machine in self.m2, self.m3:
-            self.mount_disk(machine, "/srv/disk", "20m")
-        self.m2.exec("sh", "-ec", "cd /srv/disk; mkdir d; for f in d/rows d/same other; do head -c 5M /dev/urandom >$f; done").ok()
-        rows = (self.m2.root / "srv/disk/d/rows").read_bytes()
-        hang = ["TimeoutStartSec=infinity", "ExecStartPre=sh -c '[ %H != m3 ] || { echo >>/srv/disk/d/rows; sleep infinity; }'"]
-        self.start_on_m2({"hung.service": service(service_lines=hang, fleet_lines=["DataPath=/srv/disk/d", "UpdateTimeout=5s"])})
+            self.mount_disk(machine, "/srv/hung", "20m")
+        self.m2.exec("sh", "-ec", "cd /srv/hung; mkdir d; for f in d/rows d/same other; do head -c 5M /dev/urandom >$f; done").ok()
+        rows = (self.m2.root / "srv/hung/d/rows").read_bytes()
+        hang = ["TimeoutStartSec=infinity", "ExecStartPre=sh -c '[ %H != m3 ] || { echo >>/srv/hung/d/rows; sleep infinity; }'"]
+        self.start_on_m2({"hung.service": service(service_lines=hang, fleet_lines=["DataPath=/srv/hung/d", "UpdateTimeout=5s"])})
         wrap(self.m2, "rsync", 'case "$*" in *--dry-run*) ;; *--checksum*) touch /run/has-copied;; esac')
         said = self.assert_fails("not started within its UpdateTimeout=", "move", "hung")
         for text in said, self.m1.fleetctl("doctor").out:
             self.assertRegex(" ".join(text.split()), f"free 2 MB there.*data move hung.service --to={self.m2.id[:8]}.*third machine")
         self.assertFalse((self.m2.root / "run/has-copied").exists())
-        self.assertEqual((self.m2.root / "srv/disk/d/rows").read_bytes(), rows)
+        self.assertEqual((self.m2.root / "srv/hung/d/rows").read_bytes(), rows)
 
-        self.m2.exec("truncate", "--size=-2MB", "/srv/disk/other").ok()
+        self.m2.exec("truncate", "--size=-2MB", "/srv/hung/other").ok()
         self.data(*re.search("run: fleetctl data (.*?);", said)[1].split()).ok()
         self.assert_active_once("hung.service", self.m2)
-        self.assertEqual((self.m2.root / "srv/disk/d/rows").read_bytes(), (self.m3.root / "srv/disk/d/rows").read_bytes())
+        self.assertEqual((self.m2.root / "srv/hung/d/rows").read_bytes(), (self.m3.root / "srv/hung/d/rows").read_bytes())
         self.assertNotIn("move back", self.m1.fleetctl("doctor").out)
 
     def test_a_unit_that_keeps_restarting_later_returns_by_one_command(self):
