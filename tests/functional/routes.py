@@ -3,7 +3,8 @@
 
 START_FIRST = "UpdateOrder=start-first"
 FRONT = """[Service]
-ExecStart=systemd-socket-activate -l 8090 /lib/systemd/systemd-socket-proxyd 127.0.0.1:8091
+ExecStart=systemd-socket-activate -l 8090 /lib/systemd/systemd-socket-proxyd --connections-max=2000 127.0.0.1:8091
+LimitNOFILE=16384
 ExecStartPre=test {version} != crash
 [X-Fleet]
 MachineOf={app}

@@ -505,7 +505,8 @@ class Connections(OwnCertificateTest):
         with entry.visitors(RATE, "shop.example.com") as outcome:
             with entry.kept_connection("other.example.com") as (send, receive):
                 self.begin_long_request(send)
-                entry.fleetctl("restart", "--no-block", "entry.service").ok()
+                # The restart comes during a reload.
+                self.door.exec("sh", "-ec", "systemctl reload --no-block entry.service; systemctl restart --no-block entry.service").ok()
                 wait_for(lambda: self.door.show("entry.service", "SubState") == "stop", what="the old proxy is stopping")
                 self.assertEqual(entry.curl("https://shop.example.com/slow/5").ok(), "shop 1")
                 self.assertEqual(entry.curl("https://shop.example.com/", "-d", "four").ok(), "4")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""control.py test|reload|stop: the commands of entry.service for the running HAProxy."""
+"""control.py started|reload|await-reload|stop: the commands of entry.service for the running HAProxy."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ from typing import Callable
 
 import handover
 import proxy
-from common import Failure
+from common import Failure, run
 
 LOAD_S = 30  # the longest wait for HAProxy to load a configuration; 500 certificates take it a second or two
 NOTICE_S = 3  # for so long after fleet has withdrawn an endpoint, its port still belongs to the same service
@@ -32,6 +32,23 @@ def test() -> None:
     faults = proxy.find_silent_ports()
     if faults:
         raise Failure("\n".join(faults))
+
+
+def order_stop_after_reload() -> None:
+    """systemd skips ExecStop= if a stop or restart comes during a reload. This unit has no process; it stops first, and waits for the reload to end."""
+    settings = "PartOf=entry.service", "After=entry.service", "StartLimitIntervalSec=0", f"ExecStop=-{sys.executable} -B {__file__} await-reload"
+    with contextlib.suppress(Failure):  # it outlasts a restart
+        run("systemd-run", "--quiet", "--collect", "--no-block", "--remain-after-exit", "--unit=fleet-entry-stop",
+            "--description=fleet's entry: lets a reload end before a stop", *("--property=" + setting for setting in settings), "true")
+
+
+def await_reload() -> None:
+    wait_until(lambda: run("systemctl", "show", "--value", "--property=ActiveState", "entry.service").strip() != b"reloading", 2 * LOAD_S)
+
+
+def started() -> None:
+    test()
+    order_stop_after_reload()
 
 
 def reload() -> None:
@@ -92,6 +109,6 @@ def stop() -> None:
 
 if __name__ == "__main__":
     try:
-        {"test": test, "reload": reload, "stop": stop}[sys.argv[1]]()
+        {"started": started, "reload": reload, "await-reload": await_reload, "stop": stop}[sys.argv[1]]()
     except Failure as failure:
         sys.exit(str(failure))
