@@ -298,14 +298,16 @@ static void assignment_set_wanted(ClusterAssignment *assignment, AssignmentRole 
         wanted->desired = role == ASSIGNMENT_INCOMING ? JOB_STATE_LOADED : record->desired;
         wanted->is_outgoing = role == ASSIGNMENT_OUTGOING;
         wanted->is_leaving = assignment->machine->is_leaving;
-        wanted->checks_domain &= streq(wanted->file, file);
+        wanted->checks_domain = wanted->checks_domain && streq(wanted->file, file);
         shared_text_ref(file);
         shared_text_unref(wanted->file);
         wanted->file = file;
         /* In a global unit's rollout, a machine with the former content keeps its check. */
-        if (streq(file, record->file))
+        if (wanted->checks_domain != assignment->unit->record.checks_domain &&
+            streq(file, record->file))
                 wanted->checks_domain = assignment->unit->record.checks_domain;
-        if (!cluster_placement_former(cluster_placement(assignment->unit)))
+        if (wanted->has_trial_group &&
+            !cluster_placement_former(cluster_placement(assignment->unit)))
                 wanted->has_trial_group = false;
         assignment_set_options(assignment, generation_before);
         wanted->is_unconfirmed = assignment->stored->is_unconfirmed &&
@@ -620,6 +622,7 @@ static void begin_move_if_leaving(Cluster *cluster, ClusterUnit *unit, Placement
  * the old copy that was waiting for the new one stops too, so its machine is added to `left`. */
 static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next) {
         const ClusterPlacement *known = cluster_placement(unit);
+        bool is_move;
 
         if (!next->machine && known->from)
                 return cluster_extend_unit(unit)
@@ -627,13 +630,13 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
         if (!next->machine)
                 return 0;
 
-        next->moved_s = goes_to(cluster, unit, next->machine) ? cluster->wall_s
-                                                              : unit->stored.moved_s;
+        is_move = goes_to(cluster, unit, next->machine);
+        next->moved_s = is_move ? cluster->wall_s : unit->stored.moved_s;
         if (known->from && !streq(known->from, next->machine)) {
                 next->from = known->from;
                 next->former = known->former;
                 next->is_return = known->is_return;
-        } else if (!known->from && goes_to(cluster, unit, next->machine))
+        } else if (!known->from && is_move)
                 begin_move_if_leaving(cluster, unit, next);
         return 0;
 }

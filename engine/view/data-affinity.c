@@ -166,10 +166,16 @@ static DataAffinity affinity_of_companions(const ClusterUnit *unit) {
         return found;
 }
 
+/* True of most units, and asked for each machine that is considered. */
+static bool is_free_of_data(const ClusterUnit *unit) {
+        return !unit->file->has_local_data && !unit->extra->data &&
+               list_is_empty(&unit->extra->companions);
+}
+
 DataAffinity affinity_of(const ClusterUnit *unit) {
         DataAffinity home;
 
-        if (unit->requirements->global ||
+        if (unit->requirements->global || is_free_of_data(unit) ||
             (unit->requirements->machine_id && !cluster_stays_where_found(unit) &&
              !affinity_overrules_machine_id(unit)))
                 return (DataAffinity){ 0 };
