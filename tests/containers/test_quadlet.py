@@ -160,6 +160,7 @@ class QuadletLife(QuadletTest):
         write(self.machines[0], "/etc/proxy.env", "NO_PROXY=*\n")
         environment = ["[Service]", "Environment=HTTP_PROXY=127.0.0.1:1 HTTPS_PROXY=127.0.0.1:1", "EnvironmentFile=/etc/proxy.env"]
         self.assert_fails(start({"early.container": container(image, "PodmanArgs=--retry=0", *environment)}), "cannot pull .*see Images in fleet.unit")
+        self.cluster.fleetctl("destroy", "early.container").ok()  # it would start once the image is there
         start({"late.container": container(image, "Pull=never", "PodmanArgs=--pull=missing", *environment)}).ok()
 
     def test_a_service_waits_for_the_alias_of_a_container(self):
