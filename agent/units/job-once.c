@@ -36,6 +36,7 @@
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/options/update.h"
+#include "lib/unit/unit-name.h"
 
 /* A link tells the next fleetd in this boot that a job has not run, or for which generation a unit is
  * skipped after its failure. */
@@ -571,7 +572,8 @@ static void once_request_done(AgentUnit *unit) {
         if (once_of(unit)->was_left_active && agent_unit_is_to_run(unit) &&
             agent_unit_is_done(unit))
                 skip_former(unit, FORMER_TO_START);
-        note_not_run(unit, once_of(unit)->boot == BOOT_NOT_RUN);
+        note_not_run(unit, agent_assignment(unit) && !unit_name_is_template(unit->name) &&
+                                   once_of(unit)->boot == BOOT_NOT_RUN);
         skip_if_returned(unit);
 }
 
