@@ -70,7 +70,7 @@ static int read_former_claims(WriteCall *write) {
                               former_take, on_former_claims);
 }
 
-/* --- rivals --- */
+/* --- conflicts with other units --- */
 
 /* The first change whose domain competes with `claim`, or NULL. Skips units in `set`, if given. */
 static const UnitWrite *find_rival(const WriteCall *write, const DomainClaim *claim,
