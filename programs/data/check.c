@@ -62,22 +62,16 @@ static bool awaits_copy(const Run *run, const DataItem *item) {
         return true;
 }
 
-/* Does the start proceed without this item, for the unit to mount it? Only ExecStartPre= is tried again
- * unasked, since that serves no clients. */
-static bool is_left_to_unit(Run *run, const DataItem *item) {
-        if (!notes_miss(&run->notes, item->name, &item->folder) ||
-            !notes_lack_own_mount(&run->notes, item->name, &item->folder))
-                return false;
-        if (notes_get(&run->notes, item->name)->mounter == MOUNTER_START)
-                return !run->is_refused &&
-                       !mounts_lack_source(&run->notes, notes_get(&run->notes, item->name));
-        return run->unit.has_second_check &&
+/* Does the start proceed without this item, for ExecStartPre= to mount it? */
+static bool is_left_to_unit(const Run *run, const DataItem *item) {
+        return run->unit.has_second_check && notes_miss(&run->notes, item->name, &item->folder) &&
+               notes_lack_own_mount(&run->notes, item->name, &item->folder) &&
                (!run->is_refused || run->waited_ms >= ATTEMPT_AGAIN_MS);
 }
 
 static void tell_missing(Run *run, const DataItem *item) {
         const Note *note = notes_get(&run->notes, item->name);
-        char detail[NOTE_SOURCE_BYTES + 64] = "";
+        const char *detail = "";
 
         if (item->is_outdated) {
                 run_tell(
@@ -86,15 +80,13 @@ static void tell_missing(Run *run, const DataItem *item) {
                         item->name, run->unit.name.text);
                 return;
         }
-        if (run->is_refused)
-                (void)snprintf(detail, sizeof(detail), " even after the unit's own commands");
-        else if (note && mounts_lack_source(&run->notes, note))
-                (void)snprintf(detail, sizeof(detail), ", and the unit cannot mount it from %s",
-                               note->source);
+        if (note && note->mounter == MOUNTER_START)
+                detail =
+                        ", and ExecStart= does not run without it (mount the disk in ExecStartPre= instead)";
+        else if (run->is_refused)
+                detail = " even after the unit's own commands";
         else if (note && note->folder.n_mount_bytes > item->folder.n_mount_bytes)
-                (void)snprintf(
-                        detail, sizeof(detail),
-                        ", and no longer mounted (the unit's own commands do not run until it is)");
+                detail = ", and no longer mounted (the unit's own commands do not run until it is)";
         run_tell(
                 run, data_file_missing,
                 "waits for its data: %.500s is %s%s; mount its disk; or stop the unit, restore the data, and start it; or begin empty with: fleetctl data forget %s",

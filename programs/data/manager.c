@@ -67,14 +67,6 @@ Mounter manager_find_mounter(const char *service, const DataUnit *unit, const ch
         return unit->has_second_check && !manager_mounts(path) ? MOUNTER_UNKNOWN : MOUNTER_OTHER;
 }
 
-bool manager_is_triggered(const char *service) {
-        return *show(service, "TriggeredBy").text != '\0';
-}
-
-bool manager_is_activating(const char *service) {
-        return streq(show(service, "ActiveState").text, "activating");
-}
-
 bool manager_restart(const char *service) {
         const char *const argv[] = { "systemctl", "try-restart", "--no-block", "--job-mode=fail",
                                      "--",        service,       NULL };

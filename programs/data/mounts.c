@@ -36,7 +36,8 @@ static const char *record_path(const DataArguments *arguments, char room[PATH_MA
                               room);
 }
 
-uint64_t mounts_recorded_us(const DataArguments *arguments) {
+/* Since the epoch; 0 if there is no record. */
+static uint64_t recorded_us(const DataArguments *arguments) {
         char path[PATH_MAX];
         struct stat st;
 
@@ -46,7 +47,7 @@ uint64_t mounts_recorded_us(const DataArguments *arguments) {
 }
 
 bool mounts_are_recorded(const DataArguments *arguments) {
-        return mounts_recorded_us(arguments) > 0;
+        return recorded_us(arguments) > 0;
 }
 
 bool mounts_have_changed(const DataArguments *arguments, const DataItem *item) {
@@ -65,7 +66,7 @@ bool mounts_have_changed(const DataArguments *arguments, const DataItem *item) {
 }
 
 bool mounts_is_created(const DataArguments *arguments, const DataItem *item, uint64_t span_us) {
-        const uint64_t start_us = mounts_recorded_us(arguments);
+        const uint64_t start_us = recorded_us(arguments);
         const uint64_t born_us = item->folder.identity.born_ns / 1000;
 
         return start_us > 0 && born_us >= start_us && born_us - start_us <= span_us &&
@@ -120,23 +121,17 @@ static void discount(const Note *note, DataItem *item) {
         item->is_outdated = has_file_outside(item, periods + 1, ELEMENTSOF(periods) - 1);
 }
 
-bool mounts_lack_source(const Notes *notes, const Note *note) {
-        Folder source;
-
-        if (!*note->source)
-                return false;
-        source = folder_examine(note->source);
-        return notes_miss(notes, note->name, &source);
-}
-
-/* Another program may write to the bare mount point. A restore brings back names that the disk had. */
-static bool has_only_strays(const Note *note, const DataItem *item) {
-        const Period periods[] = { hidden_period(note, item), note->failed, attempt_period(note) };
+/* Another program may write to the bare mount point, or to the hidden copy. A restore brings back names
+ * that the disk had, and none of their files was created before the disk's first use. */
+static bool is_no_restore(const Note *note, const DataItem *item) {
+        const Period hidden = hidden_period(note, item), later = { hidden.until_us, UINT64_MAX };
+        const Period periods[] = { hidden, note->failed, attempt_period(note) };
 
         if (note->sample == 0 || !lacks_mount(note, item))
                 return false;
         return !folder_has_sampled_file_outside(item->path, note->sample, periods,
                                                 ELEMENTSOF(periods)) ||
+               folder_has_sampled_file_outside(item->path, note->sample, &later, 1) ||
                is_covered(item);
 }
 
@@ -148,12 +143,8 @@ void mounts_discount(Notes *notes, DataItem *item) {
             notes_recognize(notes, item->name, &item->folder))
                 return;
         discount(note, item);
-        if (item->folder.content == FOLDER_FILLED && has_only_strays(note, item)) {
+        if (item->folder.content == FOLDER_FILLED && is_no_restore(note, item)) {
                 item->folder.content = FOLDER_EMPTY;
                 item->is_outdated = true;
         }
-}
-
-bool attempt_has_written(const Note *note, const DataItem *item) {
-        return has_file_outside(item, &(Period){ 0, attempt_period(note).from_us }, 1);
 }

@@ -3,7 +3,7 @@
 
 /* Units that mount their data disk themselves. The check records on which mount each folder is. If it
  * is on another one after the start, the unit has mounted that. From then on a start without that
- * mount is an attempt: it proceeds, and the folder is checked once the unit has had its turn.
+ * mount is an attempt: ExecStartPre= runs, and the folder is checked again before ExecStart=.
  *
  * Files that a unit creates during a failed attempt never count as its data. */
 
@@ -14,9 +14,6 @@ void mounts_record(const DataArguments *arguments, const DataUnit *unit);
 
 /* Was that done since the unit was loaded? */
 bool mounts_are_recorded(const DataArguments *arguments);
-
-/* When, since the epoch; 0 if it was not. */
-uint64_t mounts_recorded_us(const DataArguments *arguments);
 
 /* Is the examined item on another mount than was recorded? */
 bool mounts_have_changed(const DataArguments *arguments, const DataItem *item);
@@ -29,11 +26,5 @@ void attempt_begin(Note *note);
 void attempt_fail(Note *note);
 
 /* Take the examined item for empty if it is not the noted folder, and has only what attempts have
- * written, what the mount of its disk has hidden, or stray files in place of that mount. */
+ * written, a copy that the mount of its disk has hidden, or stray files in place of that mount. */
 void mounts_discount(Notes *notes, DataItem *item);
-
-/* For an item that was thus found empty: has the present attempt written to it? */
-bool attempt_has_written(const Note *note, const DataItem *item);
-
-/* Does the note have a source (source.h), and is that missing, or another and empty folder? */
-bool mounts_lack_source(const Notes *notes, const Note *note);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A line is "MOUNTER MOUNT-BYTES ATTEMPT FAILED-FROM FAILED-UNTIL SEEN TMPFS INODE BIRTH
- * filled|empty disk|memory NAME"; lines "from SOURCE" and "has SAMPLE" may follow it. The last one
+ * filled|empty disk|memory NAME"; a line "has SAMPLE" may follow it. The last one
  * is "end", since a file that was cut off must not pass for one with fewer folders. */
 
 #include "programs/data/notes.h"
@@ -13,9 +13,9 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + NOTE_SOURCE_BYTES + 256) };
+enum { FILE_MAX_BYTES = NOTES_MAX * (NOTE_NAME_BYTES + 256) };
 
-static const char last_line[] = "end\n", source_prefix[] = "from ", sample_prefix[] = "has ";
+static const char last_line[] = "end\n", sample_prefix[] = "has ";
 
 static int parse_line(const char *line, Notes *notes) {
         char content[8], place[8];
@@ -24,11 +24,6 @@ static int parse_line(const char *line, Notes *notes) {
         unsigned mounter;
         int folder_at = 0, name_at = 0;
 
-        if (begins_with(line, source_prefix) && notes->n_items > 0) {
-                (void)snprintf(notes->items[notes->n_items - 1].source, NOTE_SOURCE_BYTES, "%s",
-                               line + strlen(source_prefix));
-                return 0;
-        }
         if (begins_with(line, sample_prefix) && notes->n_items > 0) {
                 notes->items[notes->n_items - 1].sample = strtoull(line + strlen(sample_prefix),
                                                                    NULL, 10);
@@ -83,8 +78,6 @@ int notes_write(const char *path, const Notes *notes) {
                                folder->is_in_memory ? "memory" : "disk", notes->items[i].name);
                 if (r == 0 && note->sample != 0)
                         r = buf_printf(&text, "%s%" PRIu64 "\n", sample_prefix, note->sample);
-                if (r == 0 && *note->source)
-                        r = buf_printf(&text, "%s%s\n", source_prefix, note->source);
         }
         r = r ?: buf_append_string(&text, last_line);
         if (r < 0 || file_has_text(path, text.data))
@@ -111,12 +104,6 @@ Note *notes_get(Notes *notes, const char *name) {
         const size_t i = index_of(notes, name);
 
         return i < notes->n_items ? &notes->items[i] : NULL;
-}
-
-bool notes_unit_mounts(const Notes *notes, const char *name) {
-        const size_t i = index_of(notes, name);
-
-        return i < notes->n_items && notes->items[i].mounter >= MOUNTER_START_PRE;
 }
 
 bool notes_lack_own_mount(const Notes *notes, const char *name, const Folder *now) {
@@ -164,8 +151,6 @@ void notes_add(Notes *notes, const char *name, const Folder *now) {
         (void)snprintf(notes->items[i].name, sizeof(notes->items[i].name), "%s", name);
         notes->items[i].folder = *now;
         notes->items[i].folder.seen_us = seen_us;
-        if (!is_same)
-                *notes->items[i].source = '\0';
 }
 
 void notes_remove(Notes *notes, const char *name) {

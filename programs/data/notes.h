@@ -13,7 +13,6 @@
 enum {
         NOTES_MAX = 4 * DATA_NAMES_MAX, /* beyond that, the oldest note is dropped */
         NOTE_NAME_BYTES = 2 * DATA_NAME_MAX_BYTES,
-        NOTE_SOURCE_BYTES = 256,
 };
 
 /* Who mounts the file system that a folder is on. */
@@ -21,7 +20,7 @@ typedef enum Mounter {
         MOUNTER_OTHER,     /* not the unit */
         MOUNTER_UNKNOWN,   /* not systemd; perhaps ExecStartPre=, if it is not mounted yet */
         MOUNTER_START_PRE, /* the unit's ExecStartPre= commands */
-        MOUNTER_START,     /* the unit was seen to, at a later point of its start */
+        MOUNTER_START,     /* a later command of the unit, which never runs without the data */
 } Mounter;
 
 /* A folder that the unit has run with. */
@@ -32,7 +31,6 @@ typedef struct Note {
         Folder folder;
         uint64_t sample; /* from folder_sample(), if it is not on the root file system; or 0 */
         Mounter mounter;
-        char source[NOTE_SOURCE_BYTES]; /* with MOUNTER_START: from source_find() */
         /* Starts without that mount (mounts.h): */
         uint64_t attempt_us; /* when the present one has begun, or 0 */
         Period failed;       /* from the first that has failed to the last; zeroed if none has */
@@ -58,10 +56,7 @@ const Folder *notes_find(const Notes *notes, const char *name);
 /* The note of this name, or NULL. Borrowed until a note is added or removed. */
 Note *notes_get(Notes *notes, const char *name);
 
-/* Does the unit mount the disk with this folder itself, as far as is known? */
-bool notes_unit_mounts(const Notes *notes, const char *name);
-
-/* Does it, or may it, and is that disk not mounted now? */
+/* Does the unit mount the disk with this folder itself, or may it, and is that not mounted now? */
 bool notes_lack_own_mount(const Notes *notes, const char *name, const Folder *now);
 
 /* Is the folder the one that was noted under this name? */

@@ -1,24 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* After the check: notes the folders that the unit mounts, creates and fills, and stops a unit that
- * has failed to mount its disk. */
+/* After the check: notes the folders that the unit mounts, creates and fills, and cancels a start
+ * whose ExecStartPre= has failed to mount the disk. */
 
 #include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/text.h"
-#include "programs/data/listener.h"
 #include "programs/data/manager.h"
 #include "programs/data/mounts.h"
 #include "programs/data/run.h"
-#include "programs/data/source.h"
 
 enum {
         NOTE_PAUSE_MIN_MS = 250,
         NOTE_PAUSE_MAX_MS = 64000, /* the last pause; each is twice the one before */
-        ATTEMPT_PAUSE_MS = 50,
-        ATTEMPT_MAX_MS = 120000,   /* for a running unit to mount its disk */
         START_SCRIPT_US = 5000000, /* for ExecStart= to create its folders again */
         STOP_WAIT_MS = 5000,       /* for systemd to act on a queued restart */
 };
@@ -33,27 +29,6 @@ static bool is_attempted(Run *run, const DataItem *item) {
         const Note *note = notes_get(&run->notes, item->name);
 
         return note && note->attempt_us != 0;
-}
-
-/* A socket from systemd listens before the unit has done anything. The mount is looked at last, since
- * the unit may have made it, and begun to listen, since the item was examined. */
-static bool serves_without(const Run *run, const DataItem *item) {
-        return service_listens(run->arguments.service) &&
-               !manager_is_triggered(run->arguments.service) &&
-               folder_find_mount(item->path).id == item->folder.mount_id;
-}
-
-/* The data is not there. Is it too late for the unit to mount it? */
-static bool has_had_its_turn(Run *run, const Note *note, const DataItem *item) {
-        if (run->command == COMMAND_STOPPED)
-                return false;
-        if (note->mounter != MOUNTER_START)
-                return run->command == COMMAND_PREPARED;
-        if (!notes_lack_own_mount(&run->notes, item->name, &item->folder) ||
-            attempt_has_written(note, item) || serves_without(run, item))
-                return true;
-        return run->waited_ms > 0 && run->waited_ms % ATTEMPT_MAX_MS == 0 &&
-               !manager_is_activating(run->arguments.service);
 }
 
 /* A unit may empty a folder by removing and creating it. Once ExecStart= runs, a person may have done
@@ -91,20 +66,17 @@ static bool check_mounted(Run *run, const DataItem *item) {
                 note->attempt_us = 0;
                 return true;
         }
-        if (!has_had_its_turn(run, note, item))
-                run->awaits_mount |= note->mounter == MOUNTER_START;
-        else if (run_starts_without(run, item))
+        if (run->command != COMMAND_PREPARED)
+                return false;
+        if (run_starts_without(run, item))
                 return true;
-        else
-                run->is_refused = true;
+        run->is_refused = true;
         return false;
 }
 
 static void note_mounter(Run *run, const DataItem *item) {
         const bool is_prepared = run->command == COMMAND_PREPARED;
         Note *note = notes_get(&run->notes, item->name);
-        const bool was_seen_mounting = note && note->mounter == MOUNTER_START &&
-                                       note->folder.seen_us < mounts_recorded_us(&run->arguments);
 
         /* A user's service manager cannot mount anything. */
         if (!note || *item->name != '/' || item->folder.n_mount_bytes == 0 || getuid() != 0 ||
@@ -119,9 +91,6 @@ static void note_mounter(Run *run, const DataItem *item) {
                         note->mounter = is_prepared ? MOUNTER_START_PRE : MOUNTER_START;
         } else if (is_prepared && note->mounter == MOUNTER_OTHER && !manager_mounts(item->path))
                 note->mounter = MOUNTER_UNKNOWN; /* a script may have found the disk mounted */
-        /* At a later start, a device that the unit has unlocked would seem to exist without it. */
-        if (note->mounter == MOUNTER_START && !*note->source && !was_seen_mounting)
-                source_find(item, mounts_recorded_us(&run->arguments), note->source);
 }
 
 /* Is there nothing more to note? The files that were noted may be those of a bare mount point. */
@@ -137,16 +106,19 @@ static void warn_of_boot(Run *run) {
 
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 const DataItem *item = &run->unit.items[i];
-                const Folder *noted = notes_find(&run->notes, item->name);
+                const Note *note = notes_get(&run->notes, item->name);
                 const NewFolder folder = run_new_folder(run, item);
 
-                if (!noted || noted->is_in_memory || notes_unit_mounts(&run->notes, item->name) ||
+                if (!note || note->folder.is_in_memory || note->mounter == MOUNTER_START_PRE ||
                     !manager_loses_mount(folder.path))
                         continue;
                 run_tell(
                         run, data_file_boot,
-                        "its data is on %.300s, which systemd will not mount at the next boot, so it may then wait: add that to /etc/fstab, and run systemctl daemon-reload; this warning then ends at the unit's next start",
-                        folder_find_mount(folder.path).point);
+                        "its data is on %.300s, which systemd will not mount at the next boot, so it may then wait: add that to /etc/fstab, and run systemctl daemon-reload%s; this warning then ends at the unit's next start",
+                        folder_find_mount(folder.path).point,
+                        note->mounter == MOUNTER_START
+                                ? "; or mount it in ExecStartPre=, since ExecStart= does not run without the data"
+                                : "");
                 return;
         }
         (void)data_file_set(arguments->data_directory, arguments->service, data_file_boot, NULL);
@@ -155,7 +127,6 @@ static void warn_of_boot(Run *run) {
 static int started_round(Run *run) {
         bool is_open = false;
 
-        run->awaits_mount = false;
         for (size_t i = 0; i < run->unit.n_items; i++) {
                 DataItem *item = &run->unit.items[i];
 
@@ -171,9 +142,9 @@ static int started_round(Run *run) {
                 is_open |= item->folder.content == FOLDER_MISSING ||
                            item->folder.content == FOLDER_EMPTY;
         }
-        if (run->command == COMMAND_STARTED && !run->is_refused && !run->awaits_mount)
+        if (run->command != COMMAND_STOPPED && !run->is_refused)
                 warn_of_boot(run);
-        return !run->is_refused && (is_open || run->awaits_mount);
+        return !run->is_refused && is_open;
 }
 
 static int stopped_round(Run *run) {
@@ -191,10 +162,8 @@ static int stopped_round(Run *run) {
         return 0;
 }
 
-/* Only looks for an attempt, which has to be followed from its first moment. */
+/* Without notes, the unit has started unchecked, and its folders are noted at once. */
 static int first_round(Run *run) {
-        for (size_t i = 0; i < run->unit.n_items; i++)
-                run->awaits_mount |= is_attempted(run, &run->unit.items[i]);
         return run->has_notes ? 1 : started_round(run);
 }
 
@@ -202,11 +171,8 @@ static int started(Run *run) {
         int r = run_round(run, first_round), pause_ms = NOTE_PAUSE_MIN_MS;
 
         while (r > 0 && pause_ms <= NOTE_PAUSE_MAX_MS) {
-                (void)poll(NULL, 0, run->awaits_mount ? ATTEMPT_PAUSE_MS : pause_ms);
-                if (run->awaits_mount)
-                        run->waited_ms += ATTEMPT_PAUSE_MS;
-                else
-                        pause_ms *= 2;
+                (void)poll(NULL, 0, pause_ms);
+                pause_ms *= 2;
                 r = run_round(run, started_round);
         }
         return r;

@@ -20,8 +20,7 @@ typedef struct Run {
         Command command;
         uint64_t waited_ms;
         bool was_held;
-        bool is_refused;   /* this start, or for a check the last one, has not mounted the data */
-        bool awaits_mount; /* the unit runs, and has yet to do so */
+        bool is_refused; /* this start, or for a check the last one, has not mounted the data */
 } Run;
 
 /* Returns 1 if another round is needed, 0 if not, or a negative errno. */

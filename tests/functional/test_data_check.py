@@ -67,13 +67,12 @@ class DataCheck(ClusterTest):
         self.await_starts("/disk2", 2)
 
     def test_units_mount_their_disks_themselves(self):
-        names = "pre", "main", "found"
-        self.shell("mkdir -p /disks/pre /disks/main /disks/found /srv/pre /srv/main /srv/found /srv/idle; mount --bind /disks/found /srv/found")
+        names = "pre", "found"
+        self.shell("mkdir -p /disks/pre /disks/found /srv/pre /srv/found /srv/idle; mount --bind /disks/found /srv/found")
         mount = "mountpoint -q /srv/%N || mount --bind /disks/%N /srv/%N"
         paths = ["DataPath=/srv/%N", "DataPath=/srv/idle"]  # the second stays empty
         early = database("/srv/%N", f"ExecStartPre=-/bin/sh -c '{mount}; touch /srv/%N/initialized'", fleet_lines=paths)
-        late = service(f"/bin/sh -c '{mount}; echo start >>/srv/%N/starts; exec sleep infinity'", fleet_lines=paths)
-        self.cluster.start({"pre.service": early, "found.service": early, "main.service": late}).ok()
+        self.cluster.start({"pre.service": early, "found.service": early}).ok()
         for name in names:
             wait_for(lambda: self.shell(f"grep -r 'filled disk /srv/{name}$' /var/lib/fleet/data"), WAIT_S, "the folder is noted")
         self.machine.power_off()
@@ -90,32 +89,35 @@ class DataCheck(ClusterTest):
         for script in "mv /disks/$name /disks/$name.away", "mkdir /disks/$name", "true":
             restart_after(script)
             for name in names:
-                self.await_reason(f"{name}.service", "cannot mount it from /disks/main" if name == "main" else f"/srv/{name} is empty even after")
+                self.await_reason(f"{name}.service", f"/srv/{name} is empty even after")
                 self.shell(f"test ! -e /srv/{name}/starts")
         restart_after("cp -a /disks/$name.away/. /disks/$name; echo restored >/disks/$name/more")
         for name in names:
             self.await_starts(f"/disks/{name}", 3)
 
-    def test_a_server_that_fails_to_mount_its_disk_is_stopped(self):
-        self.shell("mkdir -p /disks/web /srv/web; touch /disks/web/page /srv/web/README /root/may-mount")
-        script = "rm /root/may-mount && mount --bind /disks/web /srv/web; exec systemd-socket-activate -l 127.0.0.1:8070 true"
-        self.cluster.start({"web.service": service(f"/bin/sh -c '{script}'", fleet_lines=["DataPath=/srv/web"])}).ok()
-        wait_for(lambda: self.shell("mountpoint /srv/web"), WAIT_S, "it has mounted its disk")
-        self.machine.fleetctl("stop", "web.service").ok()
-        self.shell("systemctl stop fleet-data-note@web.service; umount /srv/web; touch /srv/web/cron.log")
-        self.machine.fleetctl("start", "--no-block", "web.service").ok()
-        self.await_reason("web.service", "/srv/web is not mounted")
-        self.machine.fleetctl("stop", "web.service").ok()
-        self.shell("touch /root/may-mount")
-        self.machine.fleetctl("start", "web.service").ok()
-        wait_for(lambda: self.shell("mountpoint /srv/web; ss -Hltn 'sport = 8070'").count("8070"), WAIT_S, "it serves from its disk")
+    def test_a_server_that_mounts_its_disk_does_not_run_without_it(self):
+        self.shell("mkdir -p /disks/own /srv/own")
+        mount, paths = "mount --bind /disks/own /srv/own", ["DataPath=/srv/own"]
+        self.cluster.start({"own.service": service(f"/bin/sh -c '{mount}; echo start >>/srv/own/starts; exec sleep infinity'", fleet_lines=paths)}).ok()
+        self.await_starts("/disks/own", 1)
+        wait_for(lambda: "or mount it in ExecStartPre=" in self.machine.fleetctl("why", "own.service").out, WAIT_S, "why warns")
+        self.machine.fleetctl("stop", "own.service").ok()
+        self.shell("systemctl stop fleet-data-note@own.service; umount /srv/own")
+        self.machine.fleetctl("start", "--no-block", "own.service").ok()
+        self.await_reason("own.service", "mount the disk in ExecStartPre= instead")
+        self.assertEqual(self.shell("ls /srv/own; cat /disks/own/starts"), "start\n")
+
+        self.machine.put_unit("own.service", database("/srv/own", f"ExecStartPre={mount}", fleet_lines=paths))
+        self.machine.fleetctl("start", "--replace", "--healthy-for=0", "own.service").ok()
+        self.await_starts("/disks/own", 2)
+        wait_for(lambda: "Warning:" not in self.machine.fleetctl("why", "own.service").out, WAIT_S, "the warning ends")
 
     def test_a_copy_that_the_disk_has_hidden_is_not_the_data(self):
         self.start("over.service", "/var/lib/over", "StateDirectory=over")
         self.shell("systemctl stop over.service fleet-data-note@over.service; cp -a /var/lib/over /disk3; mount --bind /disk3 /var/lib/over")
         self.shell("systemctl start over.service")
         self.await_starts("/disk3", 2)
-        self.shell("umount /var/lib/over; systemctl kill over.service")
+        self.shell("umount /var/lib/over; chown -R nobody /var/lib/over; systemctl kill over.service")
         self.await_reason("over.service", "start on those files, with: fleetctl data forget over.service")
         self.await_starts("/var/lib/over", 1)
         self.machine.fleetctl("data", "forget", "over.service").ok()
@@ -146,18 +148,6 @@ class DataCheck(ClusterTest):
         self.machine.fleetctl("data", "forget", "logs.service").ok()
         self.machine.fleetctl("start", "logs.service").ok()
         self.await_starts("/var/lib/logs", 1)
-
-    def test_strays_do_not_stand_in_for_a_disk_that_the_server_mounts(self):
-        self.shell("mkdir -p /disks/own /srv/own; echo x >/disks/own/rows")
-        script = "mount --bind /disks/own /srv/own; echo start >>/srv/own/starts; exec sleep infinity"
-        self.cluster.start({"own.service": service(f"/bin/sh -c '{script}'", fleet_lines=["DataPath=/srv/own"])}).ok()
-        wait_for(lambda: self.shell("grep -r /disks/own /var/lib/fleet/data"), WAIT_S, "the source is noted")
-        self.machine.fleetctl("stop", "own.service").ok()
-        self.shell("umount /srv/own; mv /disks/own /disks/own.away; echo x >/srv/own/cron.log")
-        self.machine.fleetctl("start", "--no-block", "own.service").ok()
-        self.await_reason("own.service", "/srv/own is not mounted")
-        self.shell("test ! -e /srv/own/starts && mv /disks/own.away /disks/own")
-        self.await_starts("/disks/own", 2)
 
     def test_a_reinstalled_machine_waits_until_the_data_is_forgotten(self):
         self.start("new.service", "/var/lib/new", "StateDirectory=new", "DynamicUser=yes")
