@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import tiers
 from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate, make_chain
@@ -13,6 +14,7 @@ from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wai
 from joined import JoinedTest
 
 RATE = 40
+CURL_RECEIVE_ERROR = 56
 START_FIRST = "UpdateOrder=start-first\nStopDelay=3s"
 
 
@@ -587,6 +589,16 @@ class MovingAddress(EntryTest):
     def holders(self):
         return [machine for machine in self.cluster.running() if machine.exec("ip", "-o", "address", "show", "to", self.address).out]
 
+    def check_reset(self, entry):
+        """keepalived removes the address as it ends, while a client waits for an answer."""
+        [holder] = self.holders()
+        with ThreadPoolExecutor() as pool:
+            request = pool.submit(entry.curl, "https://web.test/wait", "--http1.1", "--max-time", "40")
+            wait_for(lambda: any((machine.root / "run/site-waits").exists() for machine in self.machines), what="the request has arrived")
+            holder.exec("systemctl", "kill", "--kill-who=main", "address.service").ok()
+            self.assertEqual(request.result().rc, CURL_RECEIVE_ERROR, request.result())
+        entry.wait_for_page("https://web.test/", "web 1")
+
     def test_the_address_leaves_a_dead_proxy_and_a_dead_machine(self):
         entry = self.begin(door=self.address)
         example = "/usr/share/doc/fleet/examples/address"
@@ -595,6 +607,7 @@ class MovingAddress(EntryTest):
         entry.point("web.test")
         entry.publish("web", 1, 8082, "Domain=web.test", instances=3).ok()
         entry.wait_for_page("https://web.test/", "web 1", 60)
+        self.check_reset(entry)
 
         [first] = self.holders()
         first.exec("systemctl", "kill", "--signal=STOP", "entry.service").ok()

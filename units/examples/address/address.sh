@@ -1,6 +1,6 @@
 #!/bin/sh
-# address.sh [check|reset|release]: runs keepalived for $ADDRESS, on the interface that leads there; or checks the variables; or resets the connections
-# to the address; or removes it from this machine.
+# address.sh [check|release]: runs keepalived for $ADDRESS, on the interface that leads there; or checks the variables; or removes the address from this
+# machine, and resets its connections.
 set -eu
 # A prefix length is left out: `ip address flush` would remove every address of that network.
 # shellcheck disable=SC2153 # the unit sets it
@@ -36,13 +36,12 @@ check)
         check
         exit
         ;;
-reset)
-        [ ! -s "$checked" ] || ss --kill --tcp --numeric src "[$(cat "$checked")]" >/dev/null
-        exit
-        ;;
 release)
         # In an update, $ADDRESS may already be the new one.
-        [ ! -s "$checked" ] || ip address flush to "$(cat "$checked")"
+        [ -s "$checked" ] || exit 0
+        ip address flush to "$(cat "$checked")"
+        # Clients that wait for an answer must ask the new holder. This comes last, so that no connection can follow it.
+        ss --kill --tcp --numeric src "[$(cat "$checked")]" >/dev/null || true
         exit
         ;;
 esac
