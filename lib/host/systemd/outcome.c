@@ -80,6 +80,11 @@ static int skip_commands(HostSystemd *host, const char *name, bool skips) {
 
         if (!mark_if_remaining(host, name))
                 return 0;
+        /* Another unit may pull it in before fleet starts it, and must then run its commands. */
+        if (!skips) {
+                host->stages[SYSTEMD_STAGE_RELOAD].is_wanted = true;
+                loop_defer(host->base.loop, &host->flush);
+        }
         format_condition(host, condition);
         return drop_in_write(host->link_directory, name, skip_drop_in_name,
                              skips ? no_commands : condition);

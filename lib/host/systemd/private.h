@@ -114,6 +114,7 @@ typedef struct SystemdStage {
         sd_bus_slot *slot; /* owned; the call in flight, or NULL */
         size_t n_sent;     /* number of operations in the call in flight */
         uint64_t covers;   /* HostSystemd.n_changes when that call was made */
+        bool is_wanted;    /* a reload is due even if no operation waits for it */
 } SystemdStage;
 
 /* A job that ended before we knew which operation it belonged to. */

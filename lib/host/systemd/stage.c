@@ -32,6 +32,10 @@ static SystemdStageId stage_id(const SystemdStage *stage) {
         return (SystemdStageId)(stage - stage->host->stages);
 }
 
+static bool stage_is_due(const SystemdStage *stage) {
+        return stage->is_wanted || !list_is_empty(&stage->pending);
+}
+
 void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then) {
         HostSystemd *host = systemd_of_op(op);
 
@@ -176,7 +180,7 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
         }
 
         stage_answer(&done, id, is_shared, error);
-        if (!list_is_empty(&stage->pending))
+        if (stage_is_due(stage))
                 loop_defer(stage->host->base.loop, &stage->host->flush);
         return 0;
 }
@@ -204,9 +208,10 @@ static void stage_flush(SystemdStage *stage) {
                 stage_remove_links(stage);
         else
                 stage_make_links(stage);
-        if (list_is_empty(&stage->running))
+        if (list_is_empty(&stage->running) && !stage->is_wanted)
                 return;
 
+        stage->is_wanted = false;
         r = stage_send(stage);
         while (r < 0 && (node = list_pop(&stage->running)))
                 systemd_op_end_by_errno(container_of(node, SystemdOp, node), r);
@@ -215,7 +220,7 @@ static void stage_flush(SystemdStage *stage) {
 static bool stage_must_wait(const SystemdStage *stage) {
         size_t n = 0;
 
-        if (stage->slot || list_is_empty(&stage->pending))
+        if (stage->slot || !stage_is_due(stage))
                 return true;
         if (stage_id(stage) == SYSTEMD_STAGE_RELOAD)
                 return !systemd_files_allow_reload(stage->host) ||
@@ -233,7 +238,7 @@ void systemd_stages_flush(HostSystemd *host) {
         for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
                 if (!stage_must_wait(&host->stages[i]))
                         stage_flush(&host->stages[i]);
-        if (list_is_empty(&host->stages[SYSTEMD_STAGE_RELOAD].pending))
+        if (!stage_is_due(&host->stages[SYSTEMD_STAGE_RELOAD]))
                 systemd_files_clear(host);
 }
 
