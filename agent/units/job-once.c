@@ -482,7 +482,7 @@ static void once_report(const AgentUnit *unit, StateRecord *state) {
         if (!is_active_without_run(unit))
                 return;
         state->active = "inactive";
-        state->sub = "dead";
+        state->sub = ONESHOT_SUB_SKIPPED;
 }
 
 /* A new request ends the skipping of a former content. */

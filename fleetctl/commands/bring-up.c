@@ -7,12 +7,15 @@
 
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/plan.h"
 #include "fleetctl/units/wait.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/unit/oneshot.h"
 
 /* How the three commands differ. */
 typedef struct BringUp {
@@ -73,12 +76,14 @@ typedef struct Work {
         Plan plan;
         Snapshot snapshot; /* only read if something is replaced */
         Changes changes;
+        StrList skipped; /* units that a start would not run */
 } Work;
 
 static void work_done(Work *work) {
         changes_done(&work->changes);
         snapshot_done(&work->snapshot);
         plan_done(&work->plan);
+        strlist_done(&work->skipped);
 }
 
 /* Does the command set this entry's desired state? Not for an existing template with --replace. */
@@ -105,7 +110,7 @@ static void add_entry(Work *work, const PlanEntry *entry) {
         const JobState desired = is_up ? job_state_from_string(work->how->target)
                                        : JOB_STATE_INACTIVE;
 
-        if (!is_up && entry->action == PLAN_KEEP)
+        if ((!is_up && entry->action == PLAN_KEEP) || strlist_has(&work->skipped, entry->name))
                 return;
         changes_add(
                 &work->changes,
@@ -140,6 +145,29 @@ static void gather_changes(Work *work, bool takes_instances) {
                 add_instance(work, &plan->instances[i]);
 }
 
+/* A skipped oneshot is active in systemd, so only a restart runs it, which stops its users. It gets no
+ * request at all: its last one lets those users start, also after a boot. */
+static int find_skipped(Work *work, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        int r;
+
+        FOREACH_IN_ARRAY (const PlanEntry, entry, work->plan.entries, work->plan.n_entries)
+                if (entry->action == PLAN_KEEP &&
+                    unit_desired(&entry->current) == JOB_STATE_LAUNCHED && entry->current.options &&
+                    unit_is_remaining_oneshot(entry->current.options))
+                        xstrlist_add(&names, entry->name);
+        if (names.n_items == 0 || !streq_optional(work->how->target, "launched"))
+                return 0;
+
+        r = client_list(work->cli->client, LIST_STATES, (ListScope){ .units = &names }, &states,
+                        diag);
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
+                if (unit_state_is_skipped(state) && strlist_has(&names, state->name))
+                        xstrlist_add_once(&work->skipped, state->name);
+        return r;
+}
+
 static int bring_up_planned(Work *work, Diag *diag) {
         const Options *options = &work->cli->options;
         const RolloutWords words = {
@@ -151,12 +179,12 @@ static int bring_up_planned(Work *work, Diag *diag) {
         RolloutPolicy policy = rollout_policy(options);
         _cleanup_(rollout_result_done) RolloutResult result = { 0 };
         bool takes_instances;
-        int r = 0, code;
+        int r = find_skipped(work, diag), code;
 
         print_findings(&work->plan);
         takes_instances = offer_instances(&work->plan);
         gather_changes(work, takes_instances);
-        if (options->replace && !options->no_block)
+        if (r == 0 && options->replace && !options->no_block)
                 r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
         if (r == 0)
                 r = newer_check(work->cli->client, &work->changes, &work->snapshot, diag);
@@ -172,6 +200,10 @@ static int bring_up_planned(Work *work, Diag *diag) {
         code = rollout_run(work->cli, &work->changes, &work->snapshot, &policy, &result);
         if (!takes_instances && result.has_asked)
                 offer_print_kept(&work->plan);
+        FOREACH_IN_ARRAY (char *, name, work->skipped.items, work->skipped.n_items)
+                code = cli_fail(
+                        "Unit %s was not run: it has failed, and is skipped so that the units that need it can run. To run it and restart those: fleetctl restart %s",
+                        *name, *name);
         return code;
 }
 

@@ -274,15 +274,19 @@ static void warn_of_remaining_oneshots(Folder *folder) {
                 _cleanup_(freep) char *prefix = NULL;
                 bool is_deployed = false;
 
-                if (!unit_is_remaining_oneshot(unit->file))
+                if (!unit_is_oneshot_service(unit->file))
                         continue;
                 prefix = xformat("%s ", service_name(unit->name).text);
                 for (size_t i = 0; i < folder->variables.uses.n_items; i++)
                         is_deployed |= begins_with(folder->variables.uses.items[i], prefix);
-                if (is_deployed)
+                if (is_deployed && unit_is_remaining_oneshot(unit->file))
                         faults_add(
                                 &folder->warnings, unit->path,
                                 "with RemainAfterExit=yes it is no job, so a failed deployment or a rollback runs its former version again: remove that line if it is a migration");
+                else if (is_deployed)
+                        faults_add(
+                                &folder->warnings, unit->path,
+                                "a failed deployment runs its former version again, and if that fails, the units that need it stay down: remove RemainAfterExit= and ExecStop= if it is a migration");
         }
 }
 

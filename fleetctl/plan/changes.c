@@ -114,9 +114,9 @@ static ChangeKind decide_state(const Comparison *comparison, const Change *chang
                 return CHANGE_STATE;
         /* Restart even if the unit has failed somewhere: a start would replace all copies of a global
          * unit at once. */
-        if (change->differs && takes_restart(change))
+        if ((change->differs || (change->is_skipped && change->is_global)) && takes_restart(change))
                 return CHANGE_RESTART;
-        if (change->differs || is_down(change, comparison->options))
+        if (change->differs || change->is_skipped || is_down(change, comparison->options))
                 return CHANGE_STATE;
         if (is_on_its_way(change, comparison->cluster))
                 return CHANGE_AWAIT;
@@ -179,7 +179,8 @@ static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         FOREACH_IN_ARRAY (const UnitState, state, states, n_states) {
                 Change *change = &changes->items[i];
 
-                if (!state->is_differing && !health_is_failing(change_health(change, state)))
+                if (!state->is_differing && !unit_state_is_skipped(state) &&
+                    !health_is_failing(change_health(change, state)))
                         continue;
                 if (change->machine) {
                         change = XARRAY_INSERT(changes->items, changes->n_items, ++i);

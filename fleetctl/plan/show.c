@@ -197,7 +197,9 @@ static void describe(const Change *change, size_t n_units, const ShowOptions *op
                 xbuf_append_string(out, "left for the apply after the canaries");
                 return;
         case CHANGE_RESTART:
-                words = "runs other content than the restored store has: restarted in turn";
+                words = change->differs
+                                ? "runs other content than the restored store has: restarted in turn"
+                                : "has failed and is skipped: restarted in turn";
                 break;
         case CHANGE_AWAIT:
                 words = change->is_stale ? "state not known: systemd on its machine does not answer"

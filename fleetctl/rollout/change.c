@@ -9,6 +9,7 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/oneshot.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/requirements.h"
@@ -156,6 +157,10 @@ Health change_health(const Change *change, const UnitState *state) {
         return health;
 }
 
+bool unit_state_is_skipped(const UnitState *state) {
+        return streq_optional(state->sub, ONESHOT_SUB_SKIPPED);
+}
+
 static void examine_health(Change *change, const Snapshot *snapshot) {
         const Expectation expectation = change_expectation(change);
         const UnitState *best = states_find(&snapshot->states, change->name, change->machine);
@@ -171,6 +176,7 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                                    !streq(states[i].hash, change->becomes);
                 change->is_stale |= states[i].is_stale;
                 change->is_stopped |= states[i].is_stopped;
+                change->is_skipped |= unit_state_is_skipped(&states[i]);
         }
         if (best)
                 change->health = change_health(change, best);

@@ -55,6 +55,7 @@ typedef struct Change {
         bool has_state;           /* a machine reports it */
         bool has_failed;          /* a copy has failed on some machine */
         bool is_stopped;          /* systemd has stopped a launched copy on some machine */
+        bool is_skipped;          /* a copy is a oneshot whose former content has failed */
         bool is_marked;           /* the last update to its present content has failed */
         bool is_unconfirmed;      /* the last update ended without recording its result */
         bool differs;             /* a copy runs neither the restored store's content nor `file` */
@@ -103,6 +104,9 @@ void changes_add(Changes *changes, const Change *change);
 
 /* Determine each unit's health and workload. The snapshot must outlive the changes. */
 void changes_examine(Changes *changes, const Snapshot *snapshot);
+
+/* Is the copy a oneshot that has failed, and that its machine skips so that its users can run? */
+bool unit_state_is_skipped(const UnitState *state);
 
 /* Read what changes_examine() needs, including the units that activate a changed unit or join a changed
  * pod. Returns as snapshot_read(). */

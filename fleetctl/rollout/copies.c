@@ -149,10 +149,12 @@ bool file_has_other_condition(const UnitFile *file, const UnitFile *other) {
 }
 
 bool change_is_skipped_oneshot(const Change *change) {
-        return change->health == HEALTH_ENDED && change->file &&
-               streq(change->replaces, change->becomes) &&
-               unit_is_remaining_oneshot(change->file) &&
-               !file_has_other_condition(change->file, NULL);
+        if (!change->file || !streq(change->replaces, change->becomes))
+                return false;
+        /* It is not reported as skipped once systemd has stopped it, as with a unit that it needs. */
+        return change->is_skipped || (change->health == HEALTH_ENDED && change->is_marked &&
+                                      unit_is_remaining_oneshot(change->file) &&
+                                      !file_has_other_condition(change->file, NULL));
 }
 
 /* Does a clean exit count as a failure? Note that a unit skipped by a condition looks the same. */
@@ -167,10 +169,10 @@ static bool must_run(const Step *step, const Copy *copy) {
                 return !change->is_global ||
                        !file_has_other_condition(change->file,
                                                  change->current ? change->current->options : NULL);
-        if (file_has_other_condition(change->file, NULL))
-                return false;
         if (change_is_skipped_oneshot(change))
                 return true;
+        if (file_has_other_condition(change->file, NULL))
+                return false;
         /* A copy that was not up must run, too, if running replicas will get the same content, or if it
          * has exited in an earlier update. */
         return (service->is_replaced && service->had_replicas) ||

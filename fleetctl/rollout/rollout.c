@@ -445,7 +445,8 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                 request->unit.skips_jobs = is_way_back(rollout->policy, request);
                 /* Another try at a former content must not leave its users unable to start. */
                 request->unit.skips_jobs |= rollout->policy->is_update &&
-                                            request->step->change->kind == CHANGE_STATE &&
+                                            (request->step->change->kind == CHANGE_STATE ||
+                                             request->step->change->kind == CHANGE_RESTART) &&
                                             change_is_skipped_oneshot(request->step->change);
         }
 }

@@ -12,11 +12,14 @@
 #include <limits.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/plan/contents.h"
 #include "fleetctl/release/deployment.h"
 #include "fleetctl/rollout/step.h"
+#include "fleetctl/ssh/argv.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/oneshot.h"
 
 enum { ROUNDS_MAX = 5 }; /* in each direction */
 
@@ -137,6 +140,63 @@ static int roll_back(Update *update, bool is_repeated) {
         return 0;
 }
 
+/* Is it a launched service of the set with a copy that has failed, or has stopped with another unit? */
+static bool is_left_down(const Deployment *deployment, const Unit *unit) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(&deployment->intent.cluster.states, unit->name,
+                                                 &n_states);
+
+        if (unit_desired(unit) != JOB_STATE_LAUNCHED || !unit->options ||
+            unit_runs_once(unit->options) || !contents_get(&deployment->contents, unit->name))
+                return false;
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (state->is_stopped ||
+                    health_is_failing(unit_state_health(state, EXPECT_START).health))
+                        return true;
+        return false;
+}
+
+/* Is it a oneshot of this update that has ExecStop=, and had a rejected content before this one? */
+static bool is_returned_oneshot(const Update *update, const Unit *unit) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+
+        if (unit->update != update->record.number || !unit_is_oneshot_service(unit->options) ||
+            unit_is_remaining_oneshot(unit->options))
+                return false;
+        return client_get_versions(update->cli->client, unit->name, &versions, &(Diag){ 0 }) == 0 &&
+               versions.n_versions > 1 && versions.versions[1].has_failed;
+}
+
+/* A oneshot with ExecStop= is never skipped, so its users are down if its former version fails. The
+ * rejected version may bring them back, but may as well be what has broken the deployment: a wrong
+ * firewall rule starts without an error. So only an admin returns to it. */
+static void advise_on_oneshots(Update *update) {
+        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+        _cleanup_(strlist_done) StrList oneshots = { 0 }, users = { 0 };
+        _cleanup_(buf_done) Buf command = xbuf_make();
+        const Page *units = &deployment.intent.cluster.units;
+
+        if (plan(update, &deployment, deployment_find_way_back, &(Diag){ 0 }) != 0)
+                return;
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                if (!is_left_down(&deployment, unit))
+                        continue;
+                if (is_returned_oneshot(update, unit))
+                        xstrlist_add(&oneshots, unit->name);
+                else
+                        xstrlist_add(&users, unit->name);
+        }
+        if (oneshots.n_items == 0 || users.n_items == 0)
+                return;
+        xbuf_append_string(&command, "fleetctl rollback --to=1 ");
+        must(shell_quote_all(&command, &oneshots));
+        xbuf_append_string(&command, " && fleetctl start ");
+        must(shell_quote_all(&command, &users));
+        (void)cli_fail(
+                "Units are down with %s. If its rejected version works, an admin can bring them back with it: %s",
+                oneshots.items[0], command.data);
+}
+
 static int fail(Update *update) {
         const UpdateProgress *progress = &update->record.progress;
         RolloutResult *result = &update->result;
@@ -154,6 +214,7 @@ static int fail(Update *update) {
                         break;
                 n_left = r;
         }
+        advise_on_oneshots(update);
 
         result->has_failed = true;
         strlist_done(&result->unfinished);

@@ -95,7 +95,7 @@ class Variables(UpdateTest):
         for stop in "", "ExecStop=/bin/true":
             self.put_folder({"fleet.set": DEPLOYABLE, "a.service": versioned(job(0, service=["Type=oneshot", "RemainAfterExit=yes", stop]))})
             for command in "verify", "plan":
-                self.assertEqual("it is no job" in self.fleetctl(command, FOLDER), not stop)
+                self.assertIn("the units that need it stay down" if stop else "it is no job", self.fleetctl(command, FOLDER))
 
     def test_a_link_that_still_uses_production(self):
         self.deploy({"db.service": server(1), "web.service": server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"])})
@@ -169,7 +169,7 @@ class ReturnedMigration(UpdateTest):
 class FormerOneshots(UpdateTest):
     n_machines = 2
 
-    def start(self, former="exit 1", service=(), fleet=(), web=(), need="Requires"):
+    def start(self, former="exit 1", service=(), fleet=(), web=(), need="Requires", others=None):
         """The migration of version 1 runs `former` once the schema is newer. Version 9 of web fails."""
         self.home = self.machines[1]
         pin = f"MachineID={self.home.id}"
@@ -177,7 +177,8 @@ class FormerOneshots(UpdateTest):
                       fleet=fleet if "Global=true" in fleet else [pin, *fleet])
         copy = server(0, "test $$VERSION != 9 || exit 1", unit=[f"{need}=migrate.service", "After=migrate.service"],
                       fleet=[pin, "Instances=2", "HealthyFor=500ms", *web])
-        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "web@.service": versioned(copy)}, "--var=V=1", "--healthy-for=0")
+        files = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "web@.service": versioned(copy), **(others or {})}
+        self.apply(files, "--var=V=1", "--healthy-for=0")
         self.mark("newer")
 
     def boot(self, version):
@@ -198,6 +199,9 @@ class FormerOneshots(UpdateTest):
         self.fleetctl("apply", FOLDER, code=1)
         self.assert_alive(replicas(1, 1), timeout_s=10)
         self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1])
+        for command in "restart", "start":
+            self.fleetctl(command, "migrate", code=1)
+            self.assert_alive(replicas(1, 1), timeout_s=10)
         self.boot(1)
         self.fleetctl("deploy", "--set=site", "V=2")
         self.fleetctl("deploy", "--set=site", "--rollback", code=1)
@@ -216,8 +220,11 @@ class FormerOneshots(UpdateTest):
 
     def test_units_with_requisite_return(self):
         self.take_back("Requisite")
-        self.fleetctl("start", "migrate")
-        self.assert_alive(replicas(1, 1))
+        self.fleetctl("stop", "web@2")
+        running = self.assert_alive(replicas(1))
+        self.assertIn("fleetctl restart migrate.service", self.fleetctl("start", "migrate", "web@1", "web@2", code=1))
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.assert_untouched(running)
         self.fleetctl("restart", "migrate", code=1)
         self.assert_alive(replicas(1, 1), timeout_s=10)
         self.unmark("newer")
@@ -225,13 +232,38 @@ class FormerOneshots(UpdateTest):
         self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1, 1])
         self.assert_alive(replicas(1, 1), timeout_s=10)
 
-    def test_one_with_a_stop_command_keeps_its_users_down(self):
-        self.start(service=["RemainAfterExit=yes", "ExecStop=/bin/true"], fleet=["HealthyFor=0"])
+    def test_the_former_tag_and_a_stop_end_the_skipping(self):
+        self.take_back("Requires")
+        self.fleetctl("deploy", "--set=site", "V=1", code=1)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1])
+        (self.home.root / "run/systemd/system/keeper.target").write_text("[Unit]\nAfter=migrate.service\n")  # systemd cannot unload the migration
+        self.addCleanup(self.home.exec, "sh", "-c", "systemctl stop keeper.target; rm /run/systemd/system/keeper.target")
+        self.home.exec("systemctl", "start", "keeper.target").ok()
+        self.fleetctl("stop", "migrate")
+        self.unmark("newer")
+        self.fleetctl("start", "web@1")
+        self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1, 1])
+
+    def test_one_with_a_stop_command_names_the_way_out(self):
+        user = server(0, unit=["Requires=migrate.service", "After=migrate.service"], fleet=[f"MachineID={self.machines[1].id}", "HealthyFor=0"])
+        self.start(service=["RemainAfterExit=yes", "ExecStop=/bin/true"], fleet=["HealthyFor=0"],
+                   others={"cache.service": user, "worker.service": versioned(user)})
         said = self.fleetctl("deploy", "--set=site", "V=9", code=1)
         self.assertIn("migrate.service: 1 down with V=1\n  web@.service: 2 down with V=1", said)
         self.assert_alive([])
+        self.assertIn("back with it: ", said)
+        self.desk.exec("sh", "-c", said.split("back with it: ")[1].splitlines()[0]).ok()
+        self.assert_alive([("cache", 0), ("worker", 1), *replicas(1, 1)], timeout_s=10)
         self.fleetctl("deploy", "--set=site", "V=2")
-        self.assert_alive(replicas(2, 2), timeout_s=10)
+        self.assert_alive([("cache", 0), ("worker", 2), *replicas(2, 2)], timeout_s=10)
+
+    def test_one_that_was_only_stopped_is_not_skipped(self):
+        self.start(service=["RemainAfterExit=yes"], fleet=["HealthyFor=0"])
+        self.home.exec("systemctl", "stop", "migrate").ok()
+        wait_for(lambda: not self.cluster.active_on("migrate.service"))
+        self.fleetctl("restart", "migrate", code=1)
+        self.fleetctl("start", "web@1", code=1)
 
     def test_a_global_one_is_taken_back_everywhere(self):
         self.start(service=["RemainAfterExit=yes"], fleet=["Global=true", "HealthyFor=500ms"])
@@ -239,6 +271,13 @@ class FormerOneshots(UpdateTest):
         for machine in self.machines:
             self.assertIn("VERSION=1", machine.exec("systemctl", "show", "-pEnvironment", "migrate").ok())
         self.assertIn("migrate.service fails with its former version", said)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.fleetctl("deploy", "--set=site", "V=1", code=1)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.unmark("newer")
+        n_runs = len(self.runs_of("migrate"))
+        self.fleetctl("deploy", "--set=site", "V=1")
+        self.assertEqual(len(self.runs_of("migrate")), n_runs + 2)
         self.assert_alive(replicas(1, 1), timeout_s=10)
 
     def test_a_job_hangs_after_a_boot(self):
