@@ -79,6 +79,15 @@ static int await_units(const Job *job, Path *ret_failed, Diag *diag) {
         }
 }
 
+/* If only a unit without data has failed, the first attempt lets the others run during the copy. The
+ * later ones stop them at once, which needs less room. */
+static bool counts_as_down(const Job *job, const char *id, const char *failed) {
+        char first[TRANSFER_ID_BYTES];
+
+        start_way_back_id(job->id, 0, first);
+        return transfer_find_part(&job->record, failed) || !streq(id, first);
+}
+
 static int request_back(const Job *job, const char *id, const char *failed, Diag *diag) {
         const TransferRecord *forth = &job->record;
         TransferPart parts[TRANSFER_PARTS_MAX];
@@ -87,7 +96,7 @@ static int request_back(const Job *job, const char *id, const char *failed, Diag
                                       .source = forth->machine,
                                       .parts = parts,
                                       .n_parts = forth->n_parts,
-                                      .is_down = transfer_find_part(forth, failed) };
+                                      .is_down = counts_as_down(job, id, failed) };
         _cleanup_(freep) char *json = NULL;
 
         for (size_t i = 0; i < forth->n_parts; i++)

@@ -84,6 +84,9 @@ static void remove_stages(Job *job, bool are_inside) {
                         continue;
                 r = open_stage(stage, &location, &diag);
                 location.is_mount_point = are_inside;
+                /* Half of a stale copy must not pass for a whole one. */
+                if (r == 0 && are_inside && json_is_true(json_object_get(stage, "withdrawing")))
+                        (void)location_withdraw(&location, tag.text, &diag);
                 if (r < 0 || location_remove_stage(&location, tag.text, &diag) < 0)
                         job_note(job,
                                  "The folder " TREE_OWN_PREFIX "%s is left over on machine %s: %s",
@@ -233,8 +236,13 @@ int job_conclude(Job *job, const char *why, Diag *diag) {
         r = decide(job, diag);
         if (r < 0)
                 return r;
+        if (r > 0 && job_is_source(job)) {
+                r = services_retire(job, diag);
+                remove_stages(job, false);
+                return r;
+        }
         if (r > 0)
-                return job_is_source(job) ? services_retire(job, diag) : complete(job, diag);
+                return complete(job, diag);
 
         r = check_stages_mounted(job, diag);
         if (r < 0) {

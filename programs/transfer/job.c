@@ -39,7 +39,8 @@ void job_done(Job *job) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 tree_done(&place->first);
                 tree_done(&place->last);
-                json_decref(place->volume);
+                json_decref(place->volumes);
+                strlist_done(&place->volume_names);
         }
         free(job->places);
         json_decref(job->stages);
@@ -135,6 +136,9 @@ int job_report(Job *job, TransferStage stage, Diag *diag) {
                         return -EALREADY;
                 if (job->record.stage > stage || transfer_has_ended(&job->record))
                         return 0;
+                /* They may be the other machine's, or from before a reboot. */
+                for (size_t k = 0; k < job->record.notes.n_items; k++)
+                        need(strlist_add_once(&job->news.notes, job->record.notes.items[k]));
                 r = send_report(job, stage, API_RETRY_US, diag);
         }
         if (r == 0)
@@ -146,8 +150,10 @@ int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag) {
         const Retry untaken = retry_for((uint64_t)TRANSFER_TAKE_S * US_PER_S, 0);
 
         for (;;) {
-                const int r = job_read(job, patience_us, diag) ?: check_alive(job, diag);
+                int r = job_read(job, patience_us, diag) ?: check_alive(job, diag);
 
+                if (r == 0 && job_is_source(job))
+                        r = places_check_space(job, diag);
                 if (r < 0 || job->record.stage >= stage)
                         return r;
                 if (!job->record.source_key && !retry_pause(&untaken))

@@ -25,13 +25,19 @@
 /* What rsync reads: each place by its number. During a move, the target can read it. */
 #define SOURCE_DIRECTORY WORK_DIRECTORY "/source"
 
+/* Where the target of a way back can write: folders/overwrite.c. Otherwise it does not exist. */
+#define INBOX_DIRECTORY WORK_DIRECTORY "/inbox"
+
 /* Describes the places, for the target of a move and in each snapshot: places_describe(). */
 #define MANIFEST_NAME "fleet.json"
+
+/* The words that leave out what is no part of the data. */
+#define RSYNC_EXCLUDE_FLAGS "--exclude=/" TREE_OWN_PREFIX "*", "--exclude=/lost+found"
 
 /* The words that make rsync's copy exact. */
 #define RSYNC_EXACT_FLAGS                                                               \
         "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", \
-                "--modify-window=-1", "--exclude=/" TREE_OWN_PREFIX "*", "--exclude=/lost+found"
+                "--modify-window=-1", RSYNC_EXCLUDE_FLAGS
 
 enum { API_RETRY_US = 15 * US_PER_S }; /* how long a step waits for fleetd or the store */
 
@@ -43,6 +49,14 @@ typedef struct Path {
 /* Format a path; one that is too long is empty. */
 Path path_of(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* What a move does with a stale copy on its target. */
+typedef enum StaleUse {
+        STALE_SET_ASIDE,
+        STALE_REUSED,      /* it has the same contents, and becomes the data */
+        STALE_LINKED,      /* the new copy shares its unchanged files */
+        STALE_OVERWRITTEN, /* it is updated in place, and the disk's reserve may be used */
+} StaleUse;
+
 /* A folder or file that is copied. */
 typedef struct Place {
         DataItem item;
@@ -51,16 +65,14 @@ typedef struct Place {
         bool is_copied; /* it exists at the source, and is in no other place */
         bool is_file;
         bool is_staged;
-        bool is_reused; /* the target's stale copy has the same contents, and becomes the data */
-        bool is_linked; /* the copy shares the unchanged files with that stale copy */
-        json_t *volume; /* at the source: from volume_describe(); owned */
-        dev_t device;   /* of its staging folder */
+        StaleUse stale_use;    /* at the target */
+        json_t *volumes;       /* at the source: from place_describe_volumes(); owned */
+        dev_t device;          /* of its staging folder */
         uint64_t needed_bytes; /* there */
         Tree first, last;      /* at the source: before the first copy, and before the last */
         Path foreign_mount;    /* at the source: see mounts_check_source() */
         Mounter mounter;       /* by the notes of this machine, or else of the source */
-        /* podman's name of the .volume that has this folder as its Device=, or empty. */
-        char device_of[NAME_MAX + 1];
+        StrList volume_names;  /* podman's, of the volumes that it is, or is the Device= of */
 } Place;
 
 /* How far a job has got. */
@@ -83,10 +95,11 @@ typedef struct Job {
         size_t n_places;
         uint64_t reported_us, report_pause_us;
         bool has_stopped; /* services_stop() was called */
+        bool is_way_back; /* units that are down return to a stale copy, and were stopped first */
 
         /* The journal has these, and `record`. */
         JobPhase phase;
-        json_t *stages; /* [{"number", "path", "inside", "linked"}]: the staging folders */
+        json_t *stages; /* [{"number", "path", "inside", "linked", "withdrawing"}] */
         json_t *holds;  /* the IDs of the data on which no unit may start */
         json_t *names;  /* {NAME: {"path", "mounter"}}: the places, and the folders in them */
         json_t *stale;  /* the IDs of the stale copies that the new one replaces */
@@ -138,6 +151,9 @@ int places_list(Job *job, Diag *diag);
 /* At the source: find the places, and mount them. Fails if data is missing or stale. */
 int places_expose(Job *job, Diag *diag);
 
+/* Mount what is at the place at place_source(). */
+int place_expose(Place *place, Diag *diag);
+
 /* The place that contains this one, or NULL. Borrowed. */
 const Place *place_find_outer(const Job *job, const Place *place);
 
@@ -147,7 +163,7 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount", "mounter", "volume", "parents"}}. */
+ * "mount", "mounter", "volumes", "parents", "wayBack"}}. */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -160,12 +176,15 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag);
 int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag);
 
 /* Instead of place_prepare(): let what is at the place become the data, if it has the same contents as
- * `from`. `run` is as for place_rsync(). Sets `is_reused` if so. */
+ * `from`. `run` is as for place_rsync(). Sets STALE_REUSED if so. */
 int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, Run *run,
                 Diag *diag);
 
-/* Fail unless the disks have room for the staged places' `needed_bytes`. */
-int places_check_room(const Job *job, Diag *diag);
+/* Fail unless its disk has room for the `needed_bytes` of all places that are staged there. */
+int place_check_room(const Job *job, const Place *place, Diag *diag);
+
+/* The sum of `needed_bytes` on this disk. */
+uint64_t places_needed_bytes(const Job *job, dev_t device);
 
 /* How much a copy may take of the disk that has this folder. */
 uint64_t disk_spare_bytes(const char *folder);
@@ -230,17 +249,32 @@ void linked_map_owners(StrList *words, const json_t *owners);
 /* After location_install(): remove from its `aside` the files that are part of the data now. */
 void linked_separate(const Location *location, const char *aside);
 
+/* folders/overwrite.c */
+
+/* At the source: let the target send files; after COPIED, end that and keep them durably. */
+int overwrite_open_inboxes(Job *job, Diag *diag);
+int overwrite_keep_inboxes(Job *job, Diag *diag);
+
+/* After place_prepare() has found no room: check that a copy of this size fits in place of the stale
+ * one, and send the source the files that would be lost. */
+int overwrite_prepare(Job *job, Place *place, uint64_t bytes, Diag *diag);
+
+/* After STOPPED: turn these stale copies into the staged ones. */
+int overwrite_begin(Job *job, Diag *diag);
+
 /* folders/volume.c */
 
-/* {"labels", "filled", "owned", "uid", "gid", "empty", "options"} as a new reference; NULL for no
- * volume. */
-json_t *volume_describe(const Place *place);
+/* The volumes at the place or inside it, as a new reference: {NAME: {"labels", "filled", "owned",
+ * "uid", "gid", "empty", "options"}}. */
+json_t *place_describe_volumes(const Job *job, const Place *place);
 
-/* Fail if podman would change the copy of that volume at the first use of this one. */
-int volume_check_existing(const Place *place, const json_t *volume, Diag *diag);
+/* Create those of this manifest's entry that the machine lacks. */
+int place_create_volumes(const Job *job, const Place *place, const json_t *entry, Diag *diag);
 
-/* Create the place's volume by such a description, which may be NULL, if the copy needs it. */
-int volume_create(const Place *place, const json_t *volume, Diag *diag);
+/* Fail if podman would change the copy at the first use of one of them. That depends on whether it is
+ * empty, which PASS_EARLY takes from the entry, and PASS_LAST from the complete copy. */
+int place_check_volumes(const Job *job, const Place *place, const json_t *entry, Pass pass,
+                        Diag *diag);
 
 /* folders/parents.c */
 
@@ -302,6 +336,9 @@ int snapshots_run(Job *job, Diag *diag);
 int restore_run(Job *job, Diag *diag);
 int move_send(Job *job, Diag *diag);
 int move_receive(Job *job, Diag *diag);
+
+/* The first words of an rsync that reaches the source of a move. Free it with run_done(). */
+Run move_rsync(Job *job);
 
 /* conclude.c: complete or undo the job, and report that. `why` is NULL if its work has succeeded. After
  * an error, call it again. */

@@ -301,6 +301,22 @@ const char *location_aside(const Location *location, const char *tag,
         return strrchr(ret_path, '/') + 1;
 }
 
+int location_withdraw(const Location *location, const char *tag, Diag *diag) {
+        _cleanup_(fd_closep) const int holder = location_open_holder(location);
+        _cleanup_(fd_closep) const int stage = location_open_stage(location, tag, false, diag);
+        _cleanup_(fd_closep) int copy = -1;
+        int r;
+
+        if (stage < 0)
+                return stage;
+        if (location->is_mount_point) {
+                copy = open_private(stage, STAGED_NAME, true);
+                r = move_entries(holder, copy);
+        } else
+                r = rename_new(holder, location->name, stage, STAGED_NAME) ?: fsync(holder);
+        return r < 0 ? fail_errno(diag, "move the stale copy of", location->path) : 0;
+}
+
 int location_install(const Location *location, const char *tag, char ret_aside[static PATH_MAX],
                      Diag *diag) {
         _cleanup_(fd_closep) const int holder = location_open_holder(location);

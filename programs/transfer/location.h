@@ -45,6 +45,10 @@ int location_remove_stage(const Location *location, const char *tag, Diag *diag)
 /* Fail if the staging folder is out of reach by now, or if the location cannot be renamed. */
 int location_check_installable(const Location *location, const char *tag, Diag *diag);
 
+/* Make what is at the location the staged copy, durably. That leaves nothing, or an empty mount point.
+ * Only for a mount point can it be interrupted halfway, and repeated. */
+int location_withdraw(const Location *location, const char *tag, Diag *diag);
+
 /* Set aside what is at the location, and put the staged copy there, durably. It may be interrupted at
  * any point, and repeated. `ret_aside` gets the new path of what was there, or "". */
 int location_install(const Location *location, const char *tag, char ret_aside[static PATH_MAX],

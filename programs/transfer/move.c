@@ -11,9 +11,9 @@
  *   holds the old copy       SWITCHED ->
  *                            <- DONE        installs the new copy, sees the units run
  *
- * If the units are down anyway, the target copies nothing before STOPPED. It then compares the data
- * with the copy that they have left there, if any. So the way back after a failed start usually needs
- * neither space nor the time for a copy.
+ * On the way back after a failed start, the source stops the units before OFFERED. The target can then
+ * compare the data with the copy that they have left there, and usually needs neither space nor the
+ * time for a copy.
  *
  * Only the source switches. Until it tries to, it can therefore start the units again without asking
  * anybody, even if the store is down. */
@@ -45,22 +45,37 @@ static int write_changes(const Job *job, Diag *diag) {
         return places_describe(job, SOURCE_DIRECTORY "/" MANIFEST_NAME, diag);
 }
 
+static bool is_return(const Job *job, size_t i_part) {
+        return transfer_is_return(&job->record,
+                                  data_list_find(&job->data, job->record.parts[i_part].unit));
+}
+
+static int stop_units(Job *job, Diag *diag) {
+        return places_check_vacant(job, diag) ?: services_stop(job, diag) ?: places_scan_last(job, diag);
+}
+
 int move_send(Job *job, Diag *diag) {
         pid_t server = 0;
         int r = places_expose(job, diag);
 
         if (r == 0)
                 origin_drop_former(job);
+        for (size_t i = 0; i < job->record.n_parts; i++)
+                job->is_way_back |= job->record.is_down && is_return(job, i);
         r = r ?: places_scan_first(job, diag);
+        if (job->is_way_back)
+                r = r ?: stop_units(job, diag) ?: overwrite_open_inboxes(job, diag);
         r = r ?: write_changes(job, diag);
         r = r ?: wire_serve(job->record.key, &server, diag);
         r = r ?: job_report(job, TRANSFER_OFFERED, diag);
-        r = r ?: job_await(job, TRANSFER_COPIED, RUNNING_PATIENCE_US, diag);
-        r = r ?: places_check_vacant(job, diag);
+        if (r == 0)
+                r = job_await(job, TRANSFER_COPIED,
+                              job->is_way_back ? API_RETRY_US : RUNNING_PATIENCE_US, diag);
 
-        r = r ?: services_stop(job, diag);
-        r = r ?: places_scan_last(job, diag);
-        r = r ?: write_changes(job, diag);
+        if (job->is_way_back)
+                r = r ?: overwrite_keep_inboxes(job, diag);
+        else
+                r = r ?: stop_units(job, diag) ?: write_changes(job, diag);
         r = r ?: job_report(job, TRANSFER_STOPPED, diag);
         r = r ?: job_await(job, TRANSFER_RECEIVED, API_RETRY_US, diag);
         run_end_child(server);
@@ -72,7 +87,7 @@ int move_send(Job *job, Diag *diag) {
 
 /* The target */
 
-static Run remote_rsync(Job *job) {
+Run move_rsync(Job *job) {
         Run run = { .tick = job_tick, .userdata = job };
 
         words_add(&run.words, "rsync", "--timeout=120",
@@ -85,7 +100,7 @@ static Run remote_rsync(Job *job) {
 
 /* Copies the manifest and the lists of changes into our own SOURCE_DIRECTORY. */
 static int fetch_manifest(Job *job, json_t **ret_manifest, Diag *diag) {
-        _cleanup_(run_done) Run run = remote_rsync(job);
+        _cleanup_(run_done) Run run = move_rsync(job);
         size_t n_known = 0;
         int r;
 
@@ -99,6 +114,7 @@ static int fetch_manifest(Job *job, json_t **ret_manifest, Diag *diag) {
                 const json_t *entry = json_object_get(*ret_manifest, place->item.name);
 
                 n_known += entry && manifest_number(entry, "number") == place->number;
+                job->is_way_back |= json_is_true(json_object_get(entry, "wayBack"));
         }
         if (!*ret_manifest || n_known != json_object_size(*ret_manifest))
                 return diag_set(diag, -EBADMSG,
@@ -123,38 +139,35 @@ static const json_t *owners_of(const json_t *manifest, const Place *place) {
 }
 
 /* A linked copy is made because room is short, and one changed byte costs it a whole file. */
-static int check_linked_room(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
-        bool has_linked = false;
+static int measure_linked(Job *job, Place *place, const json_t *entry, Pass pass, Diag *diag) {
+        _cleanup_(run_done) Run run = move_rsync(job);
+        const uint64_t whole = manifest_number(entry, "bytes");
+        const int r = linked_measure(place, pass, &run, diag);
 
-        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
-                _cleanup_(run_done) Run run = remote_rsync(job);
-                const uint64_t whole = manifest_number(json_object_get(manifest, place->item.name),
-                                                       "bytes");
-                const int r = place->is_linked ? linked_measure(place, pass, &run, diag) : 0;
-
-                if (r < 0)
-                        return r;
-                /* rsync counts the holes, too. */
-                place->needed_bytes = MIN(place->needed_bytes, whole);
-                has_linked |= place->is_linked;
-        }
-        return has_linked ? places_check_room(job, diag) : 0;
+        /* rsync counts the holes, too. */
+        place->needed_bytes = MIN(place->needed_bytes, whole);
+        return r ?: place_check_room(job, place, diag);
 }
 
 static int fetch_places(Job *job, const json_t *manifest, Pass pass, Diag *diag) {
-        /* Each pass reads all of a linked copy, which only pays while the units run. */
-        const bool skips_linked = pass == PASS_EARLY && job->record.is_down;
-        int r = skips_linked ? 0 : check_linked_room(job, manifest, pass, diag);
+        int r = 0;
 
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (r == 0 && place->stale_use == STALE_LINKED && !job->is_way_back)
+                        r = measure_linked(job, place, json_object_get(manifest, place->item.name),
+                                           pass, diag);
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
-                _cleanup_(run_done) Run run = remote_rsync(job);
+                _cleanup_(run_done) Run run = move_rsync(job);
 
-                if (r < 0 || !place->is_staged || (place->is_linked && skips_linked))
+                if (r < 0 || !place->is_staged)
+                        continue;
+                /* Each pass reads all of a stale copy, which only pays while the units run. */
+                if (pass == PASS_EARLY && job->is_way_back && place->stale_use != STALE_SET_ASIDE)
                         continue;
                 place->needed_bytes = 0;
-                if (place->is_linked)
+                if (place->stale_use == STALE_LINKED)
                         linked_map_owners(&run.words, owners_of(manifest, place));
-                else if (pass == PASS_LAST)
+                else if (pass == PASS_LAST && !job->is_way_back)
                         r = invalidate(place, diag);
                 r = r ?: place_rsync(place, place_remote(place).text, pass, &run, diag);
         }
@@ -162,23 +175,28 @@ static int fetch_places(Job *job, const json_t *manifest, Pass pass, Diag *diag)
 }
 
 static int prepare(Job *job, Place *place, const json_t *entry, Diag *diag) {
-        const DataRecord *data = data_list_find(&job->data, job->record.parts[place->i_part].unit);
-        _cleanup_(run_done) Run run = remote_rsync(job);
-        const bool is_return = transfer_is_return(&job->record, data);
         const uint64_t bytes = manifest_number(entry, "bytes");
         const uint64_t spare = disk_spare_bytes(place->item.path);
-        int r = 0;
 
-        if (job->record.is_down && is_return)
-                r = place_reuse(job, place, entry, place_remote(place).text, &run, diag);
-        if (r < 0 || place->is_reused)
+        if (!is_return(job, place->i_part) || place->item.folder.content != FOLDER_FILLED ||
+            json_is_true(json_object_get(entry, "file")) || spare == 0 ||
+            job->news.total_bytes + bytes < spare)
+                return place_prepare(job, place, entry, bytes, diag);
+        place->stale_use = STALE_LINKED;
+        return place_prepare(job, place, entry, 0, diag) ?: linked_begin(job, place, diag);
+}
+
+static int prepare_way_back(Job *job, Place *place, const json_t *entry, Diag *diag) {
+        _cleanup_(run_done) Run run = move_rsync(job);
+        int r = place_reuse(job, place, entry, place_remote(place).text, &run, diag);
+
+        if (r < 0 || place->stale_use == STALE_REUSED)
                 return r;
-        place->is_linked = is_return && place->item.folder.content == FOLDER_FILLED &&
-                           !json_is_true(json_object_get(entry, "file")) && spare > 0 &&
-                           job->news.total_bytes + bytes >= spare;
-        if (place->is_linked)
-                return place_prepare(job, place, entry, 0, diag) ?: linked_begin(job, place, diag);
-        return place_prepare(job, place, entry, bytes, diag);
+        r = prepare(job, place, entry, diag);
+        if (r == 0 && place->stale_use == STALE_LINKED)
+                r = measure_linked(job, place, entry, PASS_LAST, diag);
+        return r == -ENOSPC ? overwrite_prepare(job, place, manifest_number(entry, "bytes"), diag)
+                            : r;
 }
 
 static int copy_most(Job *job, Diag *diag) {
@@ -189,10 +207,17 @@ static int copy_most(Job *job, Diag *diag) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places) {
                 const json_t *entry = json_object_get(manifest, place->item.name);
 
-                if (r == 0 && entry)
+                if (r < 0 || !entry)
+                        continue;
+                if (job->is_way_back && is_return(job, place->i_part))
+                        r = prepare_way_back(job, place, entry, diag);
+                else
                         r = prepare(job, place, entry, diag);
         }
-        r = r ?: fetch_places(job, manifest, PASS_EARLY, diag) ?: places_sync(job, diag);
+        r = r ?: fetch_places(job, manifest, PASS_EARLY, diag);
+        if (job->is_way_back)
+                return r;
+        r = r ?: places_sync(job, diag);
         if (r < 0 || env_system_us() - begin_us < LONG_PASS_US)
                 return r;
         /* It needs room for a second copy of a file. The last pass does not. */
@@ -211,10 +236,17 @@ static int copy_stopped(Job *job, Diag *diag) {
                         json_object_get(entry, "changedHoles"));
         }
         r = r ?: fetch_places(job, manifest, PASS_LAST, diag);
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
-                if (r == 0 && place->is_staged)
-                        r = tree_map_owners(place->is_linked ? NULL : place_copy(place).text,
-                                            owners_of(manifest, place), diag);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                const json_t *entry = json_object_get(manifest, place->item.name);
+
+                if (!place->is_staged)
+                        continue;
+                r = r ?: place_check_volumes(job, place, entry, PASS_LAST, diag);
+                if (r == 0)
+                        r = tree_map_owners(
+                                place->stale_use == STALE_LINKED ? NULL : place_copy(place).text,
+                                owners_of(manifest, place), diag);
+        }
         if (r == 0)
                 origin_pass_on(job);
         return r ?: places_sync(job, diag);
@@ -225,12 +257,10 @@ int move_receive(Job *job, Diag *diag) {
 
         r = r ?: job_await(job, TRANSFER_OFFERED, RUNNING_PATIENCE_US, diag);
         r = r ?: startable_check(job, diag);
-        if (!job->record.is_down)
-                r = r ?: copy_most(job, diag);
+        r = r ?: copy_most(job, diag);
         r = r ?: job_report(job, TRANSFER_COPIED, diag);
         r = r ?: job_await(job, TRANSFER_STOPPED, API_RETRY_US, diag);
-        if (job->record.is_down)
-                r = r ?: copy_most(job, diag);
+        r = r ?: overwrite_begin(job, diag);
         r = r ?: copy_stopped(job, diag);
         r = r ?: job_check_installable(job, diag);
         r = r ?: places_check_vacant(job, diag);

@@ -103,13 +103,16 @@ static int add_place(Job *job, size_t i_part, const char *name, Diag *diag) {
         _cleanup_(freep) DataUnit *items = need_pointer(calloc(1, sizeof(*items)));
         _cleanup_(freep) char *volume = NULL;
         const int r = add_items(items, job->units[i_part].options, name, &volume, diag);
+        const char *own;
         Place *place;
 
         if (r < 0 || items->n_items == 0)
                 return r;
         place = find_or_add(job, i_part, &items->items[0]);
-        if (volume && *place->item.name == '/')
-                (void)snprintf(place->device_of, sizeof(place->device_of), "%s", volume);
+        if (unit_data_kind(place->item.name, &own) == DATA_VOLUME)
+                need(strlist_add_once(&place->volume_names, own));
+        else if (volume)
+                need(strlist_add_once(&place->volume_names, volume));
         return 0;
 }
 
@@ -195,7 +198,7 @@ static int check_inner(const Place *place, const Place *outer, Diag *diag) {
                         place->item.name, outer->item.name);
 }
 
-static int expose(Place *place, Diag *diag) {
+int place_expose(Place *place, Diag *diag) {
         _cleanup_(location_close) Location location = { 0 };
         _cleanup_(fd_closep) int fd = -1;
         struct stat st;
@@ -220,10 +223,11 @@ int places_expose(Job *job, Diag *diag) {
                 int r = mounts_check_source(job, place, diag) ?: check_present(job, place, diag);
 
                 if (r == 0 && place->item.folder.content != FOLDER_MISSING)
-                        r = outer ? check_inner(place, outer, diag) : expose(place, diag);
+                        r = outer ? check_inner(place, outer, diag) : place_expose(place, diag);
                 if (r < 0)
                         return r;
-                place->volume = volume_describe(place);
+                if (place->is_copied)
+                        place->volumes = place_describe_volumes(job, place);
         }
         return 0;
 }
@@ -254,7 +258,7 @@ static int scan_last(const Job *job, Place *place, Diag *diag) {
             folder_examine(place_source(place).text).content == FOLDER_FILLED)
                 return diag_set(diag, -ENODATA, "%s was unmounted or removed meanwhile",
                                 place->item.name);
-        return expose(place, diag)
+        return place_expose(place, diag)
                        ?: tree_scan(place_source(place).text, &place->first, &place->last, diag);
 }
 
@@ -296,16 +300,17 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                 if (place->is_copied)
                         need(json_object_set_new(
                                 manifest, place->item.name,
-                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*,s:i,s:o}", "number",
-                                          (json_int_t)place->number, "file", place->is_file,
-                                          "bytes", (json_int_t)tree->bytes, "holeBytes",
-                                          (json_int_t)tree->hole_bytes, "changedHoles",
+                                json_pack("{s:I,s:b,s:I,s:I,s:b,s:o*,s:s*,s:O*,s:i,s:o,s:o*}",
+                                          "number", (json_int_t)place->number, "file",
+                                          place->is_file, "bytes", (json_int_t)tree->bytes,
+                                          "holeBytes", (json_int_t)tree->hole_bytes, "changedHoles",
                                           tree->has_changed_holes, "owners",
                                           is_service ? tree_name_owners(tree) : NULL, "mount",
                                           *place->foreign_mount.text ? place->foreign_mount.text
                                                                      : NULL,
-                                          "volume", place->volume, "mounter", (int)place->mounter,
-                                          "parents", parents_describe(place))));
+                                          "volumes", place->volumes, "mounter", (int)place->mounter,
+                                          "parents", parents_describe(place), "wayBack",
+                                          job->is_way_back ? json_true() : NULL)));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;
@@ -341,11 +346,19 @@ static uint64_t spare_bytes(const Place *place) {
         return disk_spare_bytes(place_stage_path(place).text);
 }
 
+static bool keeps_reserve(const Job *job, dev_t device) {
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (place->stale_use == STALE_OVERWRITTEN && place->device == device)
+                        return false;
+        return true;
+}
+
 int places_check_space(void *userdata, Diag *diag) {
         const Job *job = userdata;
 
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
-                if (place->is_staged && spare_bytes(place) == 0)
+                if (place->is_staged && spare_bytes(place) == 0 &&
+                    keeps_reserve(job, place->device))
                         return diag_set(diag, -ENOSPC,
                                         "the disk of %s is nearly full; make room there",
                                         place->item.name);
@@ -356,7 +369,7 @@ static int check_fit(const Job *job, const Place *place, const char *folder, uin
                      Diag *diag) {
         const int64_t spare = bytes_above_reserve(folder);
 
-        if ((int64_t)needed < spare)
+        if ((int64_t)needed < spare || place->stale_use == STALE_OVERWRITTEN)
                 return 0;
         return diag_set(diag, -ENOSPC,
                         "the disk of %s has %" PRId64 " MB to spare, and the copy needs %" PRIu64
@@ -366,22 +379,18 @@ static int check_fit(const Job *job, const Place *place, const char *folder, uin
                         job->record.verb == TRANSFER_BACKUP ? ", or use BackupCommand=" : "");
 }
 
-static int check_room(const Job *job, const Place *place, Diag *diag) {
+uint64_t places_needed_bytes(const Job *job, dev_t device) {
         uint64_t needed = 0;
 
-        FOREACH_IN_ARRAY (const Place, other, job->places, job->n_places)
-                if (other->is_staged && other->device == place->device)
-                        needed += other->needed_bytes;
-        return check_fit(job, place, place_stage_path(place).text, needed, diag);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (place->is_staged && place->device == device)
+                        needed += place->needed_bytes;
+        return needed;
 }
 
-int places_check_room(const Job *job, Diag *diag) {
-        int r = 0;
-
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
-                if (r == 0 && place->is_staged)
-                        r = check_room(job, place, diag);
-        return r;
+int place_check_room(const Job *job, const Place *place, Diag *diag) {
+        return check_fit(job, place, place_stage_path(place).text,
+                         places_needed_bytes(job, place->device), diag);
 }
 
 /* No unit may run while fleet has a folder inside its own. A restore discards what it would write
@@ -412,8 +421,8 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
 
         if (r < 0)
                 return r;
-        /* The copy for a backup is never installed, so it can stay out of the unit's sight. */
-        location.is_mount_point &= transfer_switches(&job->record);
+        /* A copy at the source is never installed, so it can stay out of the unit's sight. */
+        location.is_mount_point &= transfer_switches(&job->record) && !job_is_source(job);
         r = location.is_mount_point ? vacate_mount_point(job, place, bytes, diag) : 0;
         if (r < 0)
                 return r;
@@ -432,35 +441,21 @@ int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag) {
         place->needed_bytes = bytes;
         place->device = fstat(fd, &st) == 0 ? st.st_dev : 0;
         job->news.total_bytes += bytes;
-        r = check_room(job, place, diag);
+        r = place_check_room(job, place, diag);
         if (r == 0 && location.is_mount_point && job->record.verb == TRANSFER_MOVE &&
-            !place->is_linked)
+            place->stale_use == STALE_SET_ASIDE)
                 former_copy_early(&location, place_tag(job, place->number).text);
-        return r;
-}
-
-static int create_volume(Place *place, const json_t *description, Diag *diag) {
-        DataItem *item = &place->item;
-        const char *volume;
-        int r;
-
-        if (*place->device_of)
-                return volume_create(place, description, diag);
-        if (unit_data_kind(item->name, &volume) != DATA_VOLUME ||
-            item->folder.content != FOLDER_MISSING || *item->path)
-                return 0;
-        r = volume_create(place, description, diag);
-        data_item_examine(&arguments, item);
         return r;
 }
 
 static int admit(Job *job, Place *place, const json_t *entry, Diag *diag) {
         DataItem *item = &place->item;
         int r = tree_map_owners(NULL, json_object_get(entry, "owners"), diag)
-                        ?: create_volume(place, json_object_get(entry, "volume"), diag);
+                        ?: place_create_volumes(job, place, entry, diag);
 
-        if (r == 0 && !job->record.is_down)
-                r = volume_check_existing(place, json_object_get(entry, "volume"), diag);
+        if (r == 0 && !*item->path)
+                data_item_examine(&arguments, item);
+        r = r ?: place_check_volumes(job, place, entry, PASS_EARLY, diag);
         if (r < 0)
                 return r;
         if (!*item->path || item->folder.content == FOLDER_UNCHECKED)
@@ -500,8 +495,9 @@ int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, R
                   "--filter=-x trusted.fleet.*", "--filter=-x security.selinux",
                   "--filter=-x system.*", path_of("%s%s", from, slash).text,
                   path_of("%s%s", place_source(place).text, slash).text, NULL);
-        r = expose(place, diag) ?: run_program(run, diag);
-        place->is_reused = r == 0 && !*run->output;
+        r = place_expose(place, diag) ?: run_program(run, diag);
+        if (r == 0 && !*run->output)
+                place->stale_use = STALE_REUSED;
         (void)umount2(place_source(place).text, MNT_DETACH);
         return r == -ECHILD ? 0 : r;
 }
@@ -532,11 +528,14 @@ int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag 
 
         words_add(&run->words, RSYNC_EXACT_FLAGS, NULL);
         /* With --sparse, rsync writes in small pieces, which would lengthen the pause. */
-        if (pass == PASS_EARLY || place->last.has_changed_holes || place->is_linked)
+        if (pass == PASS_EARLY || place->last.has_changed_holes ||
+            place->stale_use != STALE_SET_ASIDE)
                 words_add(&run->words, "--sparse", NULL);
-        if (place->is_linked)
+        if (place->stale_use != STALE_SET_ASIDE)
                 words_add(&run->words, "--checksum", "--timeout=0", NULL);
-        else if (pass == PASS_LAST)
+        if (place->stale_use == STALE_OVERWRITTEN)
+                words_add(&run->words, "--delete-before", NULL);
+        if (pass == PASS_LAST && place->stale_use != STALE_LINKED)
                 words_add(&run->words, "--inplace", NULL);
         words_add(&run->words, path_of("%s%s", from, slash).text,
                   path_of("%s%s", place_copy(place).text, slash).text, NULL);

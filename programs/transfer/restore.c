@@ -65,6 +65,7 @@ static int fetch(const Restore *restore, const char *snapshot, const Place *plac
                 return fail_errno(diag, "restore", place->item.name);
         if (r == 0 && has_holes && !restore->keeps_holes)
                 r = tree_dig_holes(copy.text, diag);
+        r = r ?: place_check_volumes(restore->job, place, entry, PASS_LAST, diag);
         return r ?: tree_map_owners(copy.text, json_object_get(entry, "owners"), diag);
 }
 

@@ -138,13 +138,17 @@ static int listen_when_free(void) {
  * replaced a folder on that path by a link to root's files. In the chroot, that leads nowhere. */
 static void write_config(void) {
         static const char config[] = "reverse lookup = no\n"
-                                     "[" WIRE_MODULE "]\n"
-                                     "path = " SOURCE_DIRECTORY "\n"
-                                     "read only = yes\n"
                                      "use chroot = yes\n"
                                      "munge symlinks = no\n"
                                      "uid = 0\n"
-                                     "gid = 0\n";
+                                     "gid = 0\n"
+                                     "[" WIRE_MODULE "]\n"
+                                     "path = " SOURCE_DIRECTORY "\n"
+                                     "read only = yes\n"
+                                     "[" WIRE_INBOX "]\n"
+                                     "path = " INBOX_DIRECTORY "\n"
+                                     "read only = no\n"
+                                     "write only = yes\n";
 
         need(file_write(CONFIG_PATH, config, strlen(config), 0600));
 }

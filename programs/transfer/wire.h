@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Connects the target's rsync to a read-only rsync daemon on the source, through lib/pki/relay.h. The
- * machines learn each other's keys from the record of the move. */
+/* Connects the target's rsync to an rsync daemon on the source, through lib/pki/relay.h. The machines
+ * learn each other's keys from the record of the move. */
 
 #include <sys/types.h>
 
 #include "lib/base/diag.h"
 
-/* The daemon's only module, which is SOURCE_DIRECTORY. */
+/* The read-only module for SOURCE_DIRECTORY. */
 #define WIRE_MODULE "data"
+
+/* The write-only module for INBOX_DIRECTORY. */
+#define WIRE_INBOX "inbox"
 
 /* Get the digest of this machine's key, which the caller frees. Fails if it has no certificate. */
 int wire_own_key(const char **ret_key, Diag *diag);

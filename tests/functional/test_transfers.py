@@ -347,12 +347,13 @@ class Moves(TransferTest):
         self.assertEqual(self.m2.exec("sh", "-c", "cd /srv/full.replaced-*; find * -type f; cat same").ok().split(), ["gone", "same", "old"])
         self.assertEqual(self.m3.exec("stat", "-c", "%a %U:%G", "/srv/closed").ok().strip(), "750 daemon:daemon")
 
-    def test_a_start_that_hangs_and_has_no_room_to_return_names_the_way_out(self):
-        for machine in self.m2, self.m3:
-            self.mount_disk(machine, "/srv/hung", "20m")
+    def test_a_start_that_hangs_and_outgrows_the_old_disk_names_the_way_out(self):
+        self.mount_disk(self.m2, "/srv/hung", "20m")
+        self.mount_disk(self.m3, "/srv/hung", "30m")
         self.m2.exec("sh", "-ec", "cd /srv/hung; mkdir d; for f in d/rows d/same other; do head -c 5M /dev/urandom >$f; done").ok()
         rows = (self.m2.root / "srv/hung/d/rows").read_bytes()
-        hang = ["TimeoutStartSec=infinity", "ExecStartPre=sh -c '[ %H != m3 ] || { echo >>/srv/hung/d/rows; sleep infinity; }'"]
+        hang = ["TimeoutStartSec=infinity",
+                "ExecStartPre=sh -c '[ %H != m3 ] || { head -c 6M /dev/urandom >/srv/hung/d/grown; echo >>/srv/hung/d/rows; sleep infinity; }'"]
         self.start_on_m2({"hung.service": service(service_lines=hang, fleet_lines=["DataPath=/srv/hung/d", "UpdateTimeout=5s"])})
         wrap(self.m2, "rsync", 'case "$*" in *--dry-run*) ;; *--checksum*) touch /run/has-copied;; esac')
         said = self.assert_fails("not started within its UpdateTimeout=", "move", "hung")
@@ -366,6 +367,48 @@ class Moves(TransferTest):
         self.assert_active_once("hung.service", self.m2)
         self.assertEqual((self.m2.root / "srv/hung/d/rows").read_bytes(), (self.m3.root / "srv/hung/d/rows").read_bytes())
         self.assertNotIn("move back", self.m1.fleetctl("doctor").out)
+
+    def test_the_way_back_to_a_full_disk_keeps_the_former_files_on_the_other_machine(self):
+        for disk in "/srv/brim", "/srv/rim":
+            self.mount_disk(self.m2, disk, "10m")
+            self.mount_disk(self.m3, disk, "20m")
+        self.m2.exec("sh", "-ec", """cd /srv/brim; head -c 6M /dev/urandom >rows; chown daemon: rows; chmod 640 rows
+            echo old | tee same gone one; ln one two; cd ../rim; mkdir d; echo old | tee d/rows file; head -c 10200K /dev/zero >filler""").ok()
+        (self.m3.root / "run/damage").write_text("""cd /srv/brim; printf new 1<>rows; touch same; rm -f gone two
+            echo new | tee two ../rim/d/rows ../rim/file; exit 1""")
+        rows = (self.m2.root / "srv/brim/rows").read_bytes()
+        self.start_on_m2({"brim.service": service("sh -c '[ ! -e /run/damage ] || . /run/damage; exec sleep infinity'",
+                                                  fleet_lines=["DataPath=/srv/brim", "DataPath=/srv/rim/d", "DataPath=/srv/rim/file"])})
+        said = self.data("move", "brim")
+        self.assertIn("brim.service runs on m2 again", said.err)
+        self.assertRegex(said.out + said.err, "stale copy of /srv/brim is not kept.* on machine m3 in /srv/brim.replaced-")
+        self.assertEqual((self.m2.root / "srv/brim/rows").read_bytes(), b"new" + rows[3:])
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /srv/brim; ls -A; cat one two ../rim/d/rows ../rim/file").ok().split(),
+                         "one rows same two old new new new".split())
+        [kept] = self.m3.root.glob("srv/brim.replaced-*/brim")
+        self.assertEqual(sorted(os.listdir(kept)), ["gone", "rows", "two"])
+        self.assertEqual((kept / "rows").read_bytes(), rows)
+        self.assertEqual(self.m3.exec("sh", "-c", "cd /srv; stat -c %U:%a brim.re* brim.re*/*/rows; cat rim/d.re*/d/rows rim/file.re*/file").ok().split(),
+                         ["root:700", "daemon:640", "old", "old"])
+
+    def test_an_interrupted_update_in_place_leaves_no_half_copy(self):
+        self.mount_disk(self.m2, "/srv/torn", "10m")
+        self.mount_disk(self.m3, "/srv/torn", "20m")
+        self.m2.exec("sh", "-ec", "head -c 10200K /dev/urandom >/srv/torn/rows").ok()
+        rows = (self.m2.root / "srv/torn/rows").read_bytes()
+        # Here the unit that fails is not the one with the data.
+        self.start_on_m2({
+            "torn.service": service("sh -c '[ %H != m3 ] || printf new 1<>/srv/torn/rows; exec sleep infinity'", fleet_lines=["DataPath=/srv/torn"]),
+            "mate.service": service("sh -c '[ %H != m3 ] && exec sleep infinity'", fleet_lines=["MachineOf=torn.service"])})
+        wrap(self.m2, "rsync", """case "$*" in *--inplace*) rm "$0"; ls /srv/torn >/run/seen; kill -KILL $PPID; exit 1;; esac""")
+        said = self.data("move", "torn")
+        self.assertIn("torn.service runs on m2 again", said.err)
+        self.assertIn("/srv/torn.replaced-", said.out + said.err)
+        self.assertEqual((self.m2.root / "run/seen").read_text(), "")
+        self.assertEqual((self.m2.root / "srv/torn/rows").read_bytes(), b"new" + rows[3:])
+        self.assertEqual([path.read_bytes() for path in self.m3.root.glob("srv/torn.replaced-*/torn/rows")], [rows])
+        await_idle(self.cluster)
+        self.assertEqual(list(self.m3.root.glob("srv/.fleet-*")), [])
 
     def test_a_unit_that_keeps_restarting_later_returns_by_one_command(self):
         self.mount_disk(self.m2, "/srv/loop", "10m")

@@ -68,8 +68,9 @@ void origin_drop_former(const Job *job) {
 void origin_pass_on(const Job *job) {
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
                 const TransferPart *part = &job->record.parts[place->i_part];
-                const Path copy = place->is_reused ? path_of("%s/", place->item.path)
-                                                   : place_copy(place);
+                const Path copy = place->stale_use == STALE_REUSED
+                                          ? path_of("%s/", place->item.path)
+                                          : place_copy(place);
 
                 if (lgetxattr(copy.text, mark_name, NULL, 0) > 0)
                         set_data(copy.text, part->unit, part->new_id);
