@@ -2,6 +2,7 @@
 """Units that depend on each other start, stop and restart as on plain systemd. tests/differential draws further folders at random."""
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import ClusterTest, wait_for
 
@@ -242,12 +243,24 @@ class Updates(DependencyTest):
         self.assert_runs("client", 1)
 
     def test_a_quick_revert_does_not_lose_track_of_a_chain(self):
-        self.put(web=server(stop_s=0, start_s=0), cache=server("PartOf=web.service"), auth=server(*needs("cache"), stop_s=2))
+        self.put(web=server(stop_s=0, start_s=0), cache=server("PartOf=web.service"), auth=server(*needs("cache")))
+        self.edit("[Service]\n", f"[Service]\nExecStop={shell('while test -e /run/pause; do sleep 0.05; done')}\n", "auth")
         self.apply().ok()
         self.edit("[Service]\n", "[Service]\nExecStartPre=/bin/false\n", "web")
-        result = self.run_to_end("apply", "--block-attempts=10", FOLDER)
+        # apply says nothing of a unit that is back before the revert has ended, so auth keeps stopping until apply has found it down.
+        pause = self.home.root / "run/pause"
+        pause.write_text("")
+        with ThreadPoolExecutor() as pool:
+            applying = pool.submit(self.run_to_end, "apply", "--block-attempts=40", FOLDER)
+            try:
+                wait_for(lambda: "start auth.service\n" in self.home.journal(), 30, "apply has found auth down")
+            finally:
+                pause.unlink()
+        result = applying.result()
         self.assertEqual(result.rc, 1)
-        self.assertIn("Unit auth.service launched", result.out)
+        self.assertIn("Unit auth.service launched", result.out, str(result))
+        for name in "web", "cache", "auth":
+            self.assert_runs(name, 1)
 
     def test_a_unit_behind_a_cycle_does_not_begin_first(self):
         self.put(target="Requires=queue.service", edge=server("PartOf=app.target"), queue=server("After=edge.service"), db=server("After=queue.service"))
