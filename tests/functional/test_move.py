@@ -59,6 +59,14 @@ class Moving(unittest.TestCase):
         for machine in self.machines:
             self.cluster.configure(machine)
 
+    def lengthen_lease(self, machine):
+        def n_joins():
+            return machine.journal().count("This machine is a member of the cluster")
+
+        before = n_joins()
+        machine.configure(ttl_s=120)
+        wait_for(lambda: n_joins() > before, what=f"{machine} has its new lease")
+
     def assert_arrived(self, watch, before, pids):
         """Check that all lasting records are unchanged, that all machines are members, and that no unit was started, stopped or moved."""
         self.cluster.wait_for_machines(self.machines)
@@ -124,6 +132,8 @@ class Moving(unittest.TestCase):
             wait_for(lambda: self.lasting() == before, what="it is gone")
 
             # A machine started with the old store by mistake waits for it to open, and its units keep running.
+            # Nobody renews its lease in etcd meanwhile, so that must outlast two restarts.
+            self.lengthen_lease(self.machines[0])
             self.cluster.lab.call("serve", "m1").ok()
             self.cluster.configure(self.machines[0])
             wait_for(lambda: self.machines[0].journal().count("The store is closed: its records are in") == 2, what="it says so")
