@@ -196,7 +196,8 @@ class Entry:
         """The dictionary gets the outcomes of tests/soak/visitors at the end."""
         outcome = {}
         command = TOP / "tests/soak/visitors", self.door, self.authority, rate, host, *socket_hosts
-        with self.spawn(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as one:
+        # Linux shares the processors among sessions. In ours, the visitors would compete with all tests for one share, and fall behind.
+        with self.spawn(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True) as one:
             one.stdout.readline()
             try:
                 yield outcome
