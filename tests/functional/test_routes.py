@@ -120,13 +120,18 @@ class Routes(RoutesTest):
             self.assertEqual(entry.fleetctl("apply", "moved").rc, 1)
             entry.wait_for_page("https://owner.test/", "owner 1")
 
-            entry.write("middle", 2, 8094, "WaitFor=owner.service", folder="moved")
+            # The update cannot reach the heir before its client is gone.
+            gate = "ExecStartPre=sh -c 'until test -e /run/client-is-gone; do sleep 0.1; done'"
+            entry.write("middle", 2, 8094, "WaitFor=owner.service", "[Service]", gate, folder="moved")
             entry.admin.exec("systemd-run", "--collect", "--unit=applying", "fleetctl", "apply", "/root/units/moved").ok()
             wait_for(lambda: "Domain=moved.test" in entry.fleetctl("cat", "owner.service").out, 30, "the owner has given up its domain")
             entry.admin.exec("systemctl", "stop", "applying").ok()
+            for machine in self.machines:
+                (machine.root / "run/client-is-gone").touch()
             wait_for(lambda: "Domain=owner.test" in entry.fleetctl("cat", "owner.service").out, 90, "the leader reverts it with its heir")
             entry.wait_for_page("https://owner.test/", "owner 1")
             entry.wait_for_page("https://moved.test/", "heir 1")
+            wait_for(lambda: entry.admin.api("GET", "/fleet/v1/updates").body["updates"][-1]["state"] == "failed", 60, "the update has ended")
             write()
             entry.fleetctl("apply", "moved").ok()
         entry.wait_for_page("https://moved.test/", "owner 2")
