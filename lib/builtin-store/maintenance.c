@@ -91,7 +91,8 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 /* ---- restoring */
 
 int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
-                         bool waits, SqliteRestored *ret_restored, Diag *diag) {
+                         void (*on_wait)(const char *path), SqliteRestored *ret_restored,
+                         Diag *diag) {
         SqliteSummary summary;
         Diag first = { 0 };
         const SqliteEngine *engine;
@@ -109,7 +110,12 @@ int builtin_file_restore(const char *module, const char *path, const char *from,
                         diag, -EUCLEAN,
                         "%s is not sound, nothing was changed: %s. For an automatic backup, or one of 'fleetctl backup', use 'fleetd restore'",
                         from, first.message);
-        return engine->restore(path, from, seen, waits, ret_restored, diag);
+
+        r = engine->restore(path, from, seen, false, ret_restored, diag);
+        if (r != -EBUSY || !on_wait)
+                return r;
+        on_wait(path);
+        return engine->restore(path, from, seen, true, ret_restored, diag);
 }
 
 void sqlite_restored_done(SqliteRestored *restored) {

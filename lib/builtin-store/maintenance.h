@@ -22,11 +22,13 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
                         SqliteSummary *ret_summary, Diag *diag);
 
 /* Replace the file with the copy `from`, which is left unchanged; the old file is kept aside. If a
- * daemon uses the file, returns -EBUSY, or with `waits` blocks until it is closed. Revisions never go
- * back: new ones are higher than those of both files, and than `seen`, a revision that the store is
- * known to have reached (or 0). Earlier history is dropped, so every watcher has to list again. */
+ * daemon uses the file, returns -EBUSY, unless `on_wait` is set: that is called once the copy has been
+ * checked, and then this blocks until the file is closed. Revisions never go back: new ones are higher
+ * than those of both files, and than `seen`, a revision that the store is known to have reached (or 0).
+ * Earlier history is dropped, so every watcher has to list again. */
 int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
-                         bool waits, SqliteRestored *ret_restored, Diag *diag);
+                         void (*on_wait)(const char *path), SqliteRestored *ret_restored,
+                         Diag *diag);
 
 /* Free the contents. */
 void sqlite_restored_done(SqliteRestored *restored);

@@ -143,6 +143,13 @@ static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t 
         return r ?: blocking_flush(&place.blocking, diag);
 }
 
+/* A restart before this message, while the backup is being checked, would go unnoticed. */
+static void print_waiting(const char *path) {
+        (void)fprintf(stderr,
+                      "Waiting until fleetd releases %s: run `systemctl restart fleet` now.\n",
+                      path);
+}
+
 /* `from` is NULL for an empty store. */
 static int restore_file(const char *path, const char *from, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
@@ -171,7 +178,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         }
         if (r == 0)
                 r = builtin_file_restore(NULL, path, from, witness.file ? witness.revision : 0,
-                                         waits, ret_restored, diag);
+                                         waits ? print_waiting : NULL, ret_restored, diag);
         (void)unlink(copy);
         return r < 0 || !is_own ? r : adopt_file(diag);
 }

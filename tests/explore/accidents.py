@@ -255,7 +255,7 @@ def restore(story):
     world = story.world
     world.lapsed.update(MACHINES)
     if world.store_machines:
-        sh(story, world.store_machines[0], "fleetd store restore --wait /lab/backup & systemctl restart fleet; wait $!")
+        sh(story, world.store_machines[0], harness.once_waiting("fleetd store restore --wait /lab/backup"))
     else:
         story.cluster.lab.call("etcd-restore", story.witness.folder / "backup").ok()
         for name in MACHINES:

@@ -60,6 +60,14 @@ def _is_sanitized(root):
     return any(b"__asan_init" in path.read_bytes() for path in Path(root).rglob("fleetd") if path.is_file())
 
 
+def once_waiting(command, then="systemctl restart fleet; wait $!"):
+    """Return a script that starts `command` in the background, and runs `then` when it has said that it is waiting, or has ended."""
+    return f"""said=$(mktemp); trap 'cat $said >&2; rm $said' EXIT
+        {command} 2>$said &
+        while ! grep -q ^Waiting $said && kill -0 $! 2>/dev/null; do sleep 0.05; done
+        {then}"""
+
+
 def wait_for(condition, timeout_s=10, what=None, pause_s=None):
     """Call `condition` until its result is true, and return that. After the time-out, raise AssertionError with the last exception.
     `timeout_s` is for an idle host. To leave the processor to what it waits for, it pauses for `pause_s`; by default for twice as long as the

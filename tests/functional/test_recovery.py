@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from damage import STATE, Damaged
-from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, once_waiting, service, wait_for
 from interruptions import Enumeration, renumber
 from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
 
@@ -49,7 +49,10 @@ class RecoveryTest(unittest.TestCase):
         """Run a block, with the lab's addresses, and the token that was printed last. `others` are machines that stand in for those named."""
         machines, token = {m.name: m for m in self.cluster.machines} | others, ""
         addresses = {f"10.0.0.{name[1]}": m.address for name, m in machines.items()} | (addresses or {})
-        for name, command in blocks()[heading, number]:
+        commands = iter(blocks()[heading, number])
+        for name, command in commands:
+            if command.endswith(" &"):
+                command = once_waiting(command.removesuffix(" &"), then=next(commands)[1])
             command = re.sub(r"10\.0\.0\.\d+", lambda match: addresses[match[0]], command).replace("fleet1-...", token)
             if command == "fleetctl doctor":
                 self.await_content(machines[name])

@@ -4,7 +4,7 @@
 import time
 import unittest
 
-from harness import BUSY, TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
+from harness import BUSY, TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 
 PORT = 2379
 STORE = "/var/lib/fleet/store.db"
@@ -148,7 +148,7 @@ class Served(unittest.TestCase):
         self.cluster.fleetctl("stop", touched[0]).ok()
         self.cluster.fleetctl("destroy", touched[1]).ok()
 
-        self.server.exec("sh", "-c", "fleetd store restore --wait /root/backup & systemctl restart fleet.service; wait $!").ok()
+        self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
         wait_for(lambda: not any(set(late) & set(machine.unit_files()) for machine in self.cluster.machines), 20, "what the backup does not have is gone")
         wait_for(lambda: all(any(m.is_active(unit) for m in self.cluster.machines) for unit in UNITS), 20, "what it has is back")
         self.assertGreater(self.revision(), revision)

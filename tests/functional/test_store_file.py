@@ -4,7 +4,7 @@ keep running, and fleetd is restarted only where a test says so."""
 
 import unittest
 
-from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
+from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 
 STATE = "/var/lib/fleet"
 STORE = f"{STATE}/store.db"
@@ -157,8 +157,8 @@ class StoreFile(unittest.TestCase):
         refused = self.machine.exec("fleetd", "store", "restore", BACKUP)
         self.assertEqual(refused.rc, 1)
         self.assertIn(f"{STORE} is in use by another process, with PID {self.daemon}\nWith --wait, it waits", refused.err)
-        # It must be waiting when fleetd releases the file.
-        said = self.sh(f"fleetd store restore --wait {BACKUP} & while kill -0 $!; do systemctl restart fleet.service; sleep 1; done 2>/dev/null; wait $!").ok()
+        # One restart is enough, also for a restore that is slow to get ready.
+        said = self.sh(once_waiting(f"(sleep 1; fleetd store restore --wait {BACKUP})")).ok()
         self.assertRegex(said, rf"^{STORE} is as in {BACKUP}, of revision \d+; revisions continue from \d+\nWhat was there is kept as {STORE}.replaced\n")
         self.daemon = self.machine.daemon_pid()
         wait_for(self.is_up, 10, "the API answers")

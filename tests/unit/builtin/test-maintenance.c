@@ -255,7 +255,7 @@ START_TEST(test_version_1) {
 
         /* A copy of a version 1 file can also replace a newer one. */
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 0);
         sqlite_restored_done(&restored);
         opened_begin(&opened);
@@ -414,7 +414,7 @@ START_TEST(test_unsound_copies) {
         execute(file.path, "DELETE FROM lease");
         execute(backup, "DELETE FROM live");
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 -EUCLEAN);
         ck_assert_ptr_nonnull(strstr(diag.message, "nothing was changed: the key k is missing"));
         ck_assert_int_eq(unlink(backup), 0);
@@ -455,7 +455,7 @@ START_TEST(test_restore) {
         opened_end(&opened);
 
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 0);
         ck_assert_int_eq(restored.from_revision, 7);
         ck_assert_int_eq(restored.revision, 18);
@@ -504,7 +504,7 @@ START_TEST(test_restore_without_old) {
         (void)close(fd);
 
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 0);
         ck_assert(restored.is_guess);
         ck_assert_int_eq(restored.revision, 7 + 1000000000);
@@ -516,6 +516,12 @@ START_TEST(test_restore_without_old) {
         opened_end(&opened);
 }
 END_TEST
+
+/* Lets the parent see, by waitpid(), that the restore is about to wait. */
+static void on_wait(const char *path) {
+        if (streq(path, file.path))
+                (void)raise(SIGSTOP);
+}
 
 /* Restores in a separate process, when told to. */
 static pid_t restore_when_told(int told) {
@@ -530,7 +536,7 @@ static pid_t restore_when_told(int told) {
                 return pid;
 
         r = read(told, &byte, 1) == 1 ? builtin_file_restore(SQLITE_MODULE, file.path, backup, 0,
-                                                             true, &restored, &diag)
+                                                             on_wait, &restored, &diag)
                                       : -EPIPE;
         _exit(r == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 }
@@ -549,11 +555,14 @@ START_TEST(test_restore_in_use) {
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "later", "v", 0), 0);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 -EBUSY);
         ck_assert_ptr_nonnull(strstr(diag.message, "is in use by another process, with PID"));
 
         ck_assert_int_eq(write(told[1], "!", 1), 1);
+        ck_assert_int_eq(waitpid(pid, &status, WUNTRACED), pid);
+        ck_assert(WIFSTOPPED(status));
+        ck_assert_int_eq(kill(pid, SIGCONT), 0);
         for (int i = 0; i < 20; i++)
                 ck_assert_int_eq(put(&opened, "later still", "v", 0), 0);
         ck_assert_int_eq(waitpid(pid, &status, WNOHANG), 0);
@@ -579,12 +588,12 @@ START_TEST(test_restore_beside_another_program) {
         ck_assert_int_eq(sqlite3_exec(db, "BEGIN; SELECT * FROM live", NULL, NULL, NULL),
                          SQLITE_OK);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 -EAGAIN);
         ck_assert_ptr_nonnull(strstr(diag.message, "another process has locked"));
         (void)sqlite3_close(db);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
                 0);
         sqlite_restored_done(&restored);
 }
