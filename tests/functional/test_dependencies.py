@@ -262,6 +262,15 @@ class Updates(DependencyTest):
         for name in "web", "cache", "auth":
             self.assert_runs(name, 1)
 
+    def test_a_chain_that_returns_during_a_revert_has_no_open_request(self):
+        """A start by apply, as in the test above, would close the request in any case."""
+        self.put(front=server(stop_s=0, start_s=0), cache=server("PartOf=front.service", stop_s=0), login=server(*needs("cache"), stop_s=1.5))
+        self.apply().ok()
+        self.edit("[Service]\n", "[Service]\nExecStartPre=/bin/false\n", "front")
+        self.assertEqual(self.apply(healthy_s=3).rc, 1)
+        self.assert_runs("login", 1)
+        wait_for(lambda: self.cluster.record(f"state/{self.home.id}/login.service").get("generation"), what="its request counts as answered")
+
     def test_a_unit_behind_a_cycle_does_not_begin_first(self):
         self.put(target="Requires=queue.service", edge=server("PartOf=app.target"), queue=server("After=edge.service"), db=server("After=queue.service"))
         self.apply().ok()
