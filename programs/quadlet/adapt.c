@@ -274,6 +274,18 @@ static int add_name_check(const Task *task, const Source *source, UnitFile *file
                         : unit_file_add(file, "Service", "ExecStartPre", check);
 }
 
+/* A volume that is started as a unit has a second service, beside that of the containers that name it.
+ * If both create it at once, one fails in spite of --ignore. So the first try does not count. */
+static int add_first_try(UnitFile *file) {
+        const UnitOption *creation = last_command(file, "ExecStart");
+        _cleanup_(freep) char *command = NULL;
+
+        if (!creation)
+                return 0;
+        command = text_format("-%s", creation->value);
+        return command ? unit_file_add(file, "Service", "ExecStartPre", command) : -ENOMEM;
+}
+
 int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         char input[PATH_MAX], files[PATH_MAX];
         QuadletName room;
@@ -295,6 +307,8 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
                 r = quote_mount_paths(source, file);
         if (r == 0 && !quadlet_is_resource(source->kind))
                 r = kill_if_exclusive(source, file) ?: add_name_check(task, source, file);
+        if (r == 0 && source->kind == QUADLET_VOLUME)
+                r = add_first_try(file);
         if (r == 0 && source == task->sources && task->needs_recheck)
                 r = add_recheck(task, file);
         if (r == 0)

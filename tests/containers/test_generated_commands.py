@@ -67,7 +67,7 @@ def kinds(image):
         "once.container": (f"{container}Exec=true\n[Service]\nType=oneshot\n", [FINISH]),
         "app.pod": ("[Pod]\nPodName=app\n[Service]\nStateDirectory=app\n[X-Fleet]\nPort=81\n", [NAME, ADDRESS_APART, FORGET_ADDRESS]),
         "net.network": ("[Network]\n", []),
-        "data.volume": ("[Volume]\n", []),
+        "data.volume": ("[Volume]\n", [CREATE]),
         "web.image": (f"[Image]\nImage={image}\n", []),
     }
 

@@ -42,6 +42,15 @@ class Volumes(ClusterTest):
         podman(machine, "volume", "import", "systemd-kept_1", "/root/kept.tar")
         machine.fleetctl("start", "db.container").ok()
 
+    def test_a_volume_that_is_created_twice_at_once(self):
+        """This podman loses that race once."""
+        machine = self.machines[0]
+        loser = '[ "$1 $2" = "volume create" ] && mkdir /run/lost-race || exec /root/podman "$@"; /root/podman "$@"; exit 125'
+        self.addCleanup(machine.exec, "mv", "/root/podman", "/usr/bin/podman")
+        machine.exec("sh", "-ec", "mv /usr/bin/podman /root; cat >/usr/bin/podman; chmod +x /usr/bin/podman", stdin="#!/bin/sh\n" + loser).ok()
+        self.cluster.start({"twice.volume": "[Volume]\nLabel=a=b\n[X-Fleet]\nMachineMetadata=hostname=m1\n"}).ok()
+        machine.exec("rmdir", "/run/lost-race").ok()
+
     def test_a_volume_of_the_image_is_named(self):
         machine, image, line = self.machines[0], "localhost/declares:1", "Volume=cache-data:/data"
         import_redis(machine, image, "--change", "VOLUME /data")
