@@ -325,6 +325,9 @@ static Readiness judge_copies(const Target *target) {
                 if (readiness == READINESS_ENDED && found->is_remaining_oneshot &&
                     found->record.skips_jobs)
                         readiness = READINESS_READY;
+                if ((readiness == READINESS_ENDED || readiness == READINESS_FAILED) &&
+                    streq_optional(copy->state.sub, ONESHOT_SUB_SKIPPED))
+                        readiness = READINESS_READY;
                 best = better(best, readiness);
         }
         if (is_open && best != READINESS_READY)

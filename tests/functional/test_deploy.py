@@ -203,6 +203,10 @@ class FormerOneshots(UpdateTest):
             self.fleetctl(command, "migrate", code=1)
             self.assert_alive(replicas(1, 1), timeout_s=10)
         self.boot(1)
+        # As an older client starts it.
+        self.cluster.api("PUT", "/fleet/v1/units/migrate.service", {"desiredState": "launched"})
+        wait_for(lambda: any("is skipped" in state.get("why", "") for state in self.cluster.states()), 30, "the start has failed")
+        self.fleetctl("restart", "web@1")
         self.fleetctl("deploy", "--set=site", "V=2")
         self.fleetctl("deploy", "--set=site", "--rollback", code=1)
         self.assert_alive(replicas(2, 2), timeout_s=10)
