@@ -2,7 +2,7 @@
 
 /* On the target of a move, before anything stops: pulls the units' images, and looks for what would
  * keep them from starting. Nobody can overrule a refusal, so only what is certain counts. If a unit
- * fails for another reason, fleetctl moves it back. */
+ * fails for another reason, it is moved back (arrival.c). */
 
 #include <fcntl.h>
 #include <grp.h>
