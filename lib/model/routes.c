@@ -4,6 +4,7 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
@@ -75,6 +76,7 @@ int routes_add(Routes *routes, const DomainClaims *claims, RouteSource source) {
                         return -ENOMEM;
                 route->sources |= claim->is_outgoing ? ROUTE_DROPPED : source;
                 find_domain(routes, claim)->is_served |= source == ROUTE_SERVED;
+                route->claim.stop_delay_ms = MAX(route->claim.stop_delay_ms, claim->stop_delay_ms);
                 route->claim.is_outgoing = !(route->sources & ROUTE_STORED);
         }
         return 0;

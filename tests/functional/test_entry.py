@@ -143,6 +143,7 @@ class Faults(EntryTest):
         self.check_validity()
         self.check_own_settings()
         self.check_renamed_service()
+        self.check_long_stop_delay()
 
         [(home, _)] = entry.processes_of("shop")
         other = first if home is second else second
@@ -166,6 +167,19 @@ class Faults(EntryTest):
             second.exec("systemctl", "reload", "entry.service").ok()
             entry.fleetctl("start", "shop.service").ok()
             self.assertEqual(held.stdout.read(), "shop 1", "it is answered after a reload")
+
+    def check_long_stop_delay(self):
+        """The only copy is replaced in place, and takes no requests for longer than they are usually held."""
+        entry = self.entry
+        entry.publish("slow", 1, 8089, "Domain=chat.test/late", "StopDelay=14s").ok()
+        entry.wait_for_page("https://chat.test/late", "slow 1")
+        with ThreadPoolExecutor() as pool:
+            update = pool.submit(entry.publish, "slow", 2, 8089, "Domain=chat.test/late")
+            pages = set()
+            wait_for(lambda: pages.add(entry.curl("https://chat.test/late", "--max-time", "40").out) or "slow 2" in pages, 60, "the new copy answers")
+            update.result().ok()
+        self.assertLessEqual(pages, {"slow 1", "slow 2"})
+        entry.fleetctl("destroy", "--no-block", "slow.service").ok()
 
     def check_bad_names(self):
         """One name leads nowhere, one is refused by the authority, and one record was not written by the API. A fourth name is not delayed."""

@@ -38,6 +38,12 @@ class Claim(TypedDict):
     unit: str
 
 
+class Delay(TypedDict):
+    """A unit's StopDelay=."""
+    ms: int
+    until_s: float  # 0, or when it is forgotten because the unit now has a shorter one
+
+
 class Secret(TypedDict):
     """One version, encrypted as in the store."""
 
@@ -55,6 +61,7 @@ class Balancer(TypedDict):
 
 class State(TypedDict):
     domains: list[Claim]
+    delays: dict[str, Delay]  # by unit
     secrets: dict[str, Secret]
     former: dict[str, list[Secret]]  # of certificates: the values that were in use when the present one came
     balancer: Balancer
@@ -112,7 +119,7 @@ def report_faults(folder: Path, faults: list[str]) -> None:
 
 def load_state() -> tuple[State, str]:
     """Return the state, and the digest by which the proxy shows that it has loaded it."""
-    state = State(domains=[], secrets={}, former={}, balancer=Balancer(ranges=[], sends_proxy=False))
+    state = State(domains=[], delays={}, secrets={}, former={}, balancer=Balancer(ranges=[], sends_proxy=False))
     try:
         text = STATE.read_bytes()
         state.update(json.loads(text))

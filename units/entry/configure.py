@@ -59,6 +59,16 @@ def find_sole_hosts(routes: dict[str, str]) -> dict[str, str]:
     return {name: prefix.partition("/")[0] for prefix, name in routes.items() if n_routes[name] == 1}
 
 
+def find_delays(state: State, routes: dict[str, str]) -> dict[str, int]:
+    """Return the longest StopDelay= of each backend's units, in milliseconds, for hold.lua."""
+    delays: dict[str, int] = defaultdict(int)
+    for claim in state["domains"]:
+        if claim["unit"] in state["delays"]:
+            name = routes[claim["domain"] + "/"]
+            delays[name] = max(delays[name], state["delays"][claim["unit"]]["ms"])
+    return delays
+
+
 def list_backends(routes: dict[str, str], local: Local) -> list[str]:
     """What local.cfg names always has a backend. So its settings are tested when they are applied, and no change of a domain makes them invalid."""
     names = {*routes.values(), *local.backends()}
@@ -140,6 +150,7 @@ def main() -> None:
     write_lines("routes", [f"{prefix} {routes[prefix]}" for prefix in sorted(routes, reverse=True)])
     write_lines("host-routes", [f"{prefix[:-1]} {name}" for prefix, name in routes.items()])
     write_lines("sole-hosts", [f"{name} {host}" for name, host in find_sole_hosts(routes).items()])
+    write_lines("delays", [f"{name} {ms}" for name, ms in find_delays(state, routes).items()])
     write_lines("hosts", hosts_of(state["domains"]))
     write_lines("trusted", state["balancer"]["ranges"])
     usable = unpack_all(state, faults)

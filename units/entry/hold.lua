@@ -1,5 +1,6 @@
 -- SPDX-License-Identifier: Apache-2.0
--- Holds a request until its backend has a server, or sets txn.is_late after 10 seconds.
+-- Holds a request until its backend has a server, or sets txn.is_late after 10 seconds and the service's StopDelay=: a copy that is
+-- replaced in place takes no requests during that time.
 
 local PAUSE_MS, LIMIT_MS = 50, 10000
 local HEADER = "x-fleet-hold-until"
@@ -23,7 +24,7 @@ end
 
 -- A process that a reload has replaced learns of no more endpoints, so it hands the request to the new one, with its deadline.
 core.register_action("hold", { "http-req" }, function(txn)
-    local deadline_ms = math.min(tonumber(txn.sf:req_hdr(HEADER)) or math.huge, now_ms() + LIMIT_MS)
+    local deadline_ms = math.min(tonumber(txn.sf:req_hdr(HEADER)) or math.huge, now_ms() + LIMIT_MS + txn:get_var("txn.entry_delay_ms"))
     txn.http:req_del_header(HEADER)
     while now_ms() < deadline_ms do
         core.msleep(PAUSE_MS)

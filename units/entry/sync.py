@@ -9,7 +9,7 @@ from pathlib import Path
 
 import proxy
 from cluster import NO_DIGEST, REST_S, Listing, Next, fetch_secret, read_listing, run_on_changes
-from common import ORDERED, OWN, PROXY, REFUSED, STATE, Claim, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
+from common import ORDERED, OWN, PROXY, REFUSED, STATE, Claim, Delay, Failure, State, decrypted_path, load_state, replace_file, report_faults, run
 from settings import read_balancer
 from stalled import Stalled
 
@@ -17,6 +17,7 @@ RUNTIME = Path("/run/fleet-entry")
 RETRY_S = 5
 FAULT_S = 60  # between looks at a fault that may last
 RELOAD_S = 1  # the least time between the beginnings of two reloads, each of which leaves a process until its connections have ended
+UPDATE_S = 3600  # from a new content to the stop of the old copy, which may wait for an image
 
 
 def current_key() -> str:
@@ -39,6 +40,18 @@ def choose_claims(listed: list[Claim], former: list[Claim]) -> list[Claim]:
     return [Claim(domain=claim["domain"], target=claim["target"], unit=claim["unit"]) for claim in listed if not must_wait(claim["domain"])]
 
 
+def choose_delays(listed: list[Claim], former: dict[str, Delay]) -> dict[str, Delay]:
+    """If an update shortens StopDelay=, the copy that it stops still has the longer one."""
+    delays = {}
+    for claim in listed:
+        delay, known = Delay(ms=int(str(claim.get("stopDelayMs", 0))), until_s=0), former.get(claim["unit"])
+        if known and known["ms"] > delay["ms"] and not 0 < known["until_s"] < time.time():
+            delay = Delay(ms=known["ms"], until_s=known["until_s"] or time.time() + known["ms"] / 1000 + UPDATE_S)
+        if delay["ms"]:
+            delays[claim["unit"]] = delay
+    return delays
+
+
 def take_listing(state: State, listing: Listing, key: str) -> None:
     """Raises Failure, and then changes nothing."""
     secrets, former = {}, {}
@@ -51,6 +64,7 @@ def take_listing(state: State, listing: Listing, key: str) -> None:
             if known["version"] != version:
                 former[name] = [one for one in [*former[name], known] if decrypted_path(name, one).exists()]
     state["domains"], state["secrets"] = choose_claims(listing.domains, state["domains"]), secrets
+    state["delays"] = choose_delays(listing.domains, state["delays"])
     state["former"] = {name: values for name, values in former.items() if values}
 
 

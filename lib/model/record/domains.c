@@ -7,6 +7,7 @@
 static const Field claim_fields[] = {
         { "domain", MEMBER(DomainClaim, domain), FIELD_REQUIRED },
         { "outgoing", MEMBER(DomainClaim, is_outgoing) },
+        { "stopDelayMs", MEMBER(DomainClaim, stop_delay_ms) },
         { "target", MEMBER(DomainClaim, target), FIELD_REQUIRED },
         { "unit", MEMBER(DomainClaim, unit), FIELD_REQUIRED },
         { "within", MEMBER(DomainClaim, within) },

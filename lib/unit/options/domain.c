@@ -12,6 +12,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
 
 enum { HOST_MAX_BYTES = 253, PATH_MAX_BYTES = 200, DOMAINS_MAX = 100 /* of a unit */ };
@@ -171,6 +172,13 @@ static int check_unique(const DomainClaims *claims, size_t first, Diag *diag) {
         return 0;
 }
 
+static void set_stop_delay(const UnitFile *file, DomainClaims *claims, size_t first) {
+        const StopDelay delay = stop_delay_read(file);
+
+        for (size_t i = first; delay.is_set && i < claims->n_items; i++)
+                claims->items[i].stop_delay_ms = delay.last_ms;
+}
+
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag) {
         _cleanup_(strlist_done) StrList words = { 0 };
         const EndpointPort *port;
@@ -198,6 +206,7 @@ int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *cla
                 r = add_word(claims, words.items[i], name, &ports, diag);
         if (r == 0 && domain_has_wildcard_or_port(file))
                 r = check_unique(claims, first, diag);
+        set_stop_delay(file, claims, first);
         return r;
 }
 

@@ -12,7 +12,8 @@ typedef struct DomainClaim {
         const char *domain; /* "[*.]HOST[/PATH]", with the host in lower case */
         const char *target; /* SRV name of the unit's endpoints, without ".fleet.internal" */
         const char *unit;
-        bool is_outgoing; /* only a former content of the unit has it */
+        bool is_outgoing;       /* only a former content of the unit has it */
+        uint32_t stop_delay_ms; /* the unit's StopDelay=; 0 if it has none */
         const char
                 *within; /* in GET domains, if nothing serves it: the next wider domain, or NULL */
 } DomainClaim;

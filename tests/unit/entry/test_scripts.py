@@ -22,7 +22,7 @@ from keys import Unpacked, describe_not_yet_valid, list_certificates  # noqa: E4
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
 from refusal import Cause, Refusal, read_retry_after  # noqa: E402
-from sync import choose_claims, take_listing, update_proxy  # noqa: E402
+from sync import choose_claims, choose_delays, take_listing, update_proxy  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
 
@@ -157,6 +157,14 @@ class Scripts(unittest.TestCase):
         listed = [wide, api | {"within": "a.test"}, deep | {"within": "a.test/api"}]
         for former, chosen in ([wide], [wide]), ([wide, api], [wide, api]), ([], [wide, api, deep]):
             self.assertEqual(choose_claims(listed, former), chosen)
+
+    def test_a_longer_stop_delay_outlasts_the_update_that_removes_it(self):
+        claim = {"domain": "a.test", "target": "t", "unit": "u"}
+        kept = choose_delays([claim], choose_delays([claim | {"stopDelayMs": 60000}], {}))
+        self.assertEqual(kept["u"]["ms"], 60000)
+        self.assertEqual(choose_delays([claim], kept), kept)
+        with mock.patch("time.time", return_value=time.time() + DAY_S):
+            self.assertEqual(choose_delays([claim], kept), {})
 
     def test_global_sections_come_first_unless_they_are_conditional(self):
         conditional = b"backend b\n.if 0\nglobal\n three\n.endif\n"
