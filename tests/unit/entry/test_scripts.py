@@ -121,7 +121,7 @@ class Scripts(unittest.TestCase):
 
     def test_the_former_ordered_certificate_stays_on_the_disk(self):
         name, old = "entry.acme.a.test", {"version": "1", "key": "k"}
-        state = {"secrets": {name: old}, "former": {}, "domains": []}
+        state = {"delays": {}, "secrets": {name: old}, "former": {}, "domains": []}
         with mock.patch("sync.fetch_secret"), mock.patch("sync.decrypted_path"):
             take_listing(state, mock.Mock(versions={name: "2"}, domains=[]), "k")
         self.assertEqual(state["former"], {name: [old]})
