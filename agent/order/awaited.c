@@ -323,7 +323,7 @@ static Readiness judge_copies(const Target *target) {
                         is_open |= copy->queried_us == 0;
                 /* Its former content has failed, and is skipped (agent/units/job-once.c). */
                 if (readiness == READINESS_ENDED && found->is_remaining_oneshot &&
-                    found->record.skips_jobs)
+                    (found->record.skips_jobs || found->record.has_returned))
                         readiness = READINESS_READY;
                 if ((readiness == READINESS_ENDED || readiness == READINESS_FAILED) &&
                     streq_optional(copy->state.sub, ONESHOT_SUB_SKIPPED))

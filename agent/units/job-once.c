@@ -377,18 +377,20 @@ static void on_limit(LoopTimer *timer) {
 
 /* The unit has begun to run: enters FORMER_RUNNING if it is a oneshot with a former content. */
 static void watch_former(AgentUnit *unit) {
+        const bool is_former = unit->assignment.has_run || unit->assignment.skips_jobs ||
+                               once_of(unit)->is_retried;
+        /* A start by hand must not leave the users of a skipped oneshot down at the next boot. */
+        const bool was_former = unit->assignment.has_returned && once_of(unit)->is_new;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         UpdateOptions options;
         RunLimit *limit;
 
-        if ((!unit->assignment.has_run && !unit->assignment.skips_jobs &&
-             !once_of(unit)->is_retried) ||
-            unit->agent->is_closing || !agent_unit_is_to_run(unit) ||
+        if ((!is_former && !was_former) || unit->agent->is_closing || !agent_unit_is_to_run(unit) ||
             !agent_unit_has_content(unit) || agent_unit_read(unit, &file) != 0)
                 return;
         if (unit->job_kind == AGENT_JOB_NONE && unit_runs_once(file))
                 (void)agent_needs_read(unit);
-        if (!unit->assignment.has_run && unit->job_kind != AGENT_JOB_GLOBAL &&
+        if (!unit->assignment.has_run && !(is_former && unit->job_kind == AGENT_JOB_GLOBAL) &&
             !unit_is_remaining_oneshot(file))
                 return;
 

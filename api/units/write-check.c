@@ -240,6 +240,13 @@ static UnitEdit edit_of(const UnitRecord *record, const UnitRecord *stored) {
         return record->desired == JOB_STATE_LOADED ? UNIT_EDIT_STOPPED : UNIT_EDIT_UNLOADED;
 }
 
+/* Does the request only start what a way back has launched? */
+static bool follows_way_back(const UnitWrite *change, const UnitRecord *stored) {
+        return stored && (stored->skips_jobs || stored->has_returned) &&
+               change->asked.update == 0 && change->record.desired == JOB_STATE_LAUNCHED &&
+               streq(change->record.file, stored->file);
+}
+
 /* Record how the request must be carried out. `stored` is NULL for a new unit. */
 static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         const Unit *asked = &change->asked;
@@ -252,6 +259,7 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->starts_first = asked->starts_first;
         record->follows_job = asked->follows_job;
         record->skips_jobs = asked->skips_jobs;
+        record->has_returned = !asked->skips_jobs && follows_way_back(change, stored);
         record->is_proven = asked->is_proven;
         record->has_run = asked->has_run;
         record->update = asked->update;

@@ -277,6 +277,7 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .checks_domain = record->checks_domain,
                                          .follows_job = record->follows_job,
                                          .skips_jobs = record->skips_jobs,
+                                         .has_returned = record->has_returned,
                                          .is_proven = record->is_proven,
                                          .update = record->update,
                                          .has_run = record->has_run };

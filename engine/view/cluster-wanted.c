@@ -219,6 +219,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->starts_once = assignment->stored->starts_once;
                 wanted->follows_job = assignment->stored->follows_job;
                 wanted->skips_jobs = assignment->stored->skips_jobs;
+                wanted->has_returned = assignment->stored->has_returned;
                 wanted->is_proven = assignment->stored->is_proven;
                 wanted->update = assignment->stored->update;
                 wanted->has_run = assignment->stored->has_run;
@@ -236,6 +237,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         /* A new machine skips no job, but must know that the content is a former one. */
         wanted->skips_jobs = record->skips_jobs || (generation_before == 0 && record->has_run &&
                                                     cluster_unit_is_global(assignment->unit));
+        wanted->has_returned = record->has_returned;
         wanted->is_proven = record->is_proven;
         wanted->update = record->update;
         /* A global job must still run on a machine that joins, even if it is marked as having run. */

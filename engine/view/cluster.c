@@ -229,6 +229,7 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .starts_once = unit->record.starts_once,
                               .follows_job = unit->record.follows_job,
                               .skips_jobs = unit->record.skips_jobs,
+                              .has_returned = unit->record.has_returned,
                               .is_proven = unit->record.is_proven,
                               .update = unit->record.update,
                               .has_run = unit->record.has_run,

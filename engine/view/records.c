@@ -103,6 +103,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .starts_once = record->starts_once,
                 .follows_job = record->follows_job,
                 .skips_jobs = record->skips_jobs,
+                .has_returned = record->has_returned,
                 .is_proven = record->is_proven,
                 .update = record->update,
                 .has_run = record->has_run,
@@ -132,6 +133,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .starts_once = schedule->starts_once,
                 .follows_job = schedule->follows_job,
                 .skips_jobs = schedule->skips_jobs,
+                .has_returned = schedule->has_returned,
                 .is_proven = schedule->is_proven,
                 .update = schedule->update,
                 .has_run = schedule->has_run,
@@ -156,9 +158,10 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_outgoing == b->is_outgoing && a->is_short == b->is_short &&
                a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
                a->follows_job == b->follows_job && a->has_run == b->has_run &&
-               a->skips_jobs == b->skips_jobs && a->is_proven == b->is_proven &&
-               a->update == b->update && a->is_on_trial == b->is_on_trial &&
-               a->has_trial_group == b->has_trial_group && a->checks_domain == b->checks_domain;
+               a->skips_jobs == b->skips_jobs && a->has_returned == b->has_returned &&
+               a->is_proven == b->is_proven && a->update == b->update &&
+               a->is_on_trial == b->is_on_trial && a->has_trial_group == b->has_trial_group &&
+               a->checks_domain == b->checks_domain;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

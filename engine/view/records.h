@@ -49,6 +49,7 @@ typedef struct ClusterRequest {
         bool checks_domain : 1;
         bool follows_job : 1;
         bool skips_jobs : 1;
+        bool has_returned : 1;
         bool is_proven : 1;
         bool has_run : 1;
 } _unpadded_ ClusterRequest;
@@ -78,6 +79,7 @@ typedef struct ClusterSchedule {
         bool starts_once : 1;
         bool follows_job : 1;
         bool skips_jobs : 1;
+        bool has_returned : 1;
         bool is_proven : 1;
         bool has_run : 1;
         uint32_t update;

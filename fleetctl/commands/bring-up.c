@@ -146,7 +146,7 @@ static void gather_changes(Work *work, bool takes_instances) {
 }
 
 /* A skipped oneshot is active in systemd, so only a restart runs it, which stops its users. It gets no
- * request at all: its last one lets those users start, also after a boot. */
+ * request, whose failure would keep the other units from their turns. */
 static int find_skipped(Work *work, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 };

@@ -206,6 +206,7 @@ class FormerOneshots(UpdateTest):
         # As an older client starts it.
         self.cluster.api("PUT", "/fleet/v1/units/migrate.service", {"desiredState": "launched"})
         wait_for(lambda: any("is skipped" in state.get("why", "") for state in self.cluster.states()), 30, "the start has failed")
+        self.boot(1)
         self.fleetctl("restart", "web@1")
         self.fleetctl("deploy", "--set=site", "V=2")
         self.fleetctl("deploy", "--set=site", "--rollback", code=1)

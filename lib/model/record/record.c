@@ -81,6 +81,7 @@ static const Field schedule_fields[] = {
         { "outgoing", MEMBER(ScheduleRecord, is_outgoing) },
         { "proven", MEMBER(ScheduleRecord, is_proven) },
         { "restart", MEMBER(ScheduleRecord, restart) },
+        { "returned", MEMBER(ScheduleRecord, has_returned) },
         { "secrets", MEMBER(ScheduleRecord, has_secrets) },
         { "sharesHostname", MEMBER(ScheduleRecord, shares_hostname) },
         { "short", MEMBER(ScheduleRecord, is_short) },

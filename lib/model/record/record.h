@@ -42,6 +42,7 @@ DECLARE_RECORD(Metadata, metadata_record)
  * the leading engine. */
 typedef struct ScheduleRecord {
         char file[UNIT_HASH_BYTES]; /* content to run */
+        bool has_returned;          /* as in UnitRecord */
         bool skips_jobs;            /* as in UnitRecord */
         bool is_proven;             /* as in UnitRecord */
         JobState desired;           /* loaded or launched; an inactive unit has no assignment */

@@ -338,6 +338,7 @@ static const Field unit_fields[] = {
         { "rejected", MEMBER(UnitRecord, is_rejected) },
         { "restart", MEMBER(UnitRecord, restart) },
         { "restarts", offsetof(UnitRecord, restarts) },
+        { "returned", MEMBER(UnitRecord, has_returned) },
         { "skipsJobs", MEMBER(UnitRecord, skips_jobs) },
         { "startFirst", MEMBER(UnitRecord, starts_first) },
         { "startOnce", MEMBER(UnitRecord, starts_once) },

@@ -82,6 +82,7 @@ typedef struct UnitRecord {
         UnitEdit edit : 4;
         bool is_claimed : 1; /* `by` comes from the client and is not verified */
         bool follows_job;    /* the command that made the last request has run a job before it */
+        bool has_returned;   /* an earlier request was a way back, and only starts have followed */
         bool skips_jobs;     /* the last request is a way back: its start repeats no job */
         bool is_proven;   /* the content has had its jobs, so it does not wait for a rejected one */
         bool is_rejected; /* the update that made the last request has failed at this unit */
