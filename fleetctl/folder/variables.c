@@ -286,7 +286,7 @@ static void warn_of_remaining_oneshots(Folder *folder) {
                 else if (is_deployed)
                         faults_add(
                                 &folder->warnings, unit->path,
-                                "a failed deployment runs its former version again, and if that fails, the units that need it stay down: remove RemainAfterExit= and ExecStop= if it is a migration");
+                                "a failed deployment runs its former version again, and the units that need it are down while that fails: remove RemainAfterExit= and ExecStop= if it is a migration");
         }
 }
 

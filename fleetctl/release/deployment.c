@@ -12,6 +12,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/oneshot.h"
 #include "lib/unit/options/secret.h"
 
 void deployment_done(Deployment *deployment) {
@@ -131,21 +132,31 @@ int deployment_read(Deployment *deployment, Diag *diag) {
 
 /* --- the way back --- */
 
-/* Has the unit a value from this deployment, or from another release that has not passed? */
-static bool is_rejected(const Deployment *deployment, const Unit *unit) {
+/* Has this content of the unit a value from a later release, which the base lacks? */
+static bool has_value_of(const Deployment *deployment, const char *unit, const UnitFile *file,
+                         const Release *later) {
         _cleanup_(strlist_done) StrList own = { 0 };
 
-        values_of_content(&deployment->releases, unit->name, unit->options, &own);
+        values_of_content(&deployment->releases, unit, file, &own);
+        FOREACH_IN_ARRAY (char *, value, own.items, own.n_items)
+                if (strlist_has(&later->variables.values, *value) &&
+                    !strlist_has(&deployment->base->variables.values, *value))
+                        return true;
+        return false;
+}
+
+bool deployment_has_rejected_value(const Deployment *deployment, const Unit *unit) {
         for (const Release *later = deployment->releases.releases; later < deployment->base;
-             later++) {
-                if (later->outcome != RELEASE_FAILED && !release_is_unfinished(later->outcome))
-                        continue;
-                FOREACH_IN_ARRAY (char *, value, own.items, own.n_items)
-                        if (strlist_has(&later->variables.values, *value) &&
-                            !strlist_has(&deployment->base->variables.values, *value))
-                                return true;
-        }
-        return unit->update == deployment->update->number;
+             later++)
+                if ((later->outcome == RELEASE_FAILED || release_is_unfinished(later->outcome)) &&
+                    has_value_of(deployment, unit->name, unit->options, later))
+                        return true;
+        return false;
+}
+
+static bool is_rejected(const Deployment *deployment, const Unit *unit) {
+        return unit->update == deployment->update->number ||
+               deployment_has_rejected_value(deployment, unit);
 }
 
 /* The content that the unit had before. The caller frees it. */
@@ -209,6 +220,68 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag) {
         }
         want_required_jobs(deployment);
         folder_sort(&deployment->intent.folder);
+        return r;
+}
+
+/* --- services that cannot go back --- */
+
+/* Is it a content of this deployment, or of an unfinished one that it has replaced, and has not failed
+ * by itself? The marks of versions do not tell: the way back has set them all. */
+static bool is_blameless(const Deployment *deployment, const char *unit, const UnitFile *file) {
+        const UpdateProgress *progress = &deployment->update->progress;
+        const ServiceName service = service_name(unit);
+
+        for (const Release *later = deployment->releases.releases; later < deployment->base;
+             later++) {
+                const bool is_own = later->number == progress->release;
+
+                if (!is_own && !release_is_unfinished(later->outcome))
+                        return false;
+                if (has_value_of(deployment, unit, file, later))
+                        return !is_own || deployment->update->values.n_items == 0 ||
+                               !strlist_has(&progress->failed, service.text) ||
+                               strlist_has(&progress->blameless, service.text);
+        }
+        return false;
+}
+
+/* Has it returned, and runs? */
+static bool is_back(const Deployment *deployment, const Unit *unit) {
+        const UnitState *state = states_find(&deployment->intent.cluster.states, unit->name, NULL);
+
+        return state && unit->machine_id && !deployment_has_rejected_value(deployment, unit) &&
+               unit_state_health(state, EXPECT_START).health == HEALTH_UP;
+}
+
+/* Adds the entry of `formers` that leads the unit to its newer content, if it has had one. */
+static int add_newer(const Deployment *deployment, const Unit *unit, StrList *entries, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *pattern = pattern_of(deployment, unit);
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        const int r = pattern ? client_get_versions(deployment->client, unit->name, &versions, diag)
+                              : 0;
+
+        FOREACH_IN_ARRAY (const UnitVersion, version, versions.versions, versions.n_versions)
+                if (version->options && revalue_matches(pattern, version->options) &&
+                    is_blameless(deployment, unit->name, version->options)) {
+                        xstrlist_addf(entries, "%s %s", unit->name, version->hash);
+                        break;
+                }
+        return r;
+}
+
+int deployment_find_newer(const Deployment *deployment, const char *service, StrList *ret_entries,
+                          Diag *diag) {
+        const Page *units = &deployment->intent.cluster.units;
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                if (r < 0 || !streq(service_name(unit->name).text, service) ||
+                    !is_concerned(deployment, unit) || is_back(deployment, unit))
+                        continue;
+                /* Their users run without them (agent/units/job-once.c). */
+                if (!unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options))
+                        r = add_newer(deployment, unit, ret_entries, diag);
+        }
         return r;
 }
 

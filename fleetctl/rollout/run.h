@@ -17,11 +17,13 @@ typedef struct RolloutResult {
         int error;          /* the first client error that stopped the rollout, or 0 */
         Diag why;           /* the message for `error` */
         StrList unfinished; /* owned: the services that are not as they should be */
+        StrList down; /* owned: those with a copy that has failed by itself, and was left so */
 } RolloutResult;
 
-/* Free the list. */
+/* Free the lists. */
 static inline void rollout_result_done(RolloutResult *result) {
         strlist_done(&result->unfinished);
+        strlist_done(&result->down);
 }
 
 /* Carry out the changes with cli->client. `snapshot` is the one given to changes_examine(). A unit is

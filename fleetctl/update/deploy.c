@@ -7,19 +7,20 @@
  *                                  └────────────────┘
  *
  * It plans again until no unit lacks the new values, since an admin may have stopped or added one
- * meanwhile. A new owner begins in the same way, unless the record says that it is being taken back. */
+ * meanwhile. A new owner begins in the same way, unless the record says that it is being taken back.
+ *
+ * A service that migrates its data when it starts may refuse to run its former version. If another
+ * service has made the deployment fail, the way back would then cause an outage. So such a service
+ * keeps the newer version, provided that this one passes its checks. */
 
 #include <limits.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/plan/contents.h"
 #include "fleetctl/release/deployment.h"
 #include "fleetctl/rollout/step.h"
-#include "fleetctl/ssh/argv.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/oneshot.h"
 
 enum { ROUNDS_MAX = 5 }; /* in each direction */
 
@@ -72,19 +73,27 @@ static Round judge(const Update *update, const Changes *changes) {
         return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
 }
 
-/* Returns -EHOSTDOWN with a message if a service fails although this update has taken it back. */
+/* Returns -EHOSTDOWN with a message if a service fails although the update with this number has taken
+ * it back, or could not be taken back at all. */
 static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
+        static const char advice[] =
+                "Deploy a version that works, or remove the cause and deploy the former one";
         const Changes *changes = &deployment->intent.changes;
+        int r = 0;
 
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (number > 0 && change->current->update == number &&
                     change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
                     (health_is_failing(change->health) || change_is_skipped_oneshot(change)))
-                        return diag_set(
-                                diag, -EHOSTDOWN,
-                                "%s fails with its former version, too. Deploy a version that works, or remove the cause and deploy the former one",
-                                change->name);
-        return 0;
+                        return diag_set(diag, -EHOSTDOWN,
+                                        "%s fails with its former version, too. %s", change->name,
+                                        advice);
+                if (r == 0 && deployment_has_rejected_value(deployment, change->current))
+                        r = diag_set(diag, -EHOSTDOWN,
+                                     "%s keeps the version of a failed deployment. %s",
+                                     service_name(change->name).text, advice);
+        }
+        return r;
 }
 
 static Round roll_forward(Update *update, Round last) {
@@ -93,8 +102,13 @@ static Round roll_forward(Update *update, Round last) {
         Diag diag = { 0 };
         int r = plan(update, &deployment, deployment_find_goal, &diag);
 
-        if (r == 0 && last == ROUND_PASSED && changes_count(&intent->changes, CHANGE_CONTENT) == 0)
-                return ROUND_COMPLETE;
+        if (r == 0 && last == ROUND_PASSED &&
+            changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
+                if (update->record.values.n_items == 0)
+                        r = check_taken_back(&deployment, 0, &diag);
+                if (r == 0)
+                        return ROUND_COMPLETE;
+        }
         /* The way back is stored before anything changes. */
         r = r ?: update_save(update, &diag);
         if (r < 0)
@@ -119,102 +133,125 @@ static Round roll_forward(Update *update, Round last) {
         return judge(update, &intent->changes);
 }
 
-/* Returns as take_back(). If nothing was left to do, it tells the user how the deployment has ended. */
-static int roll_back(Update *update, bool is_repeated) {
+/* Returns as take_back(). */
+static int roll_back_once(Update *update, bool is_repeated) {
+        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+        Diag diag = { 0 };
+        const int r = plan(update, &deployment, deployment_find_way_back, &diag);
+
+        if (r == 0)
+                return take_back(update, &deployment.intent, is_repeated);
+        (void)update_fail(update, "Cannot take the deployment back", r, &diag);
+        return r;
+}
+
+/* Likewise. It gives up once a round gains nothing: the former version fails too. */
+static int roll_back(Update *update) {
+        int n_left = INT_MAX;
+
+        for (size_t i = 0; i < ROUNDS_MAX; i++) {
+                const int r = roll_back_once(update, i > 0);
+
+                if (r == 0 || r == n_left || update_is_handed_over(update))
+                        return r;
+                n_left = r;
+        }
+        return n_left;
+}
+
+/* Lets the way back of a service that is down lead to the `newer` contents, once; or no longer, if
+ * these have failed, too. Returns whether that is a change. */
+static bool redirect_service(StrList *formers, const char *service, const StrList *newer,
+                             StrList *tried) {
+        const size_t n_before = formers->n_items;
+
+        for (size_t i = 0; i < newer->n_items; i++)
+                strlist_remove(formers, newer->items[i]);
+        if (formers->n_items < n_before)
+                (void)printf("%s fails with both versions, so it gets the former one.\n", service);
+        else if (newer->n_items > 0 && !strlist_has(tried, service)) {
+                (void)printf("%s fails with its former version, so it gets the newer one again.\n",
+                             service);
+                for (size_t i = 0; i < newer->n_items; i++)
+                        xstrlist_add(formers, newer->items[i]);
+        }
+        xstrlist_add_once(tried, service);
+        return formers->n_items != n_before;
+}
+
+/* Returns whether the way back has changed for any service that it has left down. */
+static bool redirect(Update *update, StrList *tried) {
+        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+        const StrList *down = &update->result.down;
+        bool has_changed = false;
+        Diag diag = { 0 };
+        int r = down->n_items > 0 ? plan(update, &deployment, deployment_find_way_back, &diag) : 0;
+
+        for (size_t i = 0; r == 0 && i < down->n_items; i++) {
+                _cleanup_(strlist_done) StrList newer = { 0 };
+
+                r = deployment_find_newer(&deployment, down->items[i], &newer, &diag);
+                if (r == 0)
+                        has_changed |= redirect_service(&update->record.progress.formers,
+                                                        down->items[i], &newer, tried);
+        }
+        if (r == 0 && has_changed)
+                r = update_save(update, &diag);
+        if (r < 0)
+                (void)update_fail(update, "Cannot take the deployment back", r, &diag);
+        return r == 0 && has_changed;
+}
+
+/* A template or a stopped instance gets no verdict from a rollout. Without one, the next deployment's
+ * way back would part it from the running instances. */
+static void accept_kept(const Update *update, const Deployment *deployment) {
+        const Changes *changes = &deployment->intent.changes;
+        _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                if (!change->is_marked || change->kind != CHANGE_NONE ||
+                    !deployment_has_rejected_value(deployment, change->current))
+                        continue;
+                memcpy(verdicts[names.n_items].hash, change->becomes, UNIT_HASH_BYTES);
+                xstrlist_add(&names, change->name);
+        }
+        (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
+}
+
+static void end_way_back(Update *update) {
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Diag diag = { 0 };
         int r = plan(update, &deployment, deployment_find_way_back, &diag);
 
-        if (r != 0) {
-                (void)update_fail(update, "Cannot take the deployment back", r, &diag);
-                return r;
-        }
-        r = take_back(update, &deployment.intent, is_repeated);
-        if (r != 0 || update_is_handed_over(update))
-                return r;
-        r = check_taken_back(&deployment, update->record.number, &diag);
+        r = r
+                    ?: intent_find_changes(&deployment.intent,
+                                           (ChangesOptions){ .leaves_jobs = true }, &diag);
+        if (r == 0)
+                accept_kept(update, &deployment);
+        r = r ?: check_taken_back(&deployment, update->record.number, &diag);
         if (r < 0)
                 (void)cli_fail("The deployment has failed, and %s.", diag_cause(&diag, r));
         else
                 (void)cli_fail("The deployment has failed, and was taken back.");
-        return 0;
-}
-
-/* Is it a launched service of the set with a copy that has failed, or has stopped with another unit? */
-static bool is_left_down(const Deployment *deployment, const Unit *unit) {
-        size_t n_states;
-        const UnitState *states = states_of_unit(&deployment->intent.cluster.states, unit->name,
-                                                 &n_states);
-
-        if (unit_desired(unit) != JOB_STATE_LAUNCHED || !unit->options ||
-            unit_runs_once(unit->options) || !contents_get(&deployment->contents, unit->name))
-                return false;
-        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
-                if (state->is_stopped ||
-                    health_is_failing(unit_state_health(state, EXPECT_START).health))
-                        return true;
-        return false;
-}
-
-/* Is it a oneshot of this update that has ExecStop=, and had a rejected content before this one? */
-static bool is_returned_oneshot(const Update *update, const Unit *unit) {
-        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
-
-        if (unit->update != update->record.number || !unit_is_oneshot_service(unit->options) ||
-            unit_is_remaining_oneshot(unit->options))
-                return false;
-        return client_get_versions(update->cli->client, unit->name, &versions, &(Diag){ 0 }) == 0 &&
-               versions.n_versions > 1 && versions.versions[1].has_failed;
-}
-
-/* A oneshot with ExecStop= is never skipped, so its users are down if its former version fails. The
- * rejected version may bring them back, but may as well be what has broken the deployment: a wrong
- * firewall rule starts without an error. So only an admin returns to it. */
-static void advise_on_oneshots(Update *update) {
-        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
-        _cleanup_(strlist_done) StrList oneshots = { 0 }, users = { 0 };
-        _cleanup_(buf_done) Buf command = xbuf_make();
-        const Page *units = &deployment.intent.cluster.units;
-
-        if (plan(update, &deployment, deployment_find_way_back, &(Diag){ 0 }) != 0)
-                return;
-        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
-                if (!is_left_down(&deployment, unit))
-                        continue;
-                if (is_returned_oneshot(update, unit))
-                        xstrlist_add(&oneshots, unit->name);
-                else
-                        xstrlist_add(&users, unit->name);
-        }
-        if (oneshots.n_items == 0 || users.n_items == 0)
-                return;
-        xbuf_append_string(&command, "fleetctl rollback --to=1 ");
-        must(shell_quote_all(&command, &oneshots));
-        xbuf_append_string(&command, " && fleetctl start ");
-        must(shell_quote_all(&command, &users));
-        (void)cli_fail(
-                "Units are down with %s. If its rejected version works, an admin can bring them back with it: %s",
-                oneshots.items[0], command.data);
 }
 
 static int fail(Update *update) {
+        _cleanup_(strlist_done) StrList tried = { 0 };
         const UpdateProgress *progress = &update->record.progress;
         RolloutResult *result = &update->result;
         Diag diag = { 0 };
-        int r = update_tell(update, UPDATE_EVENT_REVERT, &diag), n_left = INT_MAX;
+        int r = update_tell(update, UPDATE_EVENT_REVERT, &diag);
 
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
-        /* Give up once a round gains nothing: the former version fails too. */
-        for (size_t i = 0; i < ROUNDS_MAX; i++) {
-                r = roll_back(update, i > 0);
-                if (update_is_handed_over(update))
-                        return EXIT_FAILED;
-                if (r == 0 || r == n_left)
-                        break;
-                n_left = r;
-        }
-        advise_on_oneshots(update);
+        do
+                r = roll_back(update);
+        while (r >= 0 && !update_is_handed_over(update) && redirect(update, &tried));
+        if (update_is_handed_over(update))
+                return EXIT_FAILED;
+        if (r == 0)
+                end_way_back(update);
 
         result->has_failed = true;
         strlist_done(&result->unfinished);

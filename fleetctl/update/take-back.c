@@ -8,6 +8,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/release/rollback.h"
 #include "fleetctl/rollout/passed.h"
+#include "fleetctl/rollout/step.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -36,14 +37,36 @@ static bool has_failed_in(const Update *update, const char *unit) {
         return strlist_has(&update->record.progress.failed, service_name(unit).text);
 }
 
+/* Has a service its former content, but does not run with it? It may have lacked another unit that has
+ * returned since. A global unit may have been failing on a machine all along. */
+static bool is_left_down(const Update *update, const Change *change) {
+        const bool was_left = strlist_has(&update->result.down, service_name(change->name).text);
+
+        if (change->workload == WORKLOAD_ON_DEMAND)
+                return change->has_failed && (was_left || change->is_marked);
+        if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED ||
+            change_is_skipped_oneshot(change))
+                return false;
+        if (health_is_failing(change->health) || change->is_stopped)
+                return true;
+        return (was_left || change->is_marked) &&
+               (change->has_failed ||
+                (change->health != HEALTH_UP && change->health != HEALTH_WAITING));
+}
+
+static bool is_of_deployment(const Update *update, const Change *change) {
+        return update->record.kind == UPDATE_DEPLOY &&
+               change->current->update == update->record.number;
+}
+
 /* A deployment also finishes what its former owner has begun to take back. For other updates, a global
  * unit with two contents has canaries, and must stay so. */
 static bool is_due(const Update *update, const Change *change) {
         if (!streq(change->replaces, change->becomes))
                 return true;
-        return update->record.kind == UPDATE_DEPLOY &&
-               change->current->update == update->record.number &&
-               (change->kind == CHANGE_CONTENT || change->is_unconfirmed);
+        return is_of_deployment(update, change) &&
+               (change->kind == CHANGE_CONTENT || change->is_unconfirmed ||
+                is_left_down(update, change));
 }
 
 /* Leaves out the services that are back already, and keeps jobs from running. */
@@ -56,6 +79,9 @@ static void adapt(const Update *update, Changes *changes) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 if (!strlist_has(&services, service_name(change->name).text))
                         change->kind = CHANGE_NONE;
+                else if (change->kind == CHANGE_NONE && is_of_deployment(update, change) &&
+                         is_left_down(update, change))
+                        change->kind = CHANGE_STATE;
                 change->seen_generation = change->current->generation;
                 change->has_run = change->workload == WORKLOAD_JOB;
                 change->ends_run = change->has_run && (has_failed_in(update, change->name) ||
@@ -86,12 +112,13 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         if (r < 0)
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
+        strlist_done(&update->result.down);
         if (changes_are_none(&intent->changes))
                 return 0;
 
         take_back_spare_jobs(&intent->changes);
         if (is_repeated)
-                (void)puts("Trying again with the units that have not returned.");
+                (void)puts("Trying again with the units that have not returned, or do not run.");
         else {
                 (void)puts("Returning to the versions that have passed:");
                 intent_print(update->cli, intent);
@@ -102,6 +129,7 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         /* Undoing this rollout would bring back what has failed. */
         policy.on_failure = FAILURE_STOPS_SERVICE;
         (void)rollout_run(update->cli, &intent->changes, &intent->cluster, &policy, &result);
+        must(strlist_copy(&result.down, &update->result.down));
         if (!update->cli->client->owner.is_lost)
                 take_back_mark(update->cli->client, &intent->changes);
         return note_error(update, result.error, &result.why)

@@ -164,7 +164,7 @@ int secret_update(Cli *cli, const char *name, const Buf *value);
 
 /* Give the units of `intent->cluster` the contents of `intent->folder`, and run no job. Returns the
  * number of units that had other contents, or a negative errno. Prints what happens, and the plan
- * unless `is_repeated`. */
+ * unless `is_repeated`. Replaces `result.down`. */
 int take_back(Update *update, Intent *intent, bool is_repeated);
 
 /* After the rollout of `intent` has failed and reverted its services: return its failed jobs to the

@@ -95,7 +95,7 @@ class Variables(UpdateTest):
         for stop in "", "ExecStop=/bin/true":
             self.put_folder({"fleet.set": DEPLOYABLE, "a.service": versioned(job(0, service=["Type=oneshot", "RemainAfterExit=yes", stop]))})
             for command in "verify", "plan":
-                self.assertIn("the units that need it stay down" if stop else "it is no job", self.fleetctl(command, FOLDER))
+                self.assertIn("the units that need it are down" if stop else "it is no job", self.fleetctl(command, FOLDER))
 
     def test_a_link_that_still_uses_production(self):
         self.deploy({"db.service": server(1), "web.service": server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"])})
@@ -164,6 +164,22 @@ class ReturnedMigration(UpdateTest):
         wait_for(lambda: home.exec("systemctl", "is-failed", "migrate").rc == 0)
         home.begin_daemon()
         self.assertEqual((apply.wait(), self.runs_of("migrate")), (1, [1]))
+
+
+class FormerServices(UpdateTest):
+    def test_one_that_has_upgraded_its_data_keeps_running(self):
+        """The app refuses data of a later version. Versions 2 and 3 of the worker fail."""
+        upgrade = f"touch {SCRATCH}/schema$$VERSION; ls {SCRATCH}/schema* | tail -1 | grep -q schema$$VERSION || {{ sleep 0.5; exit 1; }}"
+        app = server(0, upgrade, service=["Restart=always"], fleet=["HealthyFor=2s"])
+        worker = server(0, f"until test -e {SCRATCH}/schema$$VERSION; do sleep 0.1; done; case $$VERSION in 2|3) exit 1; esac", fleet=["HealthyFor=2s"])
+        proxy = server(0, unit=["Requires=app.service", "After=app.service"], fleet=["MachineOf=app.service"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(app), "worker.service": versioned(worker), "proxy.service": proxy},
+                   "--var=V=1", "--healthy-for=0")
+        for argument, version in ("V=2", 2), ("--rollback", 2), ("V=1", 2), ("V=3", 3):
+            self.assertIn("app.service keeps the version", self.fleetctl("deploy", "--set=site", argument, code=1))
+            self.assert_alive([("app", version), ("proxy", 0), ("worker", 1)], timeout_s=10)
+        self.fleetctl("deploy", "--set=site", "V=4")
+        self.assert_alive([("app", 4), ("proxy", 0), ("worker", 4)], timeout_s=10)
 
 
 class FormerOneshots(UpdateTest):
@@ -250,18 +266,23 @@ class FormerOneshots(UpdateTest):
         self.fleetctl("start", "web@1")
         self.assertEqual(self.runs_of("migrate"), [1, 9, 1, 1, 1])
 
-    def test_one_with_a_stop_command_names_the_way_out(self):
+    def test_one_with_a_stop_command_keeps_the_version_that_works(self):
         user = server(0, unit=["Requires=migrate.service", "After=migrate.service"], fleet=[f"MachineID={self.machines[1].id}", "HealthyFor=0"])
         self.start(service=["RemainAfterExit=yes", "ExecStop=/bin/true"], fleet=["HealthyFor=0"],
                    others={"cache.service": user, "worker.service": versioned(user)})
         said = self.fleetctl("deploy", "--set=site", "V=9", code=1)
-        self.assertIn("migrate.service: 1 down with V=1\n  web@.service: 2 down with V=1", said)
-        self.assert_alive([])
-        self.assertIn("back with it: ", said)
-        self.desk.exec("sh", "-c", said.split("back with it: ")[1].splitlines()[0]).ok()
+        self.assertIn("migrate.service keeps the version of a failed deployment", said)
+        self.assertEqual(self.runs_of("migrate")[-1], 9)
         self.assert_alive([("cache", 0), ("worker", 1), *replicas(1, 1)], timeout_s=10)
         self.fleetctl("deploy", "--set=site", "V=2")
         self.assert_alive([("cache", 0), ("worker", 2), *replicas(2, 2)], timeout_s=10)
+
+    def test_a_global_one_with_a_stop_command_keeps_it_everywhere(self):
+        self.start(service=["RemainAfterExit=yes", "ExecStop=/bin/true"], fleet=["Global=true", "HealthyFor=0"])
+        self.fleetctl("deploy", "--set=site", "V=9", code=1)
+        self.assert_alive(replicas(1, 1), timeout_s=10)
+        self.assertEqual([machine.is_active("migrate.service") for machine in self.machines], [True, True])
+        self.boot(1)
 
     def test_one_that_was_only_stopped_is_not_skipped(self):
         self.start(service=["RemainAfterExit=yes"], fleet=["HealthyFor=0"])

@@ -445,6 +445,79 @@ START_TEST(test_a_former_version_that_fails_too_is_no_success) {
 }
 END_TEST
 
+/* The ways in which a deployment meets a service that migrates its data when it starts. */
+static const struct {
+        const char *worker_lines;
+        const char *tags;
+} upgrades[] = {
+        { "[Unit]\nAfter=web@1.service web@2.service\n", "22 11 1" },
+        { "", "21 11 1" }, /* the first copy of web is in its healthy period */
+};
+
+static void set_up_upgrade(size_t i, FakeProgram former) {
+        set_up();
+        append_to("worker@.container", upgrades[i].worker_lines);
+        EXPECT(0, "apply %s", site->folder);
+        *shop_program(&shop, SHOP_WORKER, 2) = crashes;
+        *shop_program(&shop, SHOP_WEB, 1) = former;
+}
+
+START_TEST(test_a_service_that_cannot_go_back_keeps_its_version) {
+        for (size_t i = 0; i < 2 * ELEMENTSOF(upgrades); i++) {
+                const char *kept = upgrades[i / 2].tags;
+
+                set_up_upgrade(i / 2, i % 2 ? hangs : crashes);
+                EXPECT(1, "deploy --set=shop TAG=2");
+                EXPECT_SAID("keeps the version of a failed deployment");
+                EXPECT_TAGS(kept);
+                EXPECT(1, "deploy --set=shop --rollback");
+                EXPECT_SAID("keeps the version of a failed deployment");
+                EXPECT(1, "deploy --set=shop TAG=1");
+                EXPECT_TAGS(kept);
+                *shop_program(&shop, SHOP_WEB, 3) = crashes;
+                EXPECT(1, "deploy --set=shop TAG=3");
+                EXPECT_TAGS(kept);
+                (void)shop_run(&shop, "apply %s", site->folder);
+                EXPECT_TAGS(kept);
+                EXPECT(0, "deploy --set=shop TAG=4");
+                EXPECT_TAGS("44 44 4");
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_it_keeps_the_version_of_a_deployment_that_was_replaced) {
+        static const char *const arguments[] = { "TAG=3", "--rollback" };
+
+        for (size_t i = 0; i < ELEMENTSOF(arguments); i++) {
+                set_up_upgrade(0, crashes);
+                *shop_program(&shop, SHOP_WORKER, 2) = hangs;
+                *shop_program(&shop, SHOP_WEB, 3) = crashes;
+                begin("deploy --set=shop", "TAG=2", SHOP_WORKER, 2);
+                EXPECT(1, "deploy --set=shop %s", arguments[i]);
+                EXPECT_EARLIER(1);
+                EXPECT_TAGS("22 11 1");
+                site_done(site);
+        }
+}
+END_TEST
+
+START_TEST(test_a_service_that_fails_with_both_versions_gets_the_former) {
+        FakeProgram works;
+
+        set_up_upgrade(1, crashes);
+        works = *shop_program(&shop, SHOP_WEB, 2);
+        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 1);
+        *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT_EARLIER(1);
+        EXPECT_SAID("fails with both versions");
+        *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = works;
+        EXPECT(0, "start web@1.container");
+        EXPECT_TAGS("11 11 1");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_stop_names_copies_on_lost_machines) {
         static const char *const units[] = { "worker@*", "agent.service" };
 
@@ -584,19 +657,38 @@ static void count_writes(Site *unused, SiteChild *child, bool has_ended) {
         child->ctl.on_request = count_write;
 }
 
+static void fail_without_owner_after(unsigned n_writes) {
+        site->on_child = count_writes;
+        n_writes_left = n_writes;
+        earlier = (Ctl){ 0 };
+        site_start(site, &earlier, "*", "deploy --set=shop TAG=2");
+        while (!victim && !ctl_wait(&earlier, 1))
+                continue;
+        if (victim)
+                ctl_kill(TAKE(victim));
+        EXPECT_EARLIER(1);
+}
+
+START_TEST(test_a_service_keeps_its_version_whenever_the_owner_is_lost) {
+        for (size_t i = 0; i < ELEMENTSOF(upgrades); i++) {
+                for (unsigned n = 1; n_writes_left == 0; n++) {
+                        set_up_upgrade(i, crashes);
+                        fail_without_owner_after(n);
+                        /* The delay decides how many copies of web the deployment reaches. */
+                        ck_assert_msg(streq(tags() + 2, " 11 1"), "%u: %s: %.3000s", n, tags(),
+                                      shop.output);
+                        site_done(site);
+                }
+                n_writes_left = 0;
+        }
+}
+END_TEST
+
 START_TEST(test_a_failing_deployment_loses_its_owner_after_each_write) {
         for (unsigned n = 1; n_writes_left == 0; n++) {
                 set_up();
                 *shop_program(&shop, SHOP_WEB, 2) = crashes;
-                site->on_child = count_writes;
-                n_writes_left = n;
-                earlier = (Ctl){ 0 };
-                site_start(site, &earlier, "*", "deploy --set=shop TAG=2");
-                while (!victim && !ctl_wait(&earlier, 1))
-                        continue;
-                if (victim)
-                        ctl_kill(TAKE(victim));
-                EXPECT_EARLIER(1);
+                fail_without_owner_after(n);
                 EXPECT_TAGS("11 11 1");
                 ck_assert_uint_eq(shop.n_begun[SHOP_WEB][2], 1);
                 ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][1] + shop.n_begun[SHOP_MIGRATE][2], 2);
@@ -691,11 +783,15 @@ int main(int argc, char **argv) {
                 test_a_copy_in_its_stop_delay_starts_no_rejected_build,
                 test_a_rejected_build_reaches_no_further_machine,
                 test_a_former_version_that_fails_too_is_no_success,
+                test_a_service_that_cannot_go_back_keeps_its_version,
+                test_it_keeps_the_version_of_a_deployment_that_was_replaced,
+                test_a_service_that_fails_with_both_versions_gets_the_former,
                 test_stop_names_copies_on_lost_machines,
                 test_stop_notices_a_loss_without_a_history,
                 test_stop_awaits_an_exclusive_unit_on_a_lost_machine,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
+                test_a_service_keeps_its_version_whenever_the_owner_is_lost,
                 test_a_failing_deployment_loses_its_owner_after_each_write,
                 test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write,
                 test_a_superseded_update_ends_its_release_at_once,

@@ -384,6 +384,14 @@ static bool has_changed(const Step *step) {
                                                                    : !step->former);
 }
 
+/* A machine that is lost or lacking says nothing about the content. */
+static bool has_failed_for_good(const Step *step) {
+        const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
+
+        return step->state == STEP_FAILED && !step->service->is_blameless && failed &&
+               (failed->wait.end == WAIT_END_FAILED || failed->wait.end == WAIT_END_TIMEOUT);
+}
+
 static void make_result(Run *run, bool is_pruned) {
         const Changes *changes = run->rollout.changes;
         RolloutResult *result = &run->result;
@@ -397,6 +405,8 @@ static void make_result(Run *run, bool is_pruned) {
                 result->has_more |= is_paused;
                 if (is_paused || step->state != STEP_DONE)
                         xstrlist_add_once(&result->unfinished, step->service->name);
+                if (has_failed_for_good(step))
+                        xstrlist_add_once(&result->down, step->service->name);
         }
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items) {
                 result->has_more |= item->kind == CHANGE_LATER;

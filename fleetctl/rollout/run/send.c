@@ -79,6 +79,9 @@ static int save_failures(const Run *run, Diag *diag) {
         bool has_news = false;
         Diag why = { 0 };
 
+        /* The lists of a deployment say whose new version has failed. */
+        if (run->rollout.policy->is_deployment && run->rollout.policy->is_take_back)
+                return 0;
         FOREACH_STEP (step, &run->rollout) {
                 const Service *service = step->service;
 
