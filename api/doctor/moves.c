@@ -28,7 +28,7 @@ static const TransferRecord *find_last_way_back(const DoctorView *view,
                 const TransferPart *part = transfer_find_part(back, move->parts[0].unit);
 
                 if (part && part->id == move->parts[0].new_id &&
-                    streq_optional(back->machine, move->source) &&
+                    streq_optional(back->machine, move->fallbacks.items[0]) &&
                     (!last || back->at_s > last->at_s))
                         last = back;
         }
@@ -41,13 +41,13 @@ static void check_move(Findings *findings, const DoctorView *view, const Transfe
         const TransferRecord *back = find_last_way_back(view, move);
 
         if (down && back && data && data->id == move->parts[0].new_id)
-                findings_add(findings, down, start_way_out(unit, move->source).message,
+                findings_add(findings, down, start_way_out(unit, move->fallbacks.items[0]).message,
                              "it does not run since its move, and the move back has failed: %s",
                              back->why);
 }
 
 void check_data_moves(Findings *findings, const DoctorView *view) {
         FOREACH_IN_ARRAY (const TransferRecord, move, view->moves.items, view->moves.n_items)
-                if (move->stage == TRANSFER_DONE)
+                if (move->stage == TRANSFER_DONE && move->fallbacks.n_items > 0)
                         check_move(findings, view, move);
 }

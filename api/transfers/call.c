@@ -100,8 +100,3 @@ bool transfer_lacks_machine(const ApiCall *call, const TransferRecord *transfer)
         return !strlist_has(&call->machines, transfer->machine) ||
                (needs_source(transfer) && !strlist_has(&call->machines, transfer->source));
 }
-
-bool transfer_is_void(const ApiCall *call, const TransferRecord *transfer) {
-        return transfer->stage == TRANSFER_ASKED &&
-               transfer->at_s + TRANSFER_TAKE_S < api_call_wall_s(call);
-}

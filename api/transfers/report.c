@@ -53,7 +53,8 @@ static int on_stored(ApiCall *call, const Record *record) {
                 return api_call_error(call, 409, "the transfer has changed; read it again");
         if (!transfer_may_reach(&record->transfer, next->stage))
                 return api_call_error(call, 400, "the transfer cannot reach this stage now");
-        if (next->stage != TRANSFER_FAILED && transfer_is_void(call, &record->transfer))
+        if (next->stage != TRANSFER_FAILED &&
+            transfer_is_void(&record->transfer, api_call_wall_s(call)))
                 return api_call_error(
                         call, 400,
                         "the request is more than %d s old, or the machines' clocks differ",

@@ -56,14 +56,14 @@ static int write_request(ApiCall *call) {
                                      .machine = asked->machine };
         registry_write_if_unchanged_since(&call->write, (RecordKey){ RECORD_TRANSFER },
                                           "000000000000", "ffffffffffff", call->revision);
-        transfer_call_put(call, transfer_call_key(call),
-                          (TransferRecord){ asked->verb, .machine = asked->machine,
-                                            .source = asked->source,
-                                            .address = self->base.source.address,
-                                            .parts = asked->parts, .n_parts = asked->n_parts,
-                                            .starts = asked->starts, .is_down = asked->is_down,
-                                            .by = asked->is_scheduled ? NULL : author,
-                                            .is_scheduled = asked->is_scheduled });
+        transfer_call_put(
+                call, transfer_call_key(call),
+                (TransferRecord){ asked->verb, .machine = asked->machine, .source = asked->source,
+                                  .address = self->base.source.address, .parts = asked->parts,
+                                  .n_parts = asked->n_parts, .starts = asked->starts,
+                                  .is_down = asked->is_down, .fallbacks = asked->fallbacks,
+                                  .by = asked->is_scheduled ? NULL : author,
+                                  .is_scheduled = asked->is_scheduled });
         transfer_call_notify(call, asked->machine);
         return api_call_commit(call);
 }
@@ -73,7 +73,7 @@ static int take_other(ApiCall *call, const Record *record) {
         RequestCall *self = request_of(call);
         const TransferRecord *other = &record->transfer;
         const bool has_ended = record->is_bad || transfer_has_ended(other);
-        const bool is_dead = has_ended || transfer_is_void(call, other) ||
+        const bool is_dead = has_ended || transfer_is_void(other, api_call_wall_s(call)) ||
                              transfer_lacks_machine(call, other);
         const bool is_notable = !record->is_bad && has_ended && other->source && other->why &&
                                 self->n_records < TRANSFERS_MAX / 2;

@@ -45,6 +45,3 @@ void transfer_call_notify(ApiCall *call, const char *machine);
 
 /* Does it need a machine that call->machines lacks? */
 bool transfer_lacks_machine(const ApiCall *call, const TransferRecord *transfer);
-
-/* Has no machine taken the request in time? A restore must not begin when nobody expects it. */
-bool transfer_is_void(const ApiCall *call, const TransferRecord *transfer);

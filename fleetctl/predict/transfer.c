@@ -120,3 +120,25 @@ int predict_transfer(const ClusterLists *lists, const StrList *group,
         }
         return r;
 }
+
+void predict_pool(const ClusterLists *lists, const StrList *group, StrList *ret_ids) {
+        _cleanup_(simulation_done) Simulation simulation = { 0 };
+
+        simulation_load(&simulation, lists->units, lists->states, lists->machines, lists->data);
+        FOREACH_IN_ARRAY (const Machine, listed, lists->machines->machines,
+                          lists->machines->n_machines) {
+                const ClusterMachine *machine =
+                        listed->id ? cluster_find_machine(&simulation.cluster, listed->id) : NULL;
+                bool fits = machine;
+
+                for (size_t i = 0; fits && i < group->n_items; i++) {
+                        const ClusterUnit *unit = cluster_find_unit(&simulation.cluster,
+                                                                    group->items[i]);
+
+                        fits = !unit || !fit_is_placeable(unit) ||
+                               !metadata_unmet_key(&machine->merged, unit->requirements);
+                }
+                if (fits)
+                        xstrlist_add(ret_ids, listed->id);
+        }
+}

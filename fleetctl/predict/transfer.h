@@ -20,3 +20,7 @@ void predict_group(const ClusterLists *lists, const char *name, StrList *ret_gro
  * forbids it, and else -ENOSPC. */
 int predict_transfer(const ClusterLists *lists, const StrList *group,
                      const TransferRecord *transfer, Diag *diag);
+
+/* Fill an empty list with the IDs of the machines that satisfy the MachineMetadata= of the whole group.
+ * That costs as much as one predict_transfer(). */
+void predict_pool(const ClusterLists *lists, const StrList *group, StrList *ret_ids);

@@ -3,11 +3,13 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/cli.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/progress.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/transfer/request.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/start-watch.h"
 
@@ -179,42 +181,74 @@ int request_run(Request *request, TransferVerb verb, Diag *diag) {
         return send_request(&follower, diag) ?: follow(&follower, diag);
 }
 
-static bool await_record(const Follower *follower) {
+/* The moves that may follow a failed start. */
+typedef struct Attempts {
+        TransferRecord after; /* the move whose units have failed */
+        bool was_followed[START_ATTEMPTS_MAX];
+} Attempts;
+
+static void attempts_done(Attempts *attempts) {
+        transfer_record_done(&attempts->after);
+}
+
+/* Gives the follower the ID of the next attempt, and returns its machine; or NULL if none begins. They
+ * come in any order, since the target passes over machines that are away. */
+static const char *await_attempt(Follower *follower, Attempts *attempts) {
         const Deadline deadline = deadline_begin(TAKE_MS);
 
-        while (client_call(follower->request->client,
-                           &(ClientCall){ "GET", "transfers", follower->id }, &(Diag){ 0 }) < 0) {
-                if (deadline_has_passed(&deadline))
-                        return false;
+        while (!deadline_has_passed(&deadline)) {
+                for (unsigned i = 0; i < start_count_attempts(&attempts->after); i++) {
+                        start_way_back_id(attempts->after.id ?: "", i, follower->id);
+                        if (attempts->was_followed[i] ||
+                            client_call(follower->request->client,
+                                        &(ClientCall){ "GET", "transfers", follower->id },
+                                        &(Diag){ 0 }) < 0)
+                                continue;
+                        attempts->was_followed[i] = true;
+                        return attempts->after.fallbacks.items[i / START_BACK_ATTEMPTS];
+                }
                 sleep_ms(POLL_MS);
         }
-        return true;
+        return NULL;
+}
+
+/* `asked` borrows its machine, and outlives the outcome. */
+static void note_switch(Request *request) {
+        TransferRecord *asked = &request->asked;
+
+        FOREACH_IN_ARRAY (char *, id, asked->fallbacks.items, asked->fallbacks.n_items)
+                if (streq(*id, request->outcome.machine))
+                        asked->machine = *id;
 }
 
 /* It follows each attempt, since a further one would bar the user's next command. */
 int request_follow_back(Request *request, Diag *diag) {
-        _cleanup_(freep) char *id = xstrdup(request->outcome.id ?: "");
-        const char *former = request->asked.source;
-        int r = diag_set(
-                diag, -ETIMEDOUT,
-                "the move back has not begun yet; see on machine %s: journalctl -u 'fleet-transfer@*'",
-                request_machine_name(request, request->asked.machine).text);
+        _cleanup_(attempts_done) Attempts attempts = { request->outcome };
+        const TransferRecord *now = &request->outcome;
+        int r = -EREMOTEIO;
 
+        request->outcome = (TransferRecord){ 0 };
         strlist_done(&request->asked.starts);
-        request->asked.source = request->asked.machine;
-        request->asked.machine = former;
-        for (unsigned i = 0; i < START_BACK_ATTEMPTS; i++) {
+        for (size_t n = 0; n < start_count_attempts(&attempts.after); n++) {
                 Follower follower = { request, .is_way_back = true };
+                const char *machine;
 
-                start_way_back_id(id, i, follower.id);
-                if (i > 0)
-                        text_print_line(stderr, "Waiting for another attempt: %s", diag->message);
-                if (!await_record(&follower))
-                        break;
+                cli_warn("%s", diag->message);
+                machine = await_attempt(&follower, &attempts);
                 transfer_record_done(&request->outcome);
+                if (!machine)
+                        return diag_set(
+                                diag, -ETIMEDOUT,
+                                "no further move has begun yet; see on machine %s: journalctl -u 'fleet-transfer@*'",
+                                request_machine_name(request, request->asked.machine).text);
+                text_print_line(stdout, "Moving %s %s to machine %s", request->unit,
+                                streq(machine, request->asked.source) ? "back" : "on",
+                                request_machine_name(request, machine).text);
                 r = follow(&follower, diag);
-                if (request->outcome.stage != TRANSFER_FAILED)
+                if (now->stage == TRANSFER_SWITCHED || now->stage == TRANSFER_DONE) {
+                        note_switch(request);
                         break;
+                }
         }
         return r;
 }

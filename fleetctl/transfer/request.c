@@ -10,7 +10,10 @@
 #include "lib/unit/data/data.h"
 #include "lib/unit/quadlet.h"
 
-enum { ID_MIN_DIGITS = 4 };
+enum {
+        ID_MIN_DIGITS = 4,
+        FALLBACKS_EXAMINED_MAX = 32, /* each takes a simulation of the whole cluster */
+};
 
 void request_done(Request *request) {
         snapshot_done(&request->cluster);
@@ -97,18 +100,13 @@ static int compare_candidates(const void *a, const void *b) {
         return strcmp(x->machine->id, y->machine->id);
 }
 
-static bool takes_units(const Machine *machine) {
-        return machine && machine->missing_since_s == 0 && !machine->is_drained &&
-               !machine->is_leaving && !machine->unhealthy;
-}
-
 static int check_machine(const Request *request, const ClusterLists *lists, Diag *diag) {
         const MachineName name = request_machine_name(request, request->asked.machine);
         const Machine *machine = find_machine(request, request->asked.machine);
         int r;
 
         /* The way back is open to a machine that is drained. */
-        if (!takes_units(machine) &&
+        if (!machine_takes_units(machine) &&
             !(machine && transfer_is_return(&request->asked, request->home)))
                 return diag_set(diag, -ENOSPC, "machine %s takes no units; see: fleetctl why %s",
                                 name.text, name.text);
@@ -116,21 +114,31 @@ static int check_machine(const Request *request, const ClusterLists *lists, Diag
         return r == -ENOSPC ? diag_wrap(diag, r, "machine %s does not fit", name.text) : r;
 }
 
-static int choose_machine(Request *request, const ClusterLists *lists, Diag *diag) {
-        _cleanup_(freep) Candidate *candidates = xcalloc(request->machines.n_machines + 1,
-                                                         sizeof(Candidate));
-        int r = diag_set(diag, -ENOSPC, "no other machine takes units");
+/* The machines other than the source that take units, the emptiest first. The caller frees them. */
+static Candidate *list_candidates(const Request *request, const ClusterLists *lists,
+                                  size_t *ret_n) {
+        Candidate *candidates = xcalloc(request->machines.n_machines + 1, sizeof(Candidate));
         size_t n = 0;
 
         FOREACH_IN_ARRAY (const Machine, machine, request->machines.machines,
                           request->machines.n_machines) {
-                if (!takes_units(machine) || streq_optional(machine->id, request->asked.source))
+                if (!machine_takes_units(machine) ||
+                    streq_optional(machine->id, request->asked.source))
                         continue;
                 FOREACH_IN_ARRAY (const Unit, unit, lists->units->units, lists->units->n_units)
                         candidates[n].n_units += streq_optional(unit->machine_id, machine->id);
                 candidates[n++].machine = machine;
         }
         qsort(candidates, n, sizeof(Candidate), compare_candidates);
+        *ret_n = n;
+        return candidates;
+}
+
+static int choose_machine(Request *request, const ClusterLists *lists, Diag *diag) {
+        size_t n;
+        _cleanup_(freep) Candidate *candidates = list_candidates(request, lists, &n);
+        int r = diag_set(diag, -ENOSPC, "no other machine takes units");
+
         for (size_t i = 0; r < 0 && i < n; i++) {
                 request->asked.machine = candidates[i].machine->id;
                 r = check_machine(request, lists, diag);
@@ -140,9 +148,33 @@ static int choose_machine(Request *request, const ClusterLists *lists, Diag *dia
         return r == -ENOSPC && n > 1 ? diag_wrap(diag, r, "no machine fits. For example") : r;
 }
 
+static ClusterLists lists_of(const Request *request) {
+        return (ClusterLists){ &request->cluster.units, &request->cluster.states,
+                               &request->machines, &request->data };
+}
+
+void request_choose_fallbacks(Request *request) {
+        const ClusterLists lists = lists_of(request);
+        StrList *fallbacks = &request->asked.fallbacks;
+        _cleanup_(strlist_done) StrList pool = { 0 };
+        size_t n, n_examined = 0;
+        _cleanup_(freep) Candidate *candidates = list_candidates(request, &lists, &n);
+
+        xstrlist_add(fallbacks, request->asked.source);
+        predict_pool(&lists, &request->group, &pool);
+        for (size_t i = 0; i < n && fallbacks->n_items < TRANSFER_FALLBACKS_MAX; i++) {
+                TransferRecord other = request->asked;
+
+                other.machine = candidates[i].machine->id;
+                if (!streq(other.machine, request->asked.machine) &&
+                    strlist_has(&pool, other.machine) && n_examined++ < FALLBACKS_EXAMINED_MAX &&
+                    predict_transfer(&lists, &request->group, &other, &(Diag){ 0 }) == 0)
+                        xstrlist_add(fallbacks, other.machine);
+        }
+}
+
 int request_relocate(Request *request, Diag *diag) {
-        const ClusterLists lists = { &request->cluster.units, &request->cluster.states,
-                                     &request->machines, &request->data };
+        const ClusterLists lists = lists_of(request);
 
         strlist_done(&request->group);
         predict_group(&lists, request->unit, &request->group);

@@ -16,7 +16,7 @@ typedef struct Request {
         char *unit;             /* the one that the user has named */
         const DataRecord *home; /* in `data`: that unit's, or NULL */
         StrList group;          /* that unit, and those that go with it to another machine */
-        TransferRecord asked;   /* it owns only its parts and `starts` */
+        TransferRecord asked;   /* it owns only its parts and lists */
         TransferRecord outcome; /* set by request_run() */
 } Request;
 
@@ -39,13 +39,16 @@ int request_name_machine(Request *request, const char *to, Diag *diag);
  * has none, choose the one with the fewest units on which the group fits. */
 int request_relocate(Request *request, Diag *diag);
 
+/* Then, for a move: fill in `fallbacks` with the source, and other machines on which the group fits. */
+void request_choose_fallbacks(Request *request);
+
 /* follow.c */
 
 /* Send the request with this verb, show its progress, and wait for its end. */
 int request_run(Request *request, TransferVerb verb, Diag *diag);
 
-/* After a move that is DONE with a `why`: wait for the end of the move back, which its target asks for.
- * The request's machine and source change places. */
+/* After a move that is DONE with a `why`: follow the moves that its target asks for, until one of
+ * them switches. The request's machine is then the one with the data. `diag` has that `why` at first. */
 int request_follow_back(Request *request, Diag *diag);
 
 /* Fill in `starts` and `is_down` of a move, from the states on its source. */

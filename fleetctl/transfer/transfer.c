@@ -226,30 +226,28 @@ int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
 static int run_move(Request *request, Diag *diag) {
         const char *source = request->asked.source;
         const MachineName from = request_machine_name(request, source);
-        Diag why = { 0 };
+        const char *target = request->asked.machine;
         int r = request_run(request, TRANSFER_MOVE, diag);
 
         if (request->outcome.stage != TRANSFER_DONE)
                 return r;
-        if (r < 0) {
-                cli_warn("%s", diag->message);
-                text_print_line(stdout, "Moving %s back to machine %s", request->unit, from.text);
-                r = request_follow_back(request, &why) ?: request_await_units(request, &why);
-                if (r == 0)
-                        return diag_set(
-                                diag, -EIO,
-                                "the start has failed on machine %s, so %s runs on %s again; see: fleetctl events %s",
-                                request_machine_name(request, request->asked.source).text,
-                                request->unit, from.text, request->unit);
-        } else
-                r = request_await_units(request, &why);
-        if (r == 0)
+        while (r < 0 && request->outcome.stage == TRANSFER_DONE)
+                r = request_follow_back(request, diag);
+        r = r ?: request_await_units(request, diag);
+        if (r == 0 && streq(request->asked.machine, target))
                 return 0;
-        cli_warn("%s", diag_cause(&why, r));
+        if (r == 0)
+                return diag_set(
+                        diag, -EIO,
+                        "the start has failed on machine %s, so %s runs on %s %s; see: fleetctl events %s",
+                        request_machine_name(request, target).text, request->unit,
+                        request_machine_name(request, request->asked.machine).text,
+                        streq(request->asked.machine, source) ? "again" : "instead", request->unit);
+        cli_warn("%s", diag_cause(diag, r));
         if (request->outcome.stage == TRANSFER_FAILED)
                 return diag_set(diag, r,
                                 "the move back has failed, so the data stays on machine %s; %s",
-                                request_machine_name(request, request->asked.source).text,
+                                request_machine_name(request, request->asked.machine).text,
                                 start_way_out(request->unit, source).message);
         return diag_set(
                 diag, r,
@@ -273,6 +271,8 @@ static int move(Request *request, Diag *diag) {
                 return r;
 
         request_note_states(request);
+        if (request->asked.starts.n_items > 0)
+                request_choose_fallbacks(request);
         to = request_machine_name(request, request->asked.machine);
         units = must_have(strlist_join(&request->group, ", "));
         text_print_line(stdout, "Moving %s from machine %s to %s", units, from.text, to.text);

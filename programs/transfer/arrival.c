@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The end of a move on its target: wait until the units that ran on the source run here, and otherwise
- * ask for a move back. That is a move like any other, so whatever they have written comes along. It has
- * no `starts`, so it is never answered by a third one. */
+ * ask for a move to one of the record's `fallbacks`. That is a move like any other, so whatever they
+ * have written comes along.
+ *
+ * The move back to the first fallback has no `starts`, and so is the last: a unit that fails where it
+ * has run before would fail anywhere. A move to another one has the remaining fallbacks. */
 
 #include "lib/base/retry.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/start-watch.h"
 #include "lib/model/machine-name.h"
+#include "programs/admin/pki/local.h"
 #include "programs/transfer/job.h"
 
 enum {
@@ -79,56 +83,97 @@ static int await_units(const Job *job, Path *ret_failed, Diag *diag) {
         }
 }
 
-/* If only a unit without data has failed, the first attempt lets the others run during the copy. The
- * later ones stop them at once, which needs less room. */
-static bool counts_as_down(const Job *job, const char *id, const char *failed) {
-        char first[TRANSFER_ID_BYTES];
-
-        start_way_back_id(job->id, 0, first);
-        return transfer_find_part(&job->record, failed) || !streq(id, first);
+static const char *machine_of(const Job *job, unsigned attempt) {
+        return job->record.fallbacks.items[attempt / START_BACK_ATTEMPTS];
 }
 
-static int request_back(const Job *job, const char *id, const char *failed, Diag *diag) {
+static Path path_of_attempt(const Job *job, unsigned attempt) {
+        char id[TRANSFER_ID_BYTES];
+
+        start_way_back_id(job->id, attempt, id);
+        return path_of("transfers/%s", id);
+}
+
+/* If only a unit without data has failed, the first attempt lets the others run during the copy. The
+ * later ones stop them at once, which needs less room. */
+static int request_attempt(const Job *job, unsigned attempt, const char *failed, Diag *diag) {
         const TransferRecord *forth = &job->record;
         TransferPart parts[TRANSFER_PARTS_MAX];
-        const TransferRecord back = { TRANSFER_MOVE,
-                                      .machine = forth->source,
-                                      .source = forth->machine,
-                                      .parts = parts,
-                                      .n_parts = forth->n_parts,
-                                      .is_down = counts_as_down(job, id, failed) };
+        TransferRecord next = { TRANSFER_MOVE,
+                                .machine = machine_of(job, attempt),
+                                .source = forth->machine,
+                                .parts = parts,
+                                .n_parts = forth->n_parts,
+                                .is_down = attempt > 0 || transfer_find_part(forth, failed) };
+        _cleanup_(strlist_done) StrList others = { 0 };
         _cleanup_(freep) char *json = NULL;
 
         for (size_t i = 0; i < forth->n_parts; i++)
                 parts[i] = (TransferPart){ forth->parts[i].unit, forth->parts[i].names,
                                            forth->parts[i].new_id };
-        need(transfer_record_encode(&back, &json));
-        return daemon_put(path_of("transfers/%s", id).text, json, API_RETRY_US, diag)
-                       ?: diag_set(diag, -EINPROGRESS, "the units are moving back");
+        if (attempt >= START_BACK_ATTEMPTS) {
+                need(strlist_copy(&forth->fallbacks, &others));
+                strlist_remove(&others, next.machine);
+                next.fallbacks = others;
+                next.starts = forth->starts;
+        }
+        need(transfer_record_encode(&next, &json));
+        return daemon_put(path_of_attempt(job, attempt).text, json, API_RETRY_US, diag)
+                       ?: diag_set(diag, -EINPROGRESS, "the units are moving to another machine");
 }
 
-/* Returns 0 with the ID of the next attempt, -EINPROGRESS during one, or -ESTALE after the last. */
-static int find_attempt(const Job *job, char ret_id[static TRANSFER_ID_BYTES], Diag *diag) {
-        for (unsigned i = 0; i < START_BACK_ATTEMPTS; i++) {
-                _cleanup_(transfer_record_done) TransferRecord back = { 0 };
-                int r;
+/* Notes which attempts have been made. Returns -EINPROGRESS during one, or -ESTALE after the last. */
+static int read_attempts(const Job *job, bool ret_made[static START_ATTEMPTS_MAX], Diag *diag) {
+        int result = -ESTALE;
 
-                start_way_back_id(job->id, i, ret_id);
-                r = daemon_get(path_of("transfers/%s", ret_id).text, &transfer_record_schema, &back,
-                               API_RETRY_US, diag);
+        for (unsigned i = 0; i < start_count_attempts(&job->record); i++) {
+                _cleanup_(transfer_record_done) TransferRecord move = { 0 };
+                const int r = daemon_get(path_of_attempt(job, i).text, &transfer_record_schema,
+                                         &move, API_RETRY_US, diag);
+
+                if (r < 0 && r != -ESTALE)
+                        return r;
+                ret_made[i] = r == 0;
                 if (r < 0)
-                        return r == -ESTALE ? 0 : r;
+                        result = 0;
+                /* The next request ends one that is stuck. */
+                if (r < 0 || transfer_has_ended(&move) || move.lacks_machine ||
+                    transfer_is_void(&move, env_system_wall_s()))
+                        continue;
                 /* Repeating the request reminds the machine whose turn it is. */
-                if (back.stage <= TRANSFER_TAKEN && !back.lacks_machine)
-                        return request_back(job, ret_id, "", diag);
-                if (!transfer_has_ended(&back))
-                        return diag_set(diag, -EINPROGRESS, "the units are moving back");
+                if (move.stage <= TRANSFER_TAKEN)
+                        return request_attempt(job, i, "", diag);
+                return diag_set(diag, -EINPROGRESS, "the units are moving to another machine");
         }
-        return -ESTALE;
+        return result;
+}
+
+/* Lists the fallbacks that take units now. The first may be drained: the move may be for that. */
+static int list_open(const StrList *fallbacks, StrList *ret_ids, Diag *diag) {
+        _cleanup_(machine_walk_done) MachineWalk walk = { API_RETRY_US };
+
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));)
+                if (machine->id && strlist_has(fallbacks, machine->id) &&
+                    (machine_takes_units(machine) ||
+                     (streq(machine->id, fallbacks->items[0]) && machine->missing_since_s == 0)))
+                        need(strlist_add(ret_ids, machine->id));
+        return after_decoding(walk.error);
+}
+
+static int request_next(const Job *job, const bool *made, const char *failed, Diag *diag) {
+        _cleanup_(strlist_done) StrList open = { 0 };
+        const int r = list_open(&job->record.fallbacks, &open, diag);
+
+        for (unsigned i = 0; r == 0 && i < start_count_attempts(&job->record); i++)
+                if (!made[i] && strlist_has(&open, machine_of(job, i)))
+                        return request_attempt(job, i, failed, diag);
+        return r
+                       ?: diag_set(diag, -EHOSTDOWN,
+                                   "the machines that could take the units are away or drained");
 }
 
 int arrival_conclude(Job *job, Diag *diag) {
-        char id[TRANSFER_ID_BYTES];
+        bool made[START_ATTEMPTS_MAX] = { 0 };
         Path failed = { 0 };
         int r = job_read(job, API_RETRY_US, diag);
 
@@ -136,7 +181,7 @@ int arrival_conclude(Job *job, Diag *diag) {
                 return r;
         if (job->record.stage == TRANSFER_DONE && !job->record.why)
                 return 0;
-        r = check_data_here(job, diag) ?: find_attempt(job, id, diag) ?: await_units(job, &failed, diag);
+        r = check_data_here(job, diag) ?: read_attempts(job, made, diag) ?: await_units(job, &failed, diag);
         if (r < 0 && r != -ESTALE)
                 return r;
 
@@ -149,5 +194,5 @@ int arrival_conclude(Job *job, Diag *diag) {
         r = job_report(job, TRANSFER_DONE, diag);
         if (r < 0 && r != -ESTALE && r != -ECANCELED)
                 return r;
-        return *failed.text ? request_back(job, id, failed.text, diag) : 0;
+        return *failed.text ? request_next(job, made, failed.text, diag) : 0;
 }

@@ -53,8 +53,7 @@ bool job_is_source(const Job *job) {
         return streq_optional(job->record.source, job->identity.machine);
 }
 
-/* The decoders of lib/model leave jansson with an arena, in which our own values would not last. */
-static int after_decoding(int result) {
+int after_decoding(int result) {
         json_set_alloc_funcs(malloc, free);
         return result;
 }

@@ -135,7 +135,11 @@ int job_save(const Job *job, Diag *diag);
 int job_load(Job *job, Diag *diag);
 void job_forget(const Job *job);
 
-/* local_get() and local_send() of programs/admin/pki/local.h, which must not be called directly. */
+/* Call this after any function of programs/admin/pki/local.h; it returns `result`. The decoders of
+ * lib/model leave jansson with an arena, in which our own values would not last. */
+int after_decoding(int result);
+
+/* local_get() and local_send(), with after_decoding(). */
 int daemon_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
                Diag *diag);
 int daemon_put(const char *path, const char *json, uint64_t retry_us, Diag *diag);
@@ -284,7 +288,7 @@ json_t *parents_describe(const Place *place);
 /* Create those of them that are missing. `parents` may be NULL. */
 int parents_create(const Place *place, const json_t *parents, Diag *diag);
 
-/* arrival.c: in JOB_RELEASED, see that the record's `starts` run, here or on the source again, and
+/* arrival.c: in JOB_RELEASED, see that the record's `starts` run, here or on another machine, and
  * report DONE. After an error, call it again. */
 int arrival_conclude(Job *job, Diag *diag);
 

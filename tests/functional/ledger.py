@@ -61,7 +61,7 @@ Backup=2199-01-01
 """
 
 
-def _import_image(machine):
+def import_image(machine):
     archive = machine.lab.state / "shared/ledger.tar"
     if not archive.exists():
         programs = [BIN / "postgres", BIN / "initdb", "/bin/sh", "/usr/bin/locale"]
@@ -91,7 +91,7 @@ class Ledger:
             machine.exec("useradd", "--user-group", f"--uid={2001 + number}", "ledger").ok()
             machine.exec("install", "-d", "-o", "ledger", "/srv/ledger/tables", "/srv/ledger/log").ok()
             if is_container:
-                _import_image(machine)
+                import_image(machine)
         units = {"tables.volume": "[Volume]\n", self.unit: CONTAINER} if is_container else {self.unit: SERVICE}
         for name, text in units.items():
             cluster.put_unit(name, text)

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import rows_transfers
 import tiers
+import way_back
 from harness import ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
@@ -513,6 +514,59 @@ class Moves(TransferTest):
         self.assertEqual(self.assert_each_active_once(units), before)
 
 
+class ThirdMachines(JoinedTest):
+    n_machines = 4
+    ttl_s = 10
+
+    def setUp(self):
+        self.addCleanup(lambda: self.cluster.fleetctl("destroy", *self.cluster.units()).ok())
+        self.addCleanup(keep_journals_if_failed, self, self.cluster)
+
+    def start(self, name, failing):
+        """It begins on m2. Each start adds 2 MB and a row."""
+        lines = [f"ExecStartPre=sh -c 'cd /srv/{name}/d; head -c 2M /dev/urandom >%H; echo %H >>rows'",
+                 f"ExecStartPre=sh -c 'while [ -e /run/hold ]; do sleep 0.1; done; case %H in {failing}) exit 1; esac'"]
+        self.machines[1].exec("mkdir", "-p", f"/srv/{name}/d").ok()
+        self.cluster.fleetctl("undrain", "m2").ok()
+        self.cluster.fleetctl("drain", "m1", "m3", "m4").ok()
+        self.cluster.start({f"{name}.service": service(service_lines=lines, fleet_lines=[f"DataPath=/srv/{name}/d"])})
+        self.cluster.fleetctl("undrain", "m*").ok()
+
+    def test_data_that_has_outgrown_the_old_disk_moves_until_the_unit_runs(self):
+        for machine in self.machines:
+            size = "3m" if machine.name == "m2" else "20m"
+            machine.exec("sh", "-ec", f"mkdir /srv/grown; mount -t tmpfs -o size={size},mode=755 disk /srv/grown").ok()
+        third, last = sorted((self.machines[0], self.machines[3]), key=lambda machine: machine.id)
+        self.start("grown", f"m3|{third.name}")
+        result = data(self.cluster, "move", "grown", "--to=m3")
+        self.assertEqual(result.rc, 1, str(result))
+        self.assertIn(f"has failed on machine m3, so grown.service runs on {last.name} instead", result.err)
+        self.assert_active_once("grown.service", last)
+        self.assertEqual((last.root / "srv/grown/d/rows").read_text().split(), ["m2", "m3", third.name, last.name])
+        await_idle(self.cluster)
+        self.assertNotIn("move back", self.machines[0].fleetctl("doctor").out)
+
+    def test_machines_that_are_lost_or_drained_meanwhile_are_passed_over(self):
+        m1, m2, m3, m4 = self.machines
+        drained, last = sorted((m1, m4), key=lambda machine: machine.id)
+        self.start("stray", "m3")
+        (m3.root / "run/hold").touch()
+        m1.exec("systemd-run", "--unit=client", "fleetctl", "data", "move", "stray", "--to=m3").ok()
+        wait_for((m3.root / "srv/stray/d/m3").exists, WAIT_S)
+        m1.exec("systemctl", "kill", "--signal=KILL", "client").ok()
+        self.cluster.fleetctl("drain", drained.name).ok()
+        m2.power_off()
+        (m3.root / "run/hold").unlink()
+        try:
+            wait_for(lambda: last.is_active("stray.service"), 2 * WAIT_S, pause_s=1)
+        finally:
+            m2.power_on()
+        self.cluster.wait_for_machines(self.machines, WAIT_S)
+        await_idle(self.cluster)
+        self.assert_active_once("stray.service", last)
+        self.assertEqual((last.root / "srv/stray/d/rows").read_text().split(), ["m2", "m3", last.name])
+
+
 class BootWithoutStore(TransferTest):
     def test_the_old_copy_does_not_start_after_a_switch_that_its_machine_missed(self):
         gate = Gate(self.cluster)
@@ -551,3 +605,10 @@ class Interrupted(unittest.TestCase):
         for point in ("move", "switched", "before", "m2"), ("move", "switched", "after", "m2"), ("restore", "switched", "after", "m2"):
             rows_transfers.Story(cluster, rows_transfers.INTERRUPTIONS.index(point), has_containers=False, n_steps=1).run()
             self.assertEqual(cluster.new_sanitizer_reports(), [])
+
+    def test_a_power_cut_during_an_update_in_place_loses_no_row(self):
+        cluster = way_back.make_cluster(ClusterTest.install_root, has_containers=False)
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        way_back.run_story(cluster, way_back.INTERRUPTIONS.index(("updating", "during", "m2")))
+        self.assertEqual(cluster.new_sanitizer_reports(), [])

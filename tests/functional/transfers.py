@@ -78,7 +78,7 @@ class Gate:
               "move": ("taken", "offered", "copied", "stopped", "received", "switched", "done")}
 
     def __init__(self, cluster):
-        self._point = None
+        self._point = self._target = None
         self.reached, self._opens = threading.Event(), threading.Event()
         for machine in cluster.machines:
             folder = machine.root / "etc/systemd/system/fleet-transfer@.service.d"
@@ -89,7 +89,8 @@ class Gate:
             threading.Thread(target=self._accept, args=(listener, machine), daemon=True).start()
 
     @contextlib.contextmanager
-    def closed(self, verb, stage, moment):
+    def closed(self, verb, stage, moment, target=None):
+        self._target = target and target.id
         self.reached.clear()
         self._opens.clear()
         self._point = verb, stage, moment
@@ -104,7 +105,7 @@ class Gate:
             threading.Thread(target=self._relay, args=(listener.accept()[0], machine), daemon=True).start()
 
     def _pass(self, report, moment):
-        if (report.get("verb"), report.get("stage"), moment) == self._point:
+        if (report.get("verb"), report.get("stage"), moment) == self._point and self._target in (None, report.get("machine")):
             self.reached.set()
             self._opens.wait()
 

@@ -92,6 +92,12 @@ DECLARE_ENTITY(Machine, machine)
 /* The machine's host name, borrowed from its facts; or NULL. */
 const char *machine_hostname(const Machine *machine);
 
+/* Is the machine, which may be NULL, in the cluster and open to further units? */
+static inline bool machine_takes_units(const Machine *machine) {
+        return machine && machine->missing_since_s == 0 && !machine->is_drained &&
+               !machine->is_leaving && !machine->unhealthy;
+}
+
 /* How a unit depends on the other units of its machine, according to systemd there. Each member is a
  * list of names separated by spaces, and may be incomplete or NULL. */
 typedef struct UnitRelations {

@@ -77,7 +77,9 @@ Diag start_way_out(const char *unit, const char *former) {
 
 void start_way_back_id(const char *id, unsigned attempt, char ret_id[static TRANSFER_ID_BYTES]) {
         const uint64_t mask = UINT64_MAX >> 16;
+        const uint64_t factor =
+                0x9e3779b97f4b; /* any large odd number: attempts have attempts, too */
 
         (void)snprintf(ret_id, TRANSFER_ID_BYTES, "%012" PRIx64,
-                       ((uint64_t)strtoull(id, NULL, 16) + (attempt + 1) * (mask / 7)) & mask);
+                       ((uint64_t)strtoull(id, NULL, 16) + attempt + 1) * factor & mask);
 }

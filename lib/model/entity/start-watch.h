@@ -9,7 +9,8 @@
 enum {
         START_STEADY_MS = 3000,       /* a service is active before it finds its port taken */
         START_FAILING_MS = 10 * 1000, /* a failure may be from before the new data */
-        START_BACK_ATTEMPTS = 3,
+        START_BACK_ATTEMPTS = 3,      /* for each of TransferRecord.fallbacks */
+        START_ATTEMPTS_MAX = START_BACK_ATTEMPTS * TRANSFER_FALLBACKS_MAX,
 };
 
 /* What the looks have shown of one unit. Zeroed is before the first. */
@@ -35,6 +36,11 @@ int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uin
 /* What to do if the unit has failed after a move from the machine `former`, and could not return. */
 Diag start_way_out(const char *unit, const char *former);
 
-/* The ID of the move that takes the units back if they fail after the move `id`. It is derived, so that
- * the request can be repeated, and the client can find it. `attempt` counts from 0. */
+/* How many moves may be tried if the units fail after this one. */
+static inline size_t start_count_attempts(const TransferRecord *move) {
+        return move->fallbacks.n_items * START_BACK_ATTEMPTS;
+}
+
+/* The ID of such a move after the move `id`. It is derived, so that the request can be repeated, and
+ * the client can find it. `attempt` counts from 0. */
 void start_way_back_id(const char *id, unsigned attempt, char ret_id[static TRANSFER_ID_BYTES]);

@@ -44,6 +44,10 @@ START_TEST(test_a_bad_request_for_a_transfer_is_refused) {
                "{\"verb\":\"snapshots\",\"machine\":\"m2\",\"parts\":[" FOUR FOUR FOUR FOUR PART
                "]}",
                400, NULL);
+        expect(f, "PUT", FIRST,
+               "{\"verb\":\"move\",\"source\":\"m1\",\"machine\":\"m2\",\"parts\":[" PART "],"
+               "\"fallbacks\":[\"m1\",\"m3\",\"m4\",\"m5\",\"m6\"]}",
+               400, NULL);
         expect(f, "PUT", FIRST, "{\"verb\":\"backup\",\"machine\":\"m2\",\"parts\":[" PART "]}",
                409, NULL);
         add_machine(f, "/fleet/machine/m3", LEVEL_2_3);

@@ -46,7 +46,7 @@ static const Field snapshot_fields[] = {
 const Schema data_snapshot_schema = { SCHEMA(DataSnapshot, snapshot_fields), "a snapshot" };
 
 static int transfer_finish(void *value, Diag *diag) {
-        const TransferRecord *record = value;
+        TransferRecord *record = value;
         const size_t n_max = record->verb == TRANSFER_BACKUP ? 1 : TRANSFER_PARTS_MAX;
 
         if (record->n_parts == 0 || record->n_parts > n_max)
@@ -59,6 +59,17 @@ static int transfer_finish(void *value, Diag *diag) {
                 return diag_set(
                         diag, -EBADMSG,
                         "a move, and only a move, needs the ID of another machine in \"source\"");
+        for (size_t i = 0; i < record->fallbacks.n_items; i++)
+                if (i >= TRANSFER_FALLBACKS_MAX ||
+                    !record_machine_id_is_valid(record->fallbacks.items[i]) ||
+                    streq(record->fallbacks.items[i], record->machine))
+                        return diag_set(
+                                diag, -EBADMSG,
+                                "\"fallbacks\" must have the IDs of at most %d other machines",
+                                TRANSFER_FALLBACKS_MAX);
+        if (record->source && record->starts.n_items > 0 && record->fallbacks.n_items == 0 &&
+            strlist_add(&record->fallbacks, record->source) < 0)
+                return -ENOMEM;
         FOREACH_IN_ARRAY (const TransferPart, part, record->parts, record->n_parts) {
                 if (unit_name_check(part->unit, NULL) < 0 ||
                     transfer_find_part(record, part->unit) != part)
@@ -79,6 +90,7 @@ static const Field transfer_fields[] = {
         { "created", MEMBER(TransferRecord, created) },
         { "doneBytes", MEMBER(TransferRecord, done_bytes) },
         { "down", MEMBER(TransferRecord, is_down) },
+        { "fallbacks", MEMBER(TransferRecord, fallbacks) },
         { "id", MEMBER(TransferRecord, id) },
         { "key", MEMBER(TransferRecord, key) },
         { "lacksMachine", MEMBER(TransferRecord, lacks_machine) },
@@ -158,8 +170,10 @@ const TransferPart *transfer_find_part(const TransferRecord *record, const char 
 }
 
 bool transfer_is_return(const TransferRecord *record, const DataRecord *data) {
-        return record->source && data && data->n_left > 0 &&
-               streq(data->left[data->n_left - 1].machine, record->machine);
+        for (size_t i = 0; record->source && data && i < data->n_left; i++)
+                if (streq(data->left[i].machine, record->machine))
+                        return true;
+        return false;
 }
 
 /* A move stays SWITCHED while its units start, and a start that hangs must not bar the way back. The

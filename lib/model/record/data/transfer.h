@@ -20,6 +20,7 @@ enum {
         TRANSFER_ID_BYTES = 13, /* twelve hexadecimal digits, and NUL */
         TRANSFER_PORT = 4445,
         TRANSFER_PARTS_MAX = 16,
+        TRANSFER_FALLBACKS_MAX = 4,
         TRANSFER_SNAPSHOTS_MAX = 1000,
         TRANSFERS_MAX = 1024,  /* records in the store */
         TRANSFER_TAKE_S = 120, /* a request that no machine has taken by then is void */
@@ -79,6 +80,8 @@ typedef struct TransferRecord {
         size_t n_parts;
         StrList starts; /* of a move: the units that run, and so must be able to run on the target */
         bool is_down;   /* of a move: a part has failed, so stopping it at once costs nothing */
+        /* Of a move: IDs of the machines to try in turn if `starts` fail. They have run on the first. */
+        StrList fallbacks;
         const char *by;
         bool is_scheduled; /* Backup= has asked for it, not a person */
         uint64_t at_s;     /* time of the last write */
@@ -126,6 +129,11 @@ static inline bool transfer_has_ended(const TransferRecord *record) {
         return record->stage >= TRANSFER_DONE;
 }
 
+/* Has no machine taken the request in time? */
+static inline bool transfer_is_void(const TransferRecord *record, uint64_t now_s) {
+        return record->stage == TRANSFER_ASKED && record->at_s + TRANSFER_TAKE_S < now_s;
+}
+
 /* Is it a restore or a move? */
 static inline bool transfer_switches(const TransferRecord *record) {
         return record->verb == TRANSFER_RESTORE || record->verb == TRANSFER_MOVE;
@@ -137,7 +145,7 @@ bool transfer_may_reach(const TransferRecord *record, TransferStage stage);
 /* Must one of the two have ended before the other begins? */
 bool transfer_conflicts(const TransferRecord *a, const TransferRecord *b);
 
-/* Does it bring this data, which may be NULL, to the machine that it has left last? */
+/* Does it bring this data, which may be NULL, to a machine that it has left before? */
 bool transfer_is_return(const TransferRecord *record, const DataRecord *data);
 
 /* The part of this unit, or NULL. Borrowed. */
