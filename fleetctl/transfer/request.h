@@ -48,7 +48,7 @@ void request_choose_fallbacks(Request *request);
 int request_run(Request *request, TransferVerb verb, Diag *diag);
 
 /* After a move that is DONE with a `why`: follow the moves that its target asks for, until one of
- * them switches. The request's machine is then the one with the data. `diag` has that `why` at first. */
+ * them switches. The request's machine then has the data. `diag` has that `why` at first. */
 int request_follow_back(Request *request, Diag *diag);
 
 /* Fill in `starts` and `is_down` of a move, from the states on its source. */

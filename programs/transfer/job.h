@@ -167,7 +167,8 @@ int places_scan_last(Job *job, Diag *diag);
 int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
- * "mount", "mounter", "volumes", "parents", "wayBack"}}. */
+ * "mount", "mounter", "volumes", "parents", "wayBack"}}. Only a way back has the last, with
+ * overwrite_inbox_bytes(). */
 int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
@@ -259,9 +260,12 @@ void linked_separate(const Location *location, const char *aside);
 int overwrite_open_inboxes(Job *job, Diag *diag);
 int overwrite_keep_inboxes(Job *job, Diag *diag);
 
-/* After place_prepare() has found no room: check that a copy of this size fits in place of the stale
+/* How much the target may send for this place. */
+uint64_t overwrite_inbox_bytes(const Job *job, const Place *place);
+
+/* After place_prepare() has found no room: check that the entry's copy fits in place of the stale
  * one, and send the source the files that would be lost. */
-int overwrite_prepare(Job *job, Place *place, uint64_t bytes, Diag *diag);
+int overwrite_prepare(Job *job, Place *place, const json_t *entry, Diag *diag);
 
 /* After STOPPED: turn these stale copies into the staged ones. */
 int overwrite_begin(Job *job, Diag *diag);

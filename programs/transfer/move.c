@@ -114,7 +114,7 @@ static int fetch_manifest(Job *job, json_t **ret_manifest, Diag *diag) {
                 const json_t *entry = json_object_get(*ret_manifest, place->item.name);
 
                 n_known += entry && manifest_number(entry, "number") == place->number;
-                job->is_way_back |= json_is_true(json_object_get(entry, "wayBack"));
+                job->is_way_back |= json_object_get(entry, "wayBack") != NULL;
         }
         if (!*ret_manifest || n_known != json_object_size(*ret_manifest))
                 return diag_set(diag, -EBADMSG,
@@ -195,8 +195,7 @@ static int prepare_way_back(Job *job, Place *place, const json_t *entry, Diag *d
         r = prepare(job, place, entry, diag);
         if (r == 0 && place->stale_use == STALE_LINKED)
                 r = measure_linked(job, place, entry, PASS_LAST, diag);
-        return r == -ENOSPC ? overwrite_prepare(job, place, manifest_number(entry, "bytes"), diag)
-                            : r;
+        return r == -ENOSPC ? overwrite_prepare(job, place, entry, diag) : r;
 }
 
 static int copy_most(Job *job, Diag *diag) {

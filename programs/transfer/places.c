@@ -310,7 +310,10 @@ int places_describe(const Job *job, const char *path, Diag *diag) {
                                                                      : NULL,
                                           "volumes", place->volumes, "mounter", (int)place->mounter,
                                           "parents", parents_describe(place), "wayBack",
-                                          job->is_way_back ? json_true() : NULL)));
+                                          job->is_way_back
+                                                  ? json_integer((json_int_t)overwrite_inbox_bytes(
+                                                            job, place))
+                                                  : NULL)));
         }
         return json_dump_file(manifest, path, JSON_INDENT(2)) < 0 ? fail_errno(diag, "write", path)
                                                                   : 0;

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -98,6 +99,10 @@ int run_start(Run *run, Diag *diag) {
                 &(Spawn){ { run->input ?: -1, run->output_fd, run->errors_fd }, SIGKILL }, argv,
                 run->environment);
         if (pid > 0) {
+                const struct rlimit limit = { run->file_max_bytes, run->file_max_bytes };
+
+                if (run->file_max_bytes > 0)
+                        (void)prlimit(pid, RLIMIT_FSIZE, &limit, NULL);
                 run->pid = pid;
                 return 0;
         }

@@ -29,12 +29,13 @@ int fail_errno(Diag *diag, const char *verb, const char *object);
 /* Called several times a second while a program runs. An error kills the program. */
 typedef int (*RunTick)(void *userdata, Diag *diag);
 
-/* One run. The caller sets `words`, and any of the next five members. */
+/* One run. The caller sets `words`, and any of the next six members. */
 typedef struct Run {
         StrList words;            /* owned */
         char *const *environment; /* added to ours */
         int input;                /* its standard input; 0 = ours */
         uint64_t deadline_us;     /* by env_system_us(); 0 = none */
+        uint64_t file_max_bytes;  /* it fails rather than write a larger file; 0 = no limit */
         RunTick tick;
         void *userdata;
 

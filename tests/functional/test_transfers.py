@@ -392,6 +392,22 @@ class Moves(TransferTest):
         self.assertEqual(self.m3.exec("sh", "-c", "cd /srv; stat -c %U:%a brim.re* brim.re*/*/rows; cat rim/d.re*/d/rows rim/file.re*/file").ok().split(),
                          ["root:700", "daemon:640", "old", "old"])
 
+    def test_the_way_back_between_two_full_disks_keeps_the_changed_blocks(self):
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/twin", "16m")
+        self.m2.exec("sh", "-ec", "cd /srv/twin; mkdir d; head -c 6M /dev/urandom | tee file >d/rows; echo old >d/gone; cp -a . /root/before").ok()
+        (self.m3.root / "run/spoil").write_text("cd /srv/twin; printf new 1<>d/rows; printf new 1<>file; rm -f d/gone; touch d/added; exit 1")
+        self.start_on_m2({"twin.service": service("sh -c '[ ! -e /run/spoil ] || . /run/spoil; exec sleep infinity'",
+                                                  fleet_lines=["DataPath=/srv/twin/d", "DataPath=/srv/twin/file"])})
+        said = self.data("move", "twin")
+        self.assertIn("twin.service runs on m2 again", said.err)
+        listing = "cd $0; find d file -type f | sort | xargs md5sum"
+        self.assertEqual(self.m2.exec("sh", "-c", listing, "/srv/twin").ok(), self.m3.exec("sh", "-c", listing, "/srv/twin").ok())
+        for batch, path, command in re.findall(r"apply (\S+) on machine m3 to a copy of (\S+) there, with: (.*)", said.out):
+            self.m3.exec("cp", "-a", path, "/root").ok()
+            self.m3.exec(*command.replace("FILE", batch).replace("COPY", f"/root/{os.path.basename(path)}").split()).ok()
+        self.assertEqual(self.m3.exec("sh", "-c", listing, "/root").ok(), self.m2.exec("sh", "-c", listing, "/root/before").ok())
+
     def test_an_interrupted_update_in_place_leaves_no_half_copy(self):
         self.mount_disk(self.m2, "/srv/torn", "10m")
         self.mount_disk(self.m3, "/srv/torn", "20m")

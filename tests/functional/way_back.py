@@ -14,9 +14,12 @@ from ledger import import_image
 from transfers import Gate, await_idle, data, install_tools, wrap
 
 # The arguments of rsync on m2, and how to tear the file that it writes.
-COPIES = {"sending": ("*--compare-dest*", ":"), "updating": ("*--inplace*", 'for to; do :; done; printf torn 1<>"$to/rows"')}
+COPIES = {"sending": ("*--compare-dest*|*--only-write-batch*", ":"), "updating": ("*--inplace*", 'for to; do :; done; printf torn 1<>"$to/rows"')}
 POINTS = [*((stage, moment) for stage in Gate.STAGES["move"] for moment in ("before", "after")), *((copy, "during") for copy in COPIES)]
 INTERRUPTIONS = [(*point, victim) for point in POINTS for victim in ("m1", "m2", "m3")]
+
+# The data's folder, and the size of m3's disk. The last has no room for the former file.
+LAYOUTS = [("/srv/disk/db", "40m"), ("/srv/disk", "40m"), ("/srv/disk/db", "10m")]
 
 # Each start adds a row, and then acknowledges it in /lab, which is outside of the machines.
 START = """trap 'exit 0' TERM; echo "$2" >>"$1/rows" && echo "$2" && [ "$2" != m3 ] && read -r line <>/lab/silent"""
@@ -27,8 +30,8 @@ def make_cluster(root, has_containers):
     try:
         (cluster.lab.state / "shared/start").write_text(START)
         os.mkfifo(cluster.lab.state / "shared/silent")
-        for machine, size in zip(cluster.machines[1:], ("10m", "40m")):
-            cluster.lab.call("disk", machine.name, size).ok()
+        for machine in cluster.machines[1:]:
+            cluster.lab.call("disk", machine.name, "10m").ok()
             machine.power_off()
             machine.power_on()
             install_tools(machine)
@@ -79,12 +82,21 @@ def start(cluster, name, folder):
     return unit, (old.root / folder[1:] / "rows").read_bytes()
 
 
+def former_files(machine, folder):
+    for kept in machine.root.glob(f"{folder[1:]}.replaced-*/*"):
+        if kept.name == "former.batch":
+            batch, kept = kept.relative_to(machine.root), machine.root / "root/copy"
+            machine.exec("sh", "-ec", f"rm -rf /root/copy; cp -a {folder} /root/copy; rsync -a --numeric-ids --read-batch=/{batch} /root/copy").ok()
+        yield from (path.read_bytes() for path in kept.glob("rows"))
+
+
 def run_story(cluster, seed):
-    """Any len(INTERRUPTIONS) seeds in a row have them all. Twice as many have each for a mount point, and for a plain folder."""
+    """Any len(INTERRUPTIONS) seeds in a row have them all. Three times as many have each with each layout."""
     _, old, target = cluster.machines
     lap, index = divmod(seed, len(INTERRUPTIONS))
     stage, moment, victim = INTERRUPTIONS[index]
-    name, folder = f"back{seed}", "/srv/disk" if (lap + index) % 2 else "/srv/disk/db"
+    name, (folder, size) = f"back{seed}", LAYOUTS[(lap + index + index // 3) % len(LAYOUTS)]
+    cluster.lab.call("disk", target.name, size).ok()
     acknowledged = cluster.lab.state / "shared/acknowledged"
     unit, before = start(cluster, name, folder)
 
@@ -103,10 +115,10 @@ def run_story(cluster, seed):
     rows, written = (old.root / folder[1:] / "rows").read_bytes(), acknowledged.read_bytes()
     assert rows.startswith(before), "the data is damaged"
     assert rows[len(before):].count(b"m3") >= written.count(b"m3") > 0 and b"m2\nm3" not in written, f"{rows[len(before):]} instead of {written}"
-    assert before in [path.read_bytes() for path in target.root.glob(f"{folder[1:]}.replaced-*/*/rows")], "the former file is lost"
+    assert before in former_files(target, folder), "the former file is lost"
     cluster.fleetctl("destroy", unit).ok()
     data(cluster, "forget", unit).ok()
     for each in old, target:
         assert not each.exec("find", "/srv", "-name", ".fleet-*").ok(), f"a copy is left over on {each.name}"
         each.exec("sh", "-c", "rm -rf /srv/disk/* /srv/disk.replaced-*").ok()
-    return f"{folder}: {victim} {moment} {stage}"
+    return f"{folder} on {size}: {victim} {moment} {stage}"

@@ -80,7 +80,7 @@ typedef struct TransferRecord {
         size_t n_parts;
         StrList starts; /* of a move: the units that run, and so must be able to run on the target */
         bool is_down;   /* of a move: a part has failed, so stopping it at once costs nothing */
-        /* Of a move: IDs of the machines to try in turn if `starts` fail. They have run on the first. */
+        /* Of a move: IDs of the machines to try in turn if `starts` fail. They ran on the first. */
         StrList fallbacks;
         const char *by;
         bool is_scheduled; /* Backup= has asked for it, not a person */
