@@ -107,9 +107,16 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
  * all that were up, since stopping a pruned unit may have stopped any of them. */
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
 
+/* Append the unchanged sockets and paths of services that had failed and are repaired; systemd may have
+ * stopped them. They must wait for the end of the rollout: starting a socket stops its service, which
+ * would cut the healthy period short. */
+void rollout_list_activators(const Rollout *rollout, StrList *ret_names);
+
 /* For each service in `names` that is not up in this later snapshot, make a change that starts it
- * or waits for it. The changes borrow from both arguments. */
-void unwatched_find_changes(const StrList *names, const Snapshot *snapshot, Changes *ret_changes);
+ * or waits for it. Those among `activators` are started in any case, since a state that has kept
+ * changing is reported late. The changes borrow from `names` and `snapshot`. */
+void unwatched_find_changes(const StrList *names, const StrList *activators,
+                            const Snapshot *snapshot, Changes *ret_changes);
 
 /* --- summary.c: describes which version runs where after a rollout. These append to `out`. */
 

@@ -7,13 +7,19 @@
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
 
+static bool looks_after_others(const Rollout *rollout) {
+        const RolloutPolicy *policy = rollout->policy;
+
+        return policy->order == ROLLOUT_BY_DEPENDENCIES && !policy->no_block &&
+               !rollout->is_stopped;
+}
+
 /* May stopped services be started again? Not while a unit is left failed, since they might start it,
  * too. A failed new unit is no obstacle: none can need it, and its Conflicts= may have stopped them. */
 static bool may_bring_back(const Rollout *rollout) {
-        const RolloutPolicy *policy = rollout->policy;
         bool has_stopped_any = false;
 
-        if (policy->order != ROLLOUT_BY_DEPENDENCIES || policy->no_block || rollout->is_stopped)
+        if (!looks_after_others(rollout))
                 return false;
         FOREACH_STEP (step, rollout) {
                 const Change *change = step->change;
@@ -57,7 +63,23 @@ void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *re
         }
 }
 
-static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *name) {
+void rollout_list_activators(const Rollout *rollout, StrList *ret_names) {
+        if (!looks_after_others(rollout))
+                return;
+        FOREACH_STEP (step, rollout) {
+                const Change *change = step->change;
+                const bool has_recovered = step->state == STEP_REVERTED ||
+                                           (step->state == STEP_DONE &&
+                                            (change->has_failed || change->is_marked));
+
+                if (has_recovered && change->workload == WORKLOAD_ON_DEMAND && change->activator &&
+                    !rollout_find_step(rollout, change->activator->name))
+                        xstrlist_add_once(ret_names, change->activator->name);
+        }
+}
+
+static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *name,
+                        bool is_suspect) {
         const Unit *unit = snapshot_unit(snapshot, name);
         const UnitState *state = states_find(&snapshot->states, name, NULL);
         Change change = { .name = name, .current = unit, .desired = JOB_STATE_LAUNCHED };
@@ -68,7 +90,7 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
         change.file = unit->options;
         health = unit_state_health(state, EXPECT_START).health;
         /* Do not restart a failed unit in its healthy period: that failure belongs to the update. */
-        if (state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
+        if (is_suspect || state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
                 change.kind = CHANGE_STATE;
         else if (health == HEALTH_STARTING)
                 change.kind = CHANGE_AWAIT;
@@ -77,8 +99,10 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
         changes_add(changes, &change);
 }
 
-void unwatched_find_changes(const StrList *names, const Snapshot *snapshot, Changes *ret_changes) {
+void unwatched_find_changes(const StrList *names, const StrList *activators,
+                            const Snapshot *snapshot, Changes *ret_changes) {
         for (size_t i = 0; i < names->n_items; i++)
-                add_if_down(ret_changes, snapshot, names->items[i]);
+                add_if_down(ret_changes, snapshot, names->items[i],
+                            strlist_has(activators, names->items[i]));
         changes_examine(ret_changes, snapshot);
 }

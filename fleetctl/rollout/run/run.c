@@ -320,13 +320,17 @@ static bool bring_back(const Run *first, bool has_pruned) {
                                        .block_attempts = first->rollout.policy->block_attempts };
         _cleanup_(snapshot_done) Snapshot snapshot = { 0 };
         _cleanup_(changes_done) Changes changes = { 0 };
-        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 }, activators = { 0 };
         _cleanup_(run_done)
                 Run run = { .cli = first->cli, .snapshot = &snapshot, .began_us = first->began_us };
         Diag diag = { 0 };
         int r;
 
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
+        if (!has_pruned)
+                rollout_list_activators(&first->rollout, &activators);
+        for (size_t i = 0; i < activators.n_items; i++)
+                xstrlist_add_once(&names, activators.items[i]);
         if (names.n_items == 0)
                 return true;
         r = read_again(first, &names, &snapshot, &diag);
@@ -335,7 +339,7 @@ static bool bring_back(const Run *first, bool has_pruned) {
                 return false;
         }
 
-        unwatched_find_changes(&names, &snapshot, &changes);
+        unwatched_find_changes(&names, &activators, &snapshot, &changes);
         if (rollout_make(&changes, &policy, &run.rollout) == 0) {
                 run_check_ties(&run);
                 FOREACH_STEP (step, &run.rollout)
