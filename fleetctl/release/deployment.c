@@ -75,19 +75,67 @@ static void want(Deployment *deployment, const Unit *unit, const UnitFile *file)
 
 /* --- the beginning --- */
 
-/* Notes the units that have passed with other values than the base's, as after their own rollback. */
-static void note_formers(const Deployment *deployment) {
+/* The users of a job or such a oneshot run without it (agent/units/job-once.c). */
+static bool may_keep_newer(const Unit *unit) {
+        return !unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options);
+}
+
+static bool has_other_values(const Deployment *deployment, const Unit *unit) {
+        return is_concerned(deployment, unit) &&
+               !is_as_in_base(deployment, unit->name, unit->options);
+}
+
+/* Returns 1 if the base's content has failed at its last try, or has dropped out of the unit's
+ * versions; 0 if not; or a negative errno. */
+static int has_left_base(const Deployment *deployment, const Unit *unit, Diag *diag) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        const int r = client_get_versions(deployment->client, unit->name, &versions, diag);
+
+        FOREACH_IN_ARRAY (const UnitVersion, version, versions.versions, versions.n_versions)
+                if (version->options && is_as_in_base(deployment, unit->name, version->options))
+                        return version->has_failed;
+        return r < 0 ? r : versions.n_versions == VERSIONS_MAX;
+}
+
+/* Lists the services that have other values than the base, and cannot be expected to run with it. */
+static int find_kept(const Deployment *deployment, StrList *ret_services, Diag *diag) {
         const Page *units = &deployment->intent.cluster.units;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                const ServiceName service = service_name(unit->name);
+                int r = 0;
+
+                if (has_other_values(deployment, unit) && may_keep_newer(unit) &&
+                    !strlist_has(ret_services, service.text))
+                        r = has_left_base(deployment, unit, diag);
+                if (r < 0)
+                        return r;
+                if (r > 0)
+                        xstrlist_add(ret_services, service.text);
+        }
+        return 0;
+}
+
+/* Notes the units that have passed with other values than the base's, as after their own rollback. A
+ * kept version counts even if it has failed since, as while its database was down. */
+static int note_formers(const Deployment *deployment, Diag *diag) {
+        _cleanup_(strlist_done) StrList kept = { 0 };
+        const Page *units = &deployment->intent.cluster.units;
+        const int r = find_kept(deployment, &kept, diag);
+
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                const bool has_passed = !unit->has_failed && unit->healthy_ms == 0;
                 char hash[UNIT_HASH_BYTES];
 
-                if (!is_concerned(deployment, unit) || unit->has_failed || unit->healthy_ms > 0 ||
-                    is_as_in_base(deployment, unit->name, unit->options))
+                if (!has_other_values(deployment, unit) ||
+                    (!has_passed && !strlist_has(&kept, service_name(unit->name).text)))
                         continue;
                 must(unit_file_hash(unit->options, hash));
                 xstrlist_addf(&deployment->update->progress.formers, "%s %s", unit->name, hash);
         }
+        return 0;
 }
 
 /* Has the latest update left nothing behind? A failed deployment of 2.3.0 was not taken back. */
@@ -117,11 +165,11 @@ int deployment_read(Deployment *deployment, Diag *diag) {
         r = r
                     ?: scope_read(deployment->client, &deployment->contents, &intent->gone, set,
                                   &intent->cluster, diag);
+        if (r == 0 && progress->base == 0 && is_at_rest(releases))
+                r = note_formers(deployment, diag);
         if (r < 0)
                 return r;
 
-        if (progress->base == 0 && is_at_rest(releases))
-                note_formers(deployment);
         progress->base = deployment->base->number;
         intent->set = set;
         intent->is_partial = true;
@@ -152,6 +200,14 @@ bool deployment_has_rejected_value(const Deployment *deployment, const Unit *uni
                     has_value_of(deployment, unit->name, unit->options, later))
                         return true;
         return false;
+}
+
+bool deployment_may_have_rejected_value(const Deployment *deployment, const Unit *unit) {
+        const Release *base = deployment->base;
+
+        return base > deployment->releases.releases && base[-1].number > base->number + 1 &&
+               deployment->releases.n_releases > RELEASES_KEPT &&
+               has_other_values(deployment, unit);
 }
 
 static bool is_rejected(const Deployment *deployment, const Unit *unit) {
@@ -249,7 +305,8 @@ static bool is_blameless(const Deployment *deployment, const char *unit, const U
 static bool is_back(const Deployment *deployment, const Unit *unit) {
         const UnitState *state = states_find(&deployment->intent.cluster.states, unit->name, NULL);
 
-        return state && unit->machine_id && !deployment_has_rejected_value(deployment, unit) &&
+        return state && unit->machine_id && !unit->has_failed &&
+               !deployment_has_rejected_value(deployment, unit) &&
                unit_state_health(state, EXPECT_START).health == HEALTH_UP;
 }
 
@@ -278,8 +335,7 @@ int deployment_find_newer(const Deployment *deployment, const char *service, Str
                 if (r < 0 || !streq(service_name(unit->name).text, service) ||
                     !is_concerned(deployment, unit) || is_back(deployment, unit))
                         continue;
-                /* Their users run without them (agent/units/job-once.c). */
-                if (!unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options))
+                if (may_keep_newer(unit))
                         r = add_newer(deployment, unit, ret_entries, diag);
         }
         return r;

@@ -110,6 +110,21 @@ static bool has_had_job(const Recent *complete, const Snapshot *cluster, const C
                is_of(complete, change) && !unit_is_among(&pulled, job->name);
 }
 
+/* Has another instance passed with this content, and does it run? Then the content has had its jobs,
+ * although the way back of a deployment has rejected them since. */
+static bool runs_elsewhere(const Snapshot *cluster, const Unit *template, const Change *change) {
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
+                const UnitState *state = states_find(&cluster->states, unit->name, NULL);
+
+                if (state && streq(service_name(unit->name).text, template->name) &&
+                    !unit->has_failed && unit->healthy_ms == 0 &&
+                    streq_optional(state->hash, change->becomes) &&
+                    health_is_up(unit_state_health(state, EXPECT_START).health))
+                        return true;
+        }
+        return false;
+}
+
 int gates_follow_releases(Client *client, const Unit *template, Intent *intent, Diag *diag) {
         _cleanup_(gates_done) Gates gates = { 0 };
         const int r = template->set && *template->set
@@ -125,7 +140,7 @@ int gates_follow_releases(Client *client, const Unit *template, Intent *intent, 
                     !streq(service_name(change->name).text, template->name))
                         continue;
                 job = find_missing_job(&gates, change);
-                if (job)
+                if (job && !runs_elsewhere(&intent->cluster, template, change))
                         return diag_set(
                                 diag, -EBUSY,
                                 "%s needs a version of the job %s that has not succeeded: apply the set %s again first",

@@ -91,7 +91,8 @@ static void describe_copies(const Present *present, const Unit *unit, StrList *p
         must(unit_file_hash(unit->options, hash));
         FOREACH_IN_ARRAY (const UnitState, state, present->states.states,
                           present->states.n_states) {
-                const char *what = is_launched ? "down" : "idle";
+                const char *what = is_launched || streq_optional(state->active, "failed") ? "down"
+                                                                                          : "idle";
 
                 if (!streq(state->name, unit->name))
                         continue;

@@ -73,6 +73,14 @@ static Round judge(const Update *update, const Changes *changes) {
         return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
 }
 
+static bool is_failing_service(const Change *change) {
+        /* Each connection starts it again, so being up does not outweigh its verdict. */
+        if (change->workload == WORKLOAD_ON_DEMAND)
+                return change->has_failed || (change->is_marked && change->health != HEALTH_IDLE);
+        return change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
+               (health_is_failing(change->health) || change_is_skipped_oneshot(change));
+}
+
 /* Returns -EHOSTDOWN with a message if a service fails although the update with this number has taken
  * it back, or could not be taken back at all. */
 static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
@@ -82,15 +90,17 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
         int r = 0;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (number > 0 && change->current->update == number &&
-                    change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
-                    (health_is_failing(change->health) || change_is_skipped_oneshot(change)))
+                if (number > 0 && change->current->update == number && is_failing_service(change))
                         return diag_set(diag, -EHOSTDOWN,
                                         "%s fails with its former version, too. %s", change->name,
                                         advice);
                 if (r == 0 && deployment_has_rejected_value(deployment, change->current))
                         r = diag_set(diag, -EHOSTDOWN,
                                      "%s keeps the version of a failed deployment. %s",
+                                     service_name(change->name).text, advice);
+                if (r == 0 && deployment_may_have_rejected_value(deployment, change->current))
+                        r = diag_set(diag, -EHOSTDOWN,
+                                     "%s keeps another version than the last complete release. %s",
                                      service_name(change->name).text, advice);
         }
         return r;
@@ -203,14 +213,15 @@ static bool redirect(Update *update, StrList *tried) {
 }
 
 /* A template or a stopped instance gets no verdict from a rollout. Without one, the next deployment's
- * way back would part it from the running instances. */
+ * way back would part it from the running instances. A kept version that is down now is accepted, too,
+ * or a revert would pass over it for one that is still older than the data. */
 static void accept_kept(const Update *update, const Deployment *deployment) {
         const Changes *changes = &deployment->intent.changes;
         _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (!change->is_marked || change->kind != CHANGE_NONE ||
+                if (!change->is_marked || change->kind == CHANGE_CONTENT ||
                     !deployment_has_rejected_value(deployment, change->current))
                         continue;
                 memcpy(verdicts[names.n_items].hash, change->becomes, UNIT_HASH_BYTES);

@@ -42,8 +42,10 @@ static bool has_failed_in(const Update *update, const char *unit) {
 static bool is_left_down(const Update *update, const Change *change) {
         const bool was_left = strlist_has(&update->result.down, service_name(change->name).text);
 
+        /* Each connection starts it again, so it may look up for a moment. */
         if (change->workload == WORKLOAD_ON_DEMAND)
-                return change->has_failed && (was_left || change->is_marked);
+                return (change->has_failed && was_left) ||
+                       (change->is_marked && change->health != HEALTH_IDLE);
         if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED ||
             change_is_skipped_oneshot(change))
                 return false;

@@ -181,6 +181,31 @@ class FormerServices(UpdateTest):
         self.fleetctl("deploy", "--set=site", "V=4")
         self.assert_alive([("app", 4), ("proxy", 0), ("worker", 4)], timeout_s=10)
 
+    def test_one_behind_a_socket(self):
+        """The app never accepts a connection, so the socket starts it again and again, until systemd stops both."""
+        def connects():
+            return self.desk.exec("bash", "-c", ": </dev/tcp/127.0.0.1/8001").rc == 0
+
+        app = server(0, f"test ! -e {SCRATCH}/refused$$VERSION || exit 1", fleet=["HealthyFor=1s"])
+        worker = server(0, "test $$VERSION != 2 || exit 1", unit=["After=app.service"], fleet=["HealthyFor=1s"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.socket": "[Socket]\nListenStream=127.0.0.1:8001\n", "app.service": versioned(app),
+                    "worker.service": versioned(worker)}, "--var=V=1", "--healthy-for=0")
+        self.assertTrue(connects())
+        self.cluster.wait_active("app.service")
+        self.assert_alive([("app", 1), ("worker", 1)])
+        self.mark("refused1")
+        self.fleetctl("deploy", "--set=site", "V=2", code=1)
+        self.assertTrue(connects())
+        self.assert_alive([("app", 2), ("worker", 1)])
+        self.cluster.wait_active("app.service")
+
+        self.fleetctl("deploy", "--set=site", "V=3")
+        self.mark("refused3")
+        self.assertNotIn("was taken back", self.fleetctl("deploy", "--set=site", "V=1", code=1))
+        wait_for(lambda: not connects() and "1 down with V=3" in self.fleetctl("deploy", "--set=site", "--rollback", code=1))
+        self.fleetctl("deploy", "--set=site", "V=4")
+        self.assertTrue(connects())
+
 
 class FormerOneshots(UpdateTest):
     n_machines = 2

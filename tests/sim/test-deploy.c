@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/model/record/release.h"
 #include "lib/model/record/update.h"
 #include "tests/sim/shop.h"
 #include "tests/unit/fault.h"
@@ -486,6 +487,54 @@ START_TEST(test_a_service_that_cannot_go_back_keeps_its_version) {
 }
 END_TEST
 
+START_TEST(test_a_kept_version_outlasts_an_outage_of_its_database) {
+        FakeProgram works;
+
+        set_up_upgrade(0, crashes);
+        works = *shop_program(&shop, SHOP_WEB, 2);
+        EXPECT(1, "deploy --set=shop TAG=2");
+        *shop_program(&shop, SHOP_WEB, 2) = *shop_program(&shop, SHOP_WEB, 3) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=3");
+        EXPECT(1, "apply --var=TAG=2 %s", site->folder);
+        *shop_program(&shop, SHOP_WEB, 2) = works;
+        EXPECT(1, "deploy --set=shop TAG=3");
+        ck_assert_msg(begins_with(tags(), "22 "), "%s: %.3000s", tags(), shop.output);
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_apply_reverts_to_a_kept_version_that_was_down) {
+        FakeProgram works;
+
+        set_up_upgrade(0, crashes);
+        works = *shop_program(&shop, SHOP_WEB, 3);
+        *shop_program(&shop, SHOP_WORKER, 2) = *shop_program(&shop, SHOP_WORKER, 1);
+        EXPECT(0, "deploy --set=shop TAG=2");
+        *shop_program(&shop, SHOP_WEB, 2) = *shop_program(&shop, SHOP_WORKER, 3) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=3");
+        *shop_program(&shop, SHOP_WEB, 3) = *shop_program(&shop, SHOP_WEB, 4) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=4");
+        *shop_program(&shop, SHOP_WEB, 3) = works;
+        EXPECT(1, "apply %s", site->folder);
+        EXPECT_TAGS("33 22 2");
+        site_done(site);
+}
+END_TEST
+
+START_TEST(test_a_kept_version_scales_and_outlasts_its_release) {
+        set_up_upgrade(0, crashes);
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT(0, "scale web@.container=3");
+        *shop_program(&shop, SHOP_WEB, 3) = crashes;
+        for (size_t i = 0; i <= RELEASES_KEPT; i++)
+                EXPECT(1, "deploy --set=shop TAG=3");
+        EXPECT(1, "deploy --set=shop --rollback");
+        EXPECT_SAID("keeps another version");
+        EXPECT_TAGS("222 11 1");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_it_keeps_the_version_of_a_deployment_that_was_replaced) {
         static const char *const arguments[] = { "TAG=3", "--rollback" };
 
@@ -784,6 +833,9 @@ int main(int argc, char **argv) {
                 test_a_rejected_build_reaches_no_further_machine,
                 test_a_former_version_that_fails_too_is_no_success,
                 test_a_service_that_cannot_go_back_keeps_its_version,
+                test_a_kept_version_outlasts_an_outage_of_its_database,
+                test_apply_reverts_to_a_kept_version_that_was_down,
+                test_a_kept_version_scales_and_outlasts_its_release,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced,
                 test_a_service_that_fails_with_both_versions_gets_the_former,
                 test_stop_names_copies_on_lost_machines,
