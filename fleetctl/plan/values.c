@@ -84,6 +84,12 @@ void values_of_content(const ReleasesRecord *releases, const char *unit, const U
 
 /* --- the values of single units --- */
 
+bool values_cannot_return(const ReleasesRecord *releases, const char *unit, const char *value) {
+        _cleanup_(freep) char *entry = xformat("%s %s", service_name(unit).text, value);
+
+        return strlist_has(&releases->kept, entry);
+}
+
 /* Does a unit keep this value, although the set has another? Not if an update that changes the variable
  * has yet to reach the unit, and not if the value is left over from one that has failed. */
 static bool is_kept(const ReleasesRecord *releases, const char *value) {
@@ -123,7 +129,9 @@ static void keep_own_values(Intent *intent, const ReleasesRecord *releases, Fold
                 if (strlist_has(&variables->values, *value) ||
                     !variables_find(&variables->deployable, *value) ||
                     variables_find(&intent->folder.given, *value) ||
-                    !uses_variable(wanted->file, *value) || !is_kept(releases, *value))
+                    !uses_variable(wanted->file, *value) ||
+                    (!is_kept(releases, *value) &&
+                     !values_cannot_return(releases, wanted->name, *value)))
                         continue;
                 xstrlist_add(&kept, *value);
                 xstrlist_add_once(&variables->behind, wanted->name);

@@ -21,5 +21,8 @@ void values_find_reset(const Folder *folder, const ReleasesRecord *releases, Str
 void values_of_content(const ReleasesRecord *releases, const char *unit, const UnitFile *file,
                        StrList *ret_values);
 
+/* Has a failed deployment left the unit's service with this "NAME=VALUE", as its former one fails? */
+bool values_cannot_return(const ReleasesRecord *releases, const char *unit, const char *value);
+
 /* Does `text` come from substituting some image tags for the variables in `use`? */
 bool values_fit(const char *use, const char *text);

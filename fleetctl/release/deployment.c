@@ -75,67 +75,43 @@ static void want(Deployment *deployment, const Unit *unit, const UnitFile *file)
 
 /* --- the beginning --- */
 
-/* The users of a job or such a oneshot run without it (agent/units/job-once.c). */
-static bool may_keep_newer(const Unit *unit) {
-        return !unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options);
+/* The unit's values that differ from the base's. */
+static void list_other_values(const Deployment *deployment, const char *unit, const UnitFile *file,
+                              StrList *ret_values) {
+        const StrList *base = &deployment->base->variables.values;
+
+        values_of_content(&deployment->releases, unit, file, ret_values);
+        for (size_t i = 0; i < base->n_items; i++)
+                strlist_remove(ret_values, base->items[i]);
 }
 
-static bool has_other_values(const Deployment *deployment, const Unit *unit) {
-        return is_concerned(deployment, unit) &&
-               !is_as_in_base(deployment, unit->name, unit->options);
-}
+bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit) {
+        _cleanup_(strlist_done) StrList own = { 0 };
 
-/* Returns 1 if the base's content has failed at its last try, or has dropped out of the unit's
- * versions; 0 if not; or a negative errno. */
-static int has_left_base(const Deployment *deployment, const Unit *unit, Diag *diag) {
-        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
-        const int r = client_get_versions(deployment->client, unit->name, &versions, diag);
-
-        FOREACH_IN_ARRAY (const UnitVersion, version, versions.versions, versions.n_versions)
-                if (version->options && is_as_in_base(deployment, unit->name, version->options))
-                        return version->has_failed;
-        return r < 0 ? r : versions.n_versions == VERSIONS_MAX;
-}
-
-/* Lists the services that have other values than the base, and cannot be expected to run with it. */
-static int find_kept(const Deployment *deployment, StrList *ret_services, Diag *diag) {
-        const Page *units = &deployment->intent.cluster.units;
-
-        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
-                const ServiceName service = service_name(unit->name);
-                int r = 0;
-
-                if (has_other_values(deployment, unit) && may_keep_newer(unit) &&
-                    !strlist_has(ret_services, service.text))
-                        r = has_left_base(deployment, unit, diag);
-                if (r < 0)
-                        return r;
-                if (r > 0)
-                        xstrlist_add(ret_services, service.text);
-        }
-        return 0;
+        if (deployment->releases.kept.n_items > 0)
+                list_other_values(deployment, unit->name, unit->options, &own);
+        FOREACH_IN_ARRAY (char *, value, own.items, own.n_items)
+                if (values_cannot_return(&deployment->releases, unit->name, *value))
+                        return true;
+        return false;
 }
 
 /* Notes the units that have passed with other values than the base's, as after their own rollback. A
- * kept version counts even if it has failed since, as while its database was down. */
-static int note_formers(const Deployment *deployment, Diag *diag) {
-        _cleanup_(strlist_done) StrList kept = { 0 };
+ * kept value counts even if it has failed since, as while its database was down. */
+static void note_formers(const Deployment *deployment) {
         const Page *units = &deployment->intent.cluster.units;
-        const int r = find_kept(deployment, &kept, diag);
 
-        if (r < 0)
-                return r;
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 const bool has_passed = !unit->has_failed && unit->healthy_ms == 0;
                 char hash[UNIT_HASH_BYTES];
 
-                if (!has_other_values(deployment, unit) ||
-                    (!has_passed && !strlist_has(&kept, service_name(unit->name).text)))
+                if (!is_concerned(deployment, unit) ||
+                    is_as_in_base(deployment, unit->name, unit->options) ||
+                    (!has_passed && !deployment_has_kept_value(deployment, unit)))
                         continue;
                 must(unit_file_hash(unit->options, hash));
                 xstrlist_addf(&deployment->update->progress.formers, "%s %s", unit->name, hash);
         }
-        return 0;
 }
 
 /* Has the latest update left nothing behind? A failed deployment of 2.3.0 was not taken back. */
@@ -165,11 +141,11 @@ int deployment_read(Deployment *deployment, Diag *diag) {
         r = r
                     ?: scope_read(deployment->client, &deployment->contents, &intent->gone, set,
                                   &intent->cluster, diag);
-        if (r == 0 && progress->base == 0 && is_at_rest(releases))
-                r = note_formers(deployment, diag);
         if (r < 0)
                 return r;
 
+        if (progress->base == 0 && is_at_rest(releases))
+                note_formers(deployment);
         progress->base = deployment->base->number;
         intent->set = set;
         intent->is_partial = true;
@@ -185,10 +161,9 @@ static bool has_value_of(const Deployment *deployment, const char *unit, const U
                          const Release *later) {
         _cleanup_(strlist_done) StrList own = { 0 };
 
-        values_of_content(&deployment->releases, unit, file, &own);
+        list_other_values(deployment, unit, file, &own);
         FOREACH_IN_ARRAY (char *, value, own.items, own.n_items)
-                if (strlist_has(&later->variables.values, *value) &&
-                    !strlist_has(&deployment->base->variables.values, *value))
+                if (strlist_has(&later->variables.values, *value))
                         return true;
         return false;
 }
@@ -200,14 +175,6 @@ bool deployment_has_rejected_value(const Deployment *deployment, const Unit *uni
                     has_value_of(deployment, unit->name, unit->options, later))
                         return true;
         return false;
-}
-
-bool deployment_may_have_rejected_value(const Deployment *deployment, const Unit *unit) {
-        const Release *base = deployment->base;
-
-        return base > deployment->releases.releases && base[-1].number > base->number + 1 &&
-               deployment->releases.n_releases > RELEASES_KEPT &&
-               has_other_values(deployment, unit);
 }
 
 static bool is_rejected(const Deployment *deployment, const Unit *unit) {
@@ -335,10 +302,29 @@ int deployment_find_newer(const Deployment *deployment, const char *service, Str
                 if (r < 0 || !streq(service_name(unit->name).text, service) ||
                     !is_concerned(deployment, unit) || is_back(deployment, unit))
                         continue;
-                if (may_keep_newer(unit))
+                /* Their users run without them (agent/units/job-once.c). */
+                if (!unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options))
                         r = add_newer(deployment, unit, ret_entries, diag);
         }
         return r;
+}
+
+void deployment_list_kept(const Deployment *deployment, StrList *ret_entries) {
+        const Folder *folder = &deployment->intent.folder;
+
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
+                _cleanup_(strlist_done) StrList own = { 0 };
+
+                list_other_values(deployment, unit->name, unit->file, &own);
+                FOREACH_IN_ARRAY (char *, value, own.items, own.n_items) {
+                        _cleanup_(freep) char *entry = xformat(
+                                "%s %s", service_name(unit->name).text, *value);
+
+                        if (values_cannot_return(&deployment->releases, unit->name, *value) ||
+                            is_blameless(deployment, unit->name, unit->file))
+                                xstrlist_add_once(ret_entries, entry);
+                }
+        }
 }
 
 /* --- the goal --- */

@@ -37,8 +37,11 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag);
 /* Has the unit a value from a release after the base that has not passed? */
 bool deployment_has_rejected_value(const Deployment *deployment, const Unit *unit);
 
-/* Has it other values than the base, from a release that may have been dropped? */
-bool deployment_may_have_rejected_value(const Deployment *deployment, const Unit *unit);
+/* Has it a value that is in ReleasesRecord.kept? */
+bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit);
+
+/* After deployment_find_way_back(): fill an empty list with what ReleasesRecord.kept must become. */
+void deployment_list_kept(const Deployment *deployment, StrList *ret_entries);
 
 /* Append the entries of UpdateProgress.formers with which the way back leads the service's units to the
  * contents that it has taken from them. There are none if those have failed by themselves. */

@@ -539,3 +539,15 @@ static int edit_review(Edit *edit) {
 void release_log_review(ReleaseLog *log) {
         (void)change(log, edit_review, NULL, true);
 }
+
+/* --- values that a failed deployment has left --- */
+
+static int edit_kept(Edit *edit) {
+        strlist_done(&edit->record.kept);
+        must(strlist_copy(edit->argument, &edit->record.kept));
+        return 0;
+}
+
+void release_log_set_kept(const Cli *cli, const char *set, const StrList *kept) {
+        (void)change(&(ReleaseLog){ cli, set }, edit_kept, kept, true);
+}

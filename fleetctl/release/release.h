@@ -77,6 +77,9 @@ void release_log_done(ReleaseLog *log);
  * unfinished. */
 void release_log_review(ReleaseLog *log);
 
+/* Replace ReleasesRecord.kept. */
+void release_log_set_kept(const Cli *cli, const char *set, const StrList *kept);
+
 /* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */
 void release_note_unfinished(const ReleasesRecord *record, const char *set);
 

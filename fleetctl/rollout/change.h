@@ -84,6 +84,7 @@ typedef struct Change {
         bool is_placed;   /* it had no machine before the update, and gets one */
         bool has_run;     /* the unit is a job that counts as run without being started */
         bool ends_run;    /* with `has_run`: a run in progress has had its time, and is ended */
+        bool is_tried;    /* an on-demand service is started and watched even if it is idle */
         bool is_proven;   /* as in Unit */
         const char *home; /* a new unit's local data is on this machine; or NULL */
 } Change;

@@ -99,7 +99,8 @@ static bool starts_once(const Step *step, Health health) {
 
         return change->workload == WORKLOAD_ON_DEMAND &&
                change->former_workload == WORKLOAD_ON_DEMAND && !step->keeps_running &&
-               (health_is_up(health) || health_is_failing(health) || health == HEALTH_STARTING);
+               (change->is_tried || health_is_up(health) || health_is_failing(health) ||
+                health == HEALTH_STARTING);
 }
 
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) {

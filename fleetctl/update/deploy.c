@@ -11,7 +11,7 @@
  *
  * A service that migrates its data when it starts may refuse to run its former version. If another
  * service has made the deployment fail, the way back would then cause an outage. So such a service
- * keeps the newer version, provided that this one passes its checks. */
+ * keeps the newer version, provided that this one passes its checks, or has passed them before. */
 
 #include <limits.h>
 
@@ -81,6 +81,12 @@ static bool is_failing_service(const Change *change) {
                (health_is_failing(change->health) || change_is_skipped_oneshot(change));
 }
 
+/* A kept value outlasts the record of its release. */
+static bool has_value_of_failure(const Deployment *deployment, const Change *change) {
+        return deployment_has_rejected_value(deployment, change->current) ||
+               deployment_has_kept_value(deployment, change->current);
+}
+
 /* Returns -EHOSTDOWN with a message if a service fails although the update with this number has taken
  * it back, or could not be taken back at all. */
 static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
@@ -94,16 +100,30 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
                         return diag_set(diag, -EHOSTDOWN,
                                         "%s fails with its former version, too. %s", change->name,
                                         advice);
-                if (r == 0 && deployment_has_rejected_value(deployment, change->current))
+                if (r == 0 && has_value_of_failure(deployment, change))
                         r = diag_set(diag, -EHOSTDOWN,
                                      "%s keeps the version of a failed deployment. %s",
                                      service_name(change->name).text, advice);
-                if (r == 0 && deployment_may_have_rejected_value(deployment, change->current))
-                        r = diag_set(diag, -EHOSTDOWN,
-                                     "%s keeps another version than the last complete release. %s",
-                                     service_name(change->name).text, advice);
         }
         return r;
+}
+
+static void store_kept(const Update *update, const Deployment *deployment, const StrList *kept) {
+        if (!strlist_equals(kept, &deployment->releases.kept))
+                release_log_set_kept(update->cli, update->record.set, kept);
+}
+
+/* No service keeps a value of the variables that all have got now. */
+static Round complete(const Update *update, const Deployment *deployment) {
+        const StrList *before = &deployment->releases.kept;
+        _cleanup_(strlist_done) StrList kept = { 0 };
+
+        FOREACH_IN_ARRAY (char *, entry, before->items, before->n_items)
+                if (strchr(*entry, ' ') &&
+                    !variables_find(&update->record.values, strchr(*entry, ' ') + 1))
+                        xstrlist_add(&kept, *entry);
+        store_kept(update, deployment, &kept);
+        return ROUND_COMPLETE;
 }
 
 static Round roll_forward(Update *update, Round last) {
@@ -117,7 +137,7 @@ static Round roll_forward(Update *update, Round last) {
                 if (update->record.values.n_items == 0)
                         r = check_taken_back(&deployment, 0, &diag);
                 if (r == 0)
-                        return ROUND_COMPLETE;
+                        return complete(update, &deployment);
         }
         /* The way back is stored before anything changes. */
         r = r ?: update_save(update, &diag);
@@ -149,6 +169,8 @@ static int roll_back_once(Update *update, bool is_repeated) {
         Diag diag = { 0 };
         const int r = plan(update, &deployment, deployment_find_way_back, &diag);
 
+        if (r == 0 && deployment.base > deployment.releases.releases)
+                update->deployed_s = deployment.base[-1].at_s;
         if (r == 0)
                 return take_back(update, &deployment.intent, is_repeated);
         (void)update_fail(update, "Cannot take the deployment back", r, &diag);
@@ -169,14 +191,20 @@ static int roll_back(Update *update) {
         return n_left;
 }
 
-/* Lets the way back of a service that is down lead to the `newer` contents, once; or no longer, if
- * these have failed, too. Returns whether that is a change. */
-static bool redirect_service(StrList *formers, const char *service, const StrList *newer,
+/* Lets the way back of a service that is down lead to the `newer` contents, once. If these fail, too,
+ * the cause may be elsewhere, and go away. The service is then left with the version that has passed
+ * last, since only that is known to work with its data. Returns whether the way back has changed. */
+static bool redirect_service(UpdateProgress *progress, const char *service, const StrList *newer,
                              StrList *tried) {
+        StrList *formers = &progress->formers;
         const size_t n_before = formers->n_items;
 
-        for (size_t i = 0; i < newer->n_items; i++)
+        for (size_t i = 0; i < newer->n_items; i++) {
+                if (strlist_has(formers, newer->items[i]) &&
+                    strlist_has(&progress->passed, service))
+                        return false;
                 strlist_remove(formers, newer->items[i]);
+        }
         if (formers->n_items < n_before)
                 (void)printf("%s fails with both versions, so it gets the former one.\n", service);
         else if (newer->n_items > 0 && !strlist_has(tried, service)) {
@@ -202,8 +230,8 @@ static bool redirect(Update *update, StrList *tried) {
 
                 r = deployment_find_newer(&deployment, down->items[i], &newer, &diag);
                 if (r == 0)
-                        has_changed |= redirect_service(&update->record.progress.formers,
-                                                        down->items[i], &newer, tried);
+                        has_changed |= redirect_service(&update->record.progress, down->items[i],
+                                                        &newer, tried);
         }
         if (r == 0 && has_changed)
                 r = update_save(update, &diag);
@@ -222,7 +250,7 @@ static void accept_kept(const Update *update, const Deployment *deployment) {
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (!change->is_marked || change->kind == CHANGE_CONTENT ||
-                    !deployment_has_rejected_value(deployment, change->current))
+                    !has_value_of_failure(deployment, change))
                         continue;
                 memcpy(verdicts[names.n_items].hash, change->becomes, UNIT_HASH_BYTES);
                 xstrlist_add(&names, change->name);
@@ -230,7 +258,8 @@ static void accept_kept(const Update *update, const Deployment *deployment) {
         (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
 }
 
-static void end_way_back(Update *update) {
+static void end_way_back(Update *update, bool is_whole) {
+        _cleanup_(strlist_done) StrList kept = { 0 };
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Diag diag = { 0 };
         int r = plan(update, &deployment, deployment_find_way_back, &diag);
@@ -238,8 +267,13 @@ static void end_way_back(Update *update) {
         r = r
                     ?: intent_find_changes(&deployment.intent,
                                            (ChangesOptions){ .leaves_jobs = true }, &diag);
-        if (r == 0)
+        if (r == 0) {
                 accept_kept(update, &deployment);
+                deployment_list_kept(&deployment, &kept);
+                store_kept(update, &deployment, &kept);
+        }
+        if (!is_whole)
+                return;
         r = r ?: check_taken_back(&deployment, update->record.number, &diag);
         if (r < 0)
                 (void)cli_fail("The deployment has failed, and %s.", diag_cause(&diag, r));
@@ -256,13 +290,14 @@ static int fail(Update *update) {
 
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
+        client_want_facts(update->cli->client);
         do
                 r = roll_back(update);
         while (r >= 0 && !update_is_handed_over(update) && redirect(update, &tried));
         if (update_is_handed_over(update))
                 return EXIT_FAILED;
-        if (r == 0)
-                end_way_back(update);
+        if (r >= 0)
+                end_way_back(update, r == 0);
 
         result->has_failed = true;
         strlist_done(&result->unfinished);

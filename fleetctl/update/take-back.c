@@ -71,6 +71,34 @@ static bool is_due(const Update *update, const Change *change) {
                 is_left_down(update, change));
 }
 
+/* Has an on-demand service run since the deployment began? It may have upgraded its data. */
+static bool has_run_newer(const Update *update, const Page *all, const Change *change) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(all, change->name, &n_states);
+
+        if (update->deployed_s == 0 || change->workload != WORKLOAD_ON_DEMAND ||
+            change->kind != CHANGE_CONTENT)
+                return false;
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (state->facts.ended_s >= update->deployed_s)
+                        return true;
+        return false;
+}
+
+/* take_back_mark() is about to overwrite their verdicts. */
+static void note_passed(Update *update, const Changes *changes) {
+        UpdateProgress *progress = &update->record.progress;
+        const size_t n_before = progress->passed.n_items;
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind == CHANGE_CONTENT && !change->is_marked &&
+                    !change->is_unconfirmed && change->health == HEALTH_UP &&
+                    !strlist_has(&update->result.down, service_name(change->name).text))
+                        xstrlist_add_once(&progress->passed, service_name(change->name).text);
+        if (progress->passed.n_items > n_before)
+                (void)update_save(update, &(Diag){ 0 });
+}
+
 /* Leaves out the services that are back already, and keeps jobs from running. */
 static void adapt(const Update *update, Changes *changes) {
         _cleanup_(strlist_done) StrList services = { 0 };
@@ -85,6 +113,7 @@ static void adapt(const Update *update, Changes *changes) {
                          is_left_down(update, change))
                         change->kind = CHANGE_STATE;
                 change->seen_generation = change->current->generation;
+                change->is_tried = has_run_newer(update, changes->states, change);
                 change->has_run = change->workload == WORKLOAD_JOB;
                 change->ends_run = change->has_run && (has_failed_in(update, change->name) ||
                                                        change->health == HEALTH_WAITING);
@@ -114,6 +143,8 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         if (r < 0)
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
+        if (update->record.kind == UPDATE_DEPLOY)
+                note_passed(update, &intent->changes);
         strlist_done(&update->result.down);
         if (changes_are_none(&intent->changes))
                 return 0;

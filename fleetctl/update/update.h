@@ -29,6 +29,7 @@ typedef struct Update {
         ReleaseLog *release;           /* borrowed while a release is being recorded, or NULL */
         uint64_t resumes;              /* as in ReleaseLog */
         uint64_t written_us;
+        uint64_t deployed_s; /* for take_back(): since when units may have run newer values; or 0 */
         bool has_stopped_other;
         bool was_joined;   /* another process owned the update before this one */
         bool is_under_way; /* update_watch() has been called */

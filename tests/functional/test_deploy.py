@@ -206,6 +206,18 @@ class FormerServices(UpdateTest):
         self.fleetctl("deploy", "--set=site", "V=4")
         self.assertTrue(connects())
 
+    def test_one_that_is_idle_again_by_the_way_back(self):
+        """The worker makes a request, for which the app upgrades its data, and then exits."""
+        serve = f"rm -f {SCRATCH}/request; test ! -e {SCRATCH}/schema2 -o $$VERSION = 2 && touch {SCRATCH}/schema$$VERSION"
+        ask = f"touch {SCRATCH}/request; until test -e {SCRATCH}/schema2; do sleep 0.1; done; while systemctl -q is-active app; do sleep 0.1; done"
+        worker = server(0, unit=["After=app.service"], service=[f"ExecStartPre=/bin/sh -c 'test $$VERSION = 1 || {{ {ask}; exit 1; }}'"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.path": f"[Path]\nPathExists={SCRATCH}/request\n", "app.service": versioned(job(0, serve, service=())),
+                    "worker.service": versioned(worker)}, "--var=V=1", "--healthy-for=0")
+        self.assertIn("app.service keeps the version", self.fleetctl("deploy", "--set=site", "V=2", code=1))
+        self.unmark("schema2")
+        self.mark("request")
+        wait_for((self.desk.root / SCRATCH[1:] / "schema2").exists)
+
 
 class FormerOneshots(UpdateTest):
     n_machines = 2

@@ -478,7 +478,9 @@ START_TEST(test_a_service_that_cannot_go_back_keeps_its_version) {
                 *shop_program(&shop, SHOP_WEB, 3) = crashes;
                 EXPECT(1, "deploy --set=shop TAG=3");
                 EXPECT_TAGS(kept);
-                (void)shop_run(&shop, "apply %s", site->folder);
+                memset(shop.n_begun, 0, sizeof(shop.n_begun));
+                EXPECT(0, "apply %s", site->folder);
+                ck_assert_uint_eq(shop.n_begun[SHOP_WEB][1], 0);
                 EXPECT_TAGS(kept);
                 EXPECT(0, "deploy --set=shop TAG=4");
                 EXPECT_TAGS("44 44 4");
@@ -503,7 +505,7 @@ START_TEST(test_a_kept_version_outlasts_an_outage_of_its_database) {
 }
 END_TEST
 
-START_TEST(test_apply_reverts_to_a_kept_version_that_was_down) {
+START_TEST(test_apply_starts_a_kept_version_that_was_down) {
         FakeProgram works;
 
         set_up_upgrade(0, crashes);
@@ -515,8 +517,14 @@ START_TEST(test_apply_reverts_to_a_kept_version_that_was_down) {
         *shop_program(&shop, SHOP_WEB, 3) = *shop_program(&shop, SHOP_WEB, 4) = crashes;
         EXPECT(1, "deploy --set=shop TAG=4");
         *shop_program(&shop, SHOP_WEB, 3) = works;
-        EXPECT(1, "apply %s", site->folder);
+        EXPECT(0, "apply %s", site->folder);
         EXPECT_TAGS("33 22 2");
+        append_to("web@.container", "[Container]\nEnvironment=MORE=1\n");
+        for (size_t i = 0; i < 2; i++) {
+                EXPECT(0, "apply %s", site->folder);
+                EXPECT(1, "deploy --set=shop TAG=4");
+                EXPECT_TAGS("33 22 2");
+        }
         site_done(site);
 }
 END_TEST
@@ -529,7 +537,7 @@ START_TEST(test_a_kept_version_scales_and_outlasts_its_release) {
         for (size_t i = 0; i <= RELEASES_KEPT; i++)
                 EXPECT(1, "deploy --set=shop TAG=3");
         EXPECT(1, "deploy --set=shop --rollback");
-        EXPECT_SAID("keeps another version");
+        EXPECT_SAID("keeps the version of a failed deployment");
         EXPECT_TAGS("222 11 1");
         site_done(site);
 }
@@ -551,19 +559,21 @@ START_TEST(test_it_keeps_the_version_of_a_deployment_that_was_replaced) {
 }
 END_TEST
 
-START_TEST(test_a_service_that_fails_with_both_versions_gets_the_former) {
-        FakeProgram works;
+START_TEST(test_a_service_that_fails_with_both_versions_gets_the_last_that_passed) {
+        for (size_t i = 0; i < ELEMENTSOF(upgrades); i++) {
+                FakeProgram works;
 
-        set_up_upgrade(1, crashes);
-        works = *shop_program(&shop, SHOP_WEB, 2);
-        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 1);
-        *shop_program(&shop, SHOP_WEB, 2) = crashes;
-        EXPECT_EARLIER(1);
-        EXPECT_SAID("fails with both versions");
-        *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = works;
-        EXPECT(0, "start web@1.container");
-        EXPECT_TAGS("11 11 1");
-        site_done(site);
+                set_up_upgrade(i, crashes);
+                works = *shop_program(&shop, SHOP_WEB, 2);
+                begin("deploy --set=shop", "TAG=2", SHOP_WEB, 1);
+                *shop_program(&shop, SHOP_WEB, 2) = crashes;
+                EXPECT_EARLIER(1);
+                EXPECT_SAID("fails with its former version, too");
+                *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = works;
+                EXPECT(0, "apply %s", site->folder);
+                EXPECT_TAGS(i == 0 ? "22 11 1" : "11 11 1");
+                site_done(site);
+        }
 }
 END_TEST
 
@@ -834,10 +844,10 @@ int main(int argc, char **argv) {
                 test_a_former_version_that_fails_too_is_no_success,
                 test_a_service_that_cannot_go_back_keeps_its_version,
                 test_a_kept_version_outlasts_an_outage_of_its_database,
-                test_apply_reverts_to_a_kept_version_that_was_down,
+                test_apply_starts_a_kept_version_that_was_down,
                 test_a_kept_version_scales_and_outlasts_its_release,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced,
-                test_a_service_that_fails_with_both_versions_gets_the_former,
+                test_a_service_that_fails_with_both_versions_gets_the_last_that_passed,
                 test_stop_names_copies_on_lost_machines,
                 test_stop_notices_a_loss_without_a_history,
                 test_stop_awaits_an_exclusive_unit_on_a_lost_machine,

@@ -116,7 +116,7 @@ typedef struct FieldLink {
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY
 
-enum { SCHEMA_MAX_BYTES = 512 /* size of the largest struct with a schema */ };
+enum { SCHEMA_MAX_BYTES = 576 /* size of the largest struct with a schema */ };
 
 struct Schema {
         size_t n_bytes; /* size of the struct: at most SCHEMA_MAX_BYTES */

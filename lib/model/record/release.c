@@ -78,6 +78,7 @@ static const Field releases_fields[] = {
         { "command", MEMBER(ReleasesRecord, command) },
         { "contents", MEMBER_ARRAY(ReleasesRecord, of_one.contents, of_one.n_contents) },
         { "homes", MEMBER(ReleasesRecord, homes) },
+        { "kept", MEMBER(ReleasesRecord, kept) },
         { "outcome", MEMBER_WORD(ReleasesRecord, outcome), FIELD_ALWAYS },
         { "releases", MEMBER_ARRAY(ReleasesRecord, releases, n_releases), FIELD_ALWAYS },
         { "serial", MEMBER(ReleasesRecord, serial), FIELD_ALWAYS },

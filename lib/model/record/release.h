@@ -82,6 +82,8 @@ typedef struct ReleasesRecord {
         StrList services;    /* the services that are not updated yet, or have failed */
 
         StrList homes; /* "UNIT MACHINE": where each unit's local data last was; newest last */
+        /* "SERVICE NAME=VALUE": values of failed deployments that services could not give up. */
+        StrList kept;
 
         ReleaseRecord of_one; /* only in the API: the contents of one release */
 } ReleasesRecord;

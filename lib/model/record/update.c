@@ -70,6 +70,7 @@ static const Field update_fields[] = {
         { "outdated", MEMBER(UpdateRecord, is_outdated) },
         { "overruled", MEMBER(UpdateRecord, is_overruled) },
         { "owner", MEMBER(UpdateRecord, owner) },
+        { "passed", MEMBER(UpdateRecord, progress.passed) },
         { "placed", MEMBER(UpdateRecord, progress.placed) },
         { "ran", MEMBER(UpdateRecord, ran) },
         { "release", MEMBER(UpdateRecord, progress.release) },

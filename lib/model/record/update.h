@@ -88,6 +88,7 @@ typedef struct UpdateProgress {
         /* Where a deployment returns to if it fails. */
         uint64_t base;   /* the complete release that it builds on; 0 = it has not begun */
         StrList formers; /* "UNIT HASH": the units that return to other values */
+        StrList passed;  /* services whose newer version had passed when the way back replaced it */
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
