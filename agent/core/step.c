@@ -243,9 +243,18 @@ static void op_try_again(AgentOp *op, const char *why) {
         op_abandon(op);
 }
 
+/* A connection cancels the stop of a socket's service that has just exited. For new content that is as
+ * good as a connection right after the stop: the service is restarted once it is loaded. */
+static bool op_may_be_cancelled(const AgentOp *op) {
+        return op->step == AGENT_STEP_STOP && agent_assignment(op->unit) &&
+               op->unit->assignment.starts_once && !agent_unit_has_content(op->unit);
+}
+
 void agent_op_on_host(HostRequest *request, int status, const char *why) {
         AgentOp *op = container_of(request, AgentOp, request);
 
+        if (status == HOST_E_JOB && op_may_be_cancelled(op))
+                status = 0;
         op->status = status;
         if (status != 0 && op->step == AGENT_STEP_STOP_SERVICE)
                 op->unit->last_step = AGENT_STEP_NONE;

@@ -42,10 +42,9 @@ static bool has_failed_in(const Update *update, const char *unit) {
 static bool is_left_down(const Update *update, const Change *change) {
         const bool was_left = strlist_has(&update->result.down, service_name(change->name).text);
 
-        /* Each connection starts it again, so it may look up for a moment. */
+        /* Each connection starts it again, so it may look up or idle for a moment. */
         if (change->workload == WORKLOAD_ON_DEMAND)
-                return (change->has_failed && was_left) ||
-                       (change->is_marked && change->health != HEALTH_IDLE);
+                return was_left || (change->is_marked && change->health != HEALTH_IDLE);
         if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED ||
             change_is_skipped_oneshot(change))
                 return false;
@@ -107,13 +106,15 @@ static void adapt(const Update *update, Changes *changes) {
                 if (is_due(update, change))
                         xstrlist_add_once(&services, service_name(change->name).text);
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const bool is_down = is_of_deployment(update, change) &&
+                                     is_left_down(update, change);
+
                 if (!strlist_has(&services, service_name(change->name).text))
                         change->kind = CHANGE_NONE;
-                else if (change->kind == CHANGE_NONE && is_of_deployment(update, change) &&
-                         is_left_down(update, change))
+                else if (change->kind < CHANGE_STATE && is_down)
                         change->kind = CHANGE_STATE;
                 change->seen_generation = change->current->generation;
-                change->is_tried = has_run_newer(update, changes->states, change);
+                change->is_tried = is_down || has_run_newer(update, changes->states, change);
                 change->has_run = change->workload == WORKLOAD_JOB;
                 change->ends_run = change->has_run && (has_failed_in(update, change->name) ||
                                                        change->health == HEALTH_WAITING);

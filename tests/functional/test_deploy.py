@@ -206,6 +206,16 @@ class FormerServices(UpdateTest):
         self.fleetctl("deploy", "--set=site", "V=4")
         self.assertTrue(connects())
 
+    def test_a_start_that_cancels_the_stop_for_an_update(self):
+        """The socket does that if the service has just exited."""
+        cancel = f"ExecStop=/bin/sh -c 'if rm {SCRATCH}/cancel; then systemctl start --no-block %n; fi'"
+        self.apply({"fleet.set": DEPLOYABLE, "app.socket": "[Socket]\nListenStream=127.0.0.1:8002\n", "app.service": versioned(server(0, service=[cancel]))})
+        self.desk.exec("systemctl", "start", "app").ok()
+        self.cluster.wait_active("app.service")
+        self.mark("cancel")
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assert_alive([("app", 2)])
+
     def test_one_that_is_idle_again_by_the_way_back(self):
         """The worker makes a request, for which the app upgrades its data, and then exits."""
         serve = f"rm -f {SCRATCH}/request; test ! -e {SCRATCH}/schema2 -o $$VERSION = 2 && touch {SCRATCH}/schema$$VERSION"
