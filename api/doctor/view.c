@@ -320,6 +320,14 @@ DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key
         return ARRAY_SEARCH(key, view->assignments, view->n_assignments, compare_to_key);
 }
 
+/* An old copy says what it waits for, such as its successor. */
+static int view_old_copy(DoctorView *view, const Record *record) {
+        _cleanup_(freep) char *why = text_format("it is not scheduled there: %s",
+                                                 record->state.waits ?: "its machine is ending it");
+
+        return why ? view_stray(view, record, why, true) : -ENOMEM;
+}
+
 static int apply_state(DoctorView *view, const Record *record) {
         DoctorAssignment *assignment = doctor_assignment(view, &record->key);
 
@@ -331,10 +339,8 @@ static int apply_state(DoctorView *view, const Record *record) {
 
                 if (is_there && record->state.is_differing)
                         return view_stray(view, record, doctor_why_lacking, false);
-                return view_stray(view, record,
-                                  is_there ? "it is not scheduled there: its machine is ending it"
-                                           : "its machine is not there",
-                                  is_there);
+                return is_there ? view_old_copy(view, record)
+                                : view_stray(view, record, "its machine is not there", false);
         }
 
         assignment->has_state = true;
@@ -486,7 +492,8 @@ static int apply_versions(DoctorView *view, const Record *record) {
 static int apply_key(DoctorView *view, const Record *record) {
         const KeyRecord *key = &record->public_key;
 
-        if (key->role == ROLE_DEPLOY && key->name && key->revoked_s == 0 &&
+        /* A restore does not know the expiry of a key that is newer than its backup. */
+        if (key->role == ROLE_DEPLOY && key->name && key->revoked_s == 0 && key->expires_s > 0 &&
             key->expires_s < view->asked_ms / 1000 + KEY_WARNING_S)
                 return strlist_addf(&view->expiring, "the login of %s (key %.12s)", key->name,
                                     record->key.unit);

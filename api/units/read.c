@@ -371,7 +371,7 @@ static int on_unit(ApiCall *call, const RegistryPage *page) {
         if (page->records->is_bad)
                 return api_call_error(
                         call, 500,
-                        "the record of unit %s is damaged (%s): submit or destroy the unit",
+                        "the record of unit %s is damaged (%s): submit the unit again (fleetctl start --replace), or destroy it",
                         call->name, page->records->why_bad);
         return on_names(call, page);
 }

@@ -91,7 +91,7 @@ static bool has_value_of_failure(const Deployment *deployment, const Change *cha
  * it back, or could not be taken back at all. */
 static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
         static const char advice[] =
-                "Deploy a version that works, or remove the cause and deploy the former one";
+                "Deploy a version that works, or remove the cause and deploy the former or the failed one";
         const Changes *changes = &deployment->intent.changes;
         int r = 0;
 

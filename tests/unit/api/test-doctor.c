@@ -294,6 +294,11 @@ static const struct {
           false },
         { "/fleet/state/m1/x.service", UP, "state/m1/x.service", "it is not scheduled there",
           true },
+        { "/fleet/state/m1/x.service",
+          "{\"generation\":1,\"state\":\"launched\",\"load\":\"loaded\",\"active\":\"active\","
+          "\"sub\":\"running\",\"waits\":\"runs on: machine m2 cannot run it\"}",
+          "state/m1/x.service", "it is not scheduled there: runs on: machine m2 cannot run it",
+          true },
         { "/fleet/state/m9/a.service", UP, "state/m9/a.service", "its machine is not there",
           false },
         { "/fleet/versions/a.service", "{", "versions/a.service", "it does not parse: ", false },
