@@ -65,7 +65,7 @@ typedef struct ClusterSchedule {
         uint32_t data_id;
         uint64_t healthy_ms : 27;
         uint64_t exclusive_s : 17;
-        signed desired : 4; /* a valid JobState */
+        signed desired : 3; /* a valid JobState */
         DataUse data_use : 2;
         bool checks_domain : 1;
         bool has_secrets : 1;
