@@ -96,6 +96,15 @@ bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit) {
         return false;
 }
 
+/* A service that keeps one of the deployment's values has passed with it before. */
+static void note_passed_before(const Deployment *deployment, const char *unit) {
+        UpdateRecord *update = deployment->update;
+
+        FOREACH_IN_ARRAY (char *, value, update->values.items, update->values.n_items)
+                if (values_cannot_return(&deployment->releases, unit, *value))
+                        xstrlist_add_once(&update->progress.passed, service_name(unit).text);
+}
+
 /* Notes the units that have passed with other values than the base's, as after their own rollback. A
  * kept value counts even if it has failed since, as while its database was down. */
 static void note_formers(const Deployment *deployment) {
@@ -111,6 +120,7 @@ static void note_formers(const Deployment *deployment) {
                         continue;
                 must(unit_file_hash(unit->options, hash));
                 xstrlist_addf(&deployment->update->progress.formers, "%s %s", unit->name, hash);
+                note_passed_before(deployment, unit->name);
         }
 }
 

@@ -505,6 +505,22 @@ START_TEST(test_a_kept_version_outlasts_an_outage_of_its_database) {
 }
 END_TEST
 
+START_TEST(test_a_kept_version_outlasts_a_second_try_at_its_tag) {
+        FakeProgram works;
+
+        set_up_upgrade(1, crashes);
+        works = *shop_program(&shop, SHOP_WEB, 2);
+        EXPECT(1, "deploy --set=shop TAG=2");
+        *shop_program(&shop, SHOP_WEB, 2) = (FakeProgram){ FAKE_EXITS_1, 100, 1500 };
+        EXPECT(1, "restart web@1.container");
+        EXPECT(1, "deploy --set=shop TAG=2");
+        *shop_program(&shop, SHOP_WEB, 2) = works;
+        EXPECT(0, "start web@1.container");
+        EXPECT_TAGS("21 11 1");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_apply_starts_a_kept_version_that_was_down) {
         FakeProgram works;
 
@@ -844,6 +860,7 @@ int main(int argc, char **argv) {
                 test_a_former_version_that_fails_too_is_no_success,
                 test_a_service_that_cannot_go_back_keeps_its_version,
                 test_a_kept_version_outlasts_an_outage_of_its_database,
+                test_a_kept_version_outlasts_a_second_try_at_its_tag,
                 test_apply_starts_a_kept_version_that_was_down,
                 test_a_kept_version_scales_and_outlasts_its_release,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced,
