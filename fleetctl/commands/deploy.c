@@ -91,7 +91,8 @@ const Command cmd_deploy = {
                        "Deploy=. The cluster rolls them out as apply would, even if this\n"
                        "command is killed. The exit code is 0 once the changed jobs have run,\n"
                        "and all units have the new values. If a unit fails, all return to the\n"
-                       "former values. See docs/guides/deploy.md.\n",
+                       "former values, except a service that no longer starts with them. See\n"
+                       "docs/guides/deploy.md.\n",
         .examples = { { "Run the images with the tag 1.4 in the set shop", "--set=shop TAG=1.4" },
                       { "Return to the tag before that", "--set=shop --rollback" } },
         .flags = FLAG_TABLE(rows),
