@@ -408,6 +408,19 @@ class Moves(TransferTest):
             self.m3.exec(*command.replace("FILE", batch).replace("COPY", f"/root/{os.path.basename(path)}").split()).ok()
         self.assertEqual(self.m3.exec("sh", "-c", listing, "/root").ok(), self.m2.exec("sh", "-c", listing, "/root/before").ok())
 
+    def test_changed_blocks_that_fit_nowhere_leave_the_stale_copy_whole(self):
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/redone", "10m")
+        self.m2.exec("sh", "-ec", "cd /srv/redone; mkdir d; head -c 6M /dev/urandom >d/rows").ok()
+        rows = (self.m2.root / "srv/redone/d/rows").read_bytes()
+        rewrite = "ExecStartPre=sh -c '[ %H != m3 ] || { head -c 6M /dev/urandom 1<>/srv/redone/d/rows; exit 1; }'"
+        self.start_on_m2({"redone.service": service(service_lines=[rewrite], fleet_lines=["DataPath=/srv/redone/d"])})
+        self.assert_fails("make room on either", "move", "redone")
+        await_idle(self.cluster)
+        self.assertEqual((self.m2.root / "srv/redone/d/rows").read_bytes(), rows)
+        for machine in self.m2, self.m3:
+            self.assertEqual(os.listdir(machine.root / "srv/redone"), ["d"])
+
     def test_an_interrupted_update_in_place_leaves_no_half_copy(self):
         self.mount_disk(self.m2, "/srv/torn", "10m")
         self.mount_disk(self.m3, "/srv/torn", "20m")

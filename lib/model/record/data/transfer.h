@@ -129,7 +129,7 @@ static inline bool transfer_has_ended(const TransferRecord *record) {
         return record->stage >= TRANSFER_DONE;
 }
 
-/* Has no machine taken the request in time? */
+/* Has no machine taken the request in time? A restore must not begin when nobody expects it. */
 static inline bool transfer_is_void(const TransferRecord *record, uint64_t now_s) {
         return record->stage == TRANSFER_ASKED && record->at_s + TRANSFER_TAKE_S < now_s;
 }
