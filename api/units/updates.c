@@ -231,11 +231,13 @@ static void write_ended(UpdatesCall *self, UpdateRecord *other, Kept *kept) {
 
 /* Returns 0 or -ENOMEM. */
 static int write_overruled(UpdatesCall *self, UpdateRecord *other) {
-        self->has_stopped_other = true;
+        const bool was_active = update_is_active(other);
+
+        self->has_stopped_other |= was_active || other->owner;
         if (update_overrule(other, &self->asked) < 0)
                 return -ENOMEM;
         put_update(&self->call, other);
-        if (!update_is_active(other) && other->set && other->progress.release > 0 &&
+        if (was_active && !update_is_active(other) && other->set && other->progress.release > 0 &&
             self->n_superseded < ELEMENTSOF(self->superseded)) {
                 other->event = UPDATE_EVENT_SUPERSEDE;
                 self->superseded[self->n_superseded++] = other;
@@ -280,7 +282,7 @@ static int write_begun(ApiCall *call) {
         for (size_t i = self->stored.n_items; r == 0 && i-- > 0;) {
                 UpdateRecord *record = &self->stored.items[i];
 
-                if (!update_is_active(record))
+                if (!update_has_work(record))
                         write_ended(self, record, &kept);
                 else if (record != self->own && update_overlaps(record, &self->asked))
                         r = write_overruled(self, record);
@@ -364,7 +366,7 @@ static int on_stored(ApiCall *call, const Record *record) {
 
         if (stored && stored->nonce == asked->nonce)
                 return api_call_reply(call, 204, NULL);
-        if (!stored || stored->term != asked->term || !update_is_active(stored))
+        if (!stored || stored->term != asked->term || !update_has_work(stored))
                 return refuse_former_owner(call, stored);
         /* The `scale` of 2.3.0 would pause a deployment, which now follows the change by itself. */
         if (stored->progress.base > 0 && asked->progress.base == 0 && asked->is_overruled)
@@ -422,7 +424,6 @@ static int choose_previous(UpdatesCall *self, const UpdateRecord *last) {
         return self->asked.values.n_items > 0 ? 0 : -ENOENT;
 }
 
-/* A deployment that replaces an unfinished one, `last`, has the same way back. */
 static int begin_deployment(ApiCall *call, const UpdateRecord *last) {
         UpdatesCall *self = updates_of(call);
         UpdateRecord *asked = &self->asked;
@@ -434,9 +435,8 @@ static int begin_deployment(ApiCall *call, const UpdateRecord *last) {
                         call, 409,
                         "the set %s keeps no earlier release with other values: deploy the values that you want",
                         call->name);
-        strlist_done(&asked->progress.formers);
-        if (r == 0 && last && release_is_unfinished(self->releases.outcome))
-                r = strlist_copy(&last->progress.formers, &asked->progress.formers);
+        if (r == 0 && last)
+                r = update_inherit(asked, last, &self->releases);
         return r ?: api_call_require_level(call, (LevelNeed){ feature, LEVEL_OF_ALL }, write_begun);
 }
 

@@ -9,7 +9,7 @@
 
 enum { RETRY_US = 2 * US_PER_S };
 
-/* An active update. */
+/* An update that has work. */
 typedef struct Watched {
         ListNode node; /* Takeovers.updates */
         Takeovers *takeovers;
@@ -112,7 +112,7 @@ int takeovers_apply(Takeovers *takeovers, const Record *record) {
         if (watched)
                 watched_free(watched);
         if (record->is_deleted || record->is_bad || !takeovers->on_takeover ||
-            !update_is_active(update) || update->number != number)
+            !update_has_work(update) || update->number != number)
                 return 0;
 
         watched = malloc(sizeof(*watched));
@@ -128,7 +128,7 @@ int takeovers_apply(Takeovers *takeovers, const Record *record) {
                 return -ENOMEM;
         }
         timer_set_in(term_loop(takeovers->term), &watched->silence,
-                     update->owner ? (uint64_t)UPDATE_SILENCE_S * US_PER_S : 0);
+                     (uint64_t)(update->owner ? UPDATE_SILENCE_S : update->retry_s) * US_PER_S);
         return 0;
 }
 
@@ -136,6 +136,13 @@ void takeovers_synced(Takeovers *takeovers) {
         FOREACH_IN_LIST_SAFE (Watched, watched, &takeovers->updates, node)
                 if (!watched->is_listed)
                         watched_free(watched);
+}
+
+bool takeovers_are_possible(const Takeovers *takeovers) {
+        FOREACH_IN_LIST (Watched, watched, &takeovers->updates, node)
+                if (update_is_active(&watched->record) || watched->record.owner)
+                        return true;
+        return false;
 }
 
 void takeovers_note_restore(Takeovers *takeovers) {

@@ -22,7 +22,7 @@ typedef struct Takeovers {
         const char *machine;    /* borrowed: this machine's ID */
         TakeoverHandler on_takeover;
         void *userdata;
-        List updates;        /* Watched.node: the active updates */
+        List updates;        /* Watched.node: the updates that have work */
         RegistryWrite write; /* only one takeover is written at a time */
         uint32_t number;     /* the update that `write` takes over; 0 = `write` pauses or ends it */
         uint64_t next_term;  /* the update's term once `write` has succeeded */
@@ -39,10 +39,8 @@ void takeovers_reset(Takeovers *takeovers);
 int takeovers_apply(Takeovers *takeovers, const Record *record);
 void takeovers_synced(Takeovers *takeovers);
 
-/* Is any update active? */
-static inline bool takeovers_are_possible(const Takeovers *takeovers) {
-        return !list_is_empty(&takeovers->updates);
-}
+/* Is any update active, or in a retry? */
+bool takeovers_are_possible(const Takeovers *takeovers);
 
 /* Note that the store was restored. Updates last written before now are paused, not taken over. */
 void takeovers_note_restore(Takeovers *takeovers);

@@ -96,22 +96,16 @@ bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit) {
         return false;
 }
 
-/* A service that keeps one of the deployment's values has passed with it before. */
-static void note_passed_before(const Deployment *deployment, const char *unit) {
-        UpdateRecord *update = deployment->update;
-
-        FOREACH_IN_ARRAY (char *, value, update->values.items, update->values.n_items)
-                if (values_cannot_return(&deployment->releases, unit, *value))
-                        xstrlist_add_once(&update->progress.passed, service_name(unit).text);
-}
-
 /* Notes the units that have passed with other values than the base's, as after their own rollback. A
- * kept value counts even if it has failed since, as while its database was down. */
+ * kept value counts even if it has failed since, as while its database was down. One that an earlier
+ * way back has yet to replace does not. */
 static void note_formers(const Deployment *deployment) {
         const Page *units = &deployment->intent.cluster.units;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
-                const bool has_passed = !unit->has_failed && unit->healthy_ms == 0;
+                const bool has_passed = !unit->has_failed && unit->healthy_ms == 0 &&
+                                        !update_has_newer(deployment->update,
+                                                          service_name(unit->name).text);
                 char hash[UNIT_HASH_BYTES];
 
                 if (!is_concerned(deployment, unit) ||
@@ -120,7 +114,6 @@ static void note_formers(const Deployment *deployment) {
                         continue;
                 must(unit_file_hash(unit->options, hash));
                 xstrlist_addf(&deployment->update->progress.formers, "%s %s", unit->name, hash);
-                note_passed_before(deployment, unit->name);
         }
 }
 
@@ -187,14 +180,28 @@ bool deployment_has_rejected_value(const Deployment *deployment, const Unit *uni
         return false;
 }
 
+/* What somebody has given a unit between two retries is that person's choice. */
 static bool is_rejected(const Deployment *deployment, const Unit *unit) {
-        return unit->update == deployment->update->number ||
-               deployment_has_rejected_value(deployment, unit);
+        const UpdateRecord *update = deployment->update;
+
+        if (update_is_retried(update) && (unit->update == 0 || unit->update > update->number))
+                return false;
+        return unit->update == update->number || deployment_has_rejected_value(deployment, unit);
 }
 
-/* The content that the unit had before. The caller frees it. */
-static int find_former(const Deployment *deployment, const Unit *unit, UnitFile **ret_file,
-                       Diag *diag) {
+/* Appends the values of the entries "NAME VARIABLE=VALUE" that have this name. */
+static void list_values_for(const StrList *entries, const char *name, StrList *ret_values) {
+        _cleanup_(freep) char *prefix = xformat("%s ", name);
+
+        FOREACH_IN_ARRAY (char *, entry, entries->items, entries->n_items)
+                if (begins_with(*entry, prefix) && strchr(*entry, '='))
+                        xstrlist_add(ret_values, *entry + strlen(prefix));
+}
+
+/* The content to which the way back leads the unit. The caller frees it. */
+static int find_former(const Deployment *deployment, const Unit *unit, const UnitFile *pattern,
+                       UnitFile **ret_file, Diag *diag) {
+        _cleanup_(strlist_done) StrList newer = { 0 };
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         _cleanup_(freep) char *prefix = xformat("%s ", unit->name);
         const StrList *formers = &deployment->update->progress.formers;
@@ -202,6 +209,11 @@ static int find_former(const Deployment *deployment, const Unit *unit, UnitFile 
         const char *hash = NULL;
         int r = 0;
 
+        list_values_for(formers, unit->name, &newer);
+        if (newer.n_items > 0) {
+                *ret_file = revalue_expand(pattern, deployment->base, &newer);
+                return 0;
+        }
         if (!is_rejected(deployment, unit))
                 return unit_file_copy(unit->options, ret_file);
         for (size_t i = 0; i < formers->n_items; i++)
@@ -247,7 +259,7 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag) {
                         continue;
                 pattern = pattern_of(deployment, unit);
                 if (pattern)
-                        r = find_former(deployment, unit, &former, diag);
+                        r = find_former(deployment, unit, pattern, &former, diag);
                 if (former)
                         want(deployment, unit, former);
         }
@@ -261,21 +273,20 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag) {
 /* Is it a content of this deployment, or of an unfinished one that it has replaced, and has not failed
  * by itself? The marks of versions do not tell: the way back has set them all. */
 static bool is_blameless(const Deployment *deployment, const char *unit, const UnitFile *file) {
-        const UpdateProgress *progress = &deployment->update->progress;
+        _cleanup_(strlist_done) StrList own = { 0 }, newer = { 0 };
+        const UpdateRecord *update = deployment->update;
         const ServiceName service = service_name(unit);
+        bool is_listed = false;
 
-        for (const Release *later = deployment->releases.releases; later < deployment->base;
-             later++) {
-                const bool is_own = later->number == progress->release;
-
-                if (!is_own && !release_is_unfinished(later->outcome))
-                        return false;
-                if (has_value_of(deployment, unit, file, later))
-                        return !is_own || deployment->update->values.n_items == 0 ||
-                               !strlist_has(&progress->failed, service.text) ||
-                               strlist_has(&progress->blameless, service.text);
+        list_other_values(deployment, unit, file, &own);
+        list_values_for(&update->progress.newer, service.text, &newer);
+        FOREACH_IN_ARRAY (char *, value, own.items, own.n_items) {
+                if (strlist_has(&newer, *value))
+                        is_listed = true;
+                else if (update_is_active(update) && strlist_has(&update->values, *value))
+                        return !update_blames(update, service.text);
         }
-        return false;
+        return is_listed;
 }
 
 /* Has it returned, and runs? */
@@ -287,8 +298,9 @@ static bool is_back(const Deployment *deployment, const Unit *unit) {
                unit_state_health(state, EXPECT_START).health == HEALTH_UP;
 }
 
-/* Adds the entry of `formers` that leads the unit to its newer content, if it has had one. */
-static int add_newer(const Deployment *deployment, const Unit *unit, StrList *entries, Diag *diag) {
+/* Fills an empty list with the values of the unit's newer content, if it has had one. */
+static int find_newer(const Deployment *deployment, const Unit *unit, StrList *ret_values,
+                      Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *pattern = pattern_of(deployment, unit);
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         const int r = pattern ? client_get_versions(deployment->client, unit->name, &versions, diag)
@@ -297,26 +309,89 @@ static int add_newer(const Deployment *deployment, const Unit *unit, StrList *en
         FOREACH_IN_ARRAY (const UnitVersion, version, versions.versions, versions.n_versions)
                 if (version->options && revalue_matches(pattern, version->options) &&
                     is_blameless(deployment, unit->name, version->options)) {
-                        xstrlist_addf(entries, "%s %s", unit->name, version->hash);
+                        list_other_values(deployment, unit->name, version->options, ret_values);
                         break;
                 }
         return r;
 }
 
-int deployment_find_newer(const Deployment *deployment, const char *service, StrList *ret_entries,
-                          Diag *diag) {
+static void add_values_for(StrList *entries, const char *name, const StrList *values) {
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items)
+                xstrlist_addf(entries, "%s %s", name, *value);
+}
+
+/* Removes the values for the service or its instances. Returns whether there were any. */
+static bool remove_values_for(StrList *entries, const char *service) {
+        const size_t n_before = entries->n_items;
+
+        for (size_t i = n_before; i-- > 0;) {
+                char *entry = entries->items[i];
+                _cleanup_(freep) char *name = xstrndup(entry, strcspn(entry, " "));
+
+                if (!strchr(entry, '=') || !streq(service_name(name).text, service))
+                        continue;
+                free(entry);
+                ARRAY_REMOVE(entries->items, entries->n_items, i);
+        }
+        return entries->n_items < n_before;
+}
+
+/* Not a oneshot, since its users run without it (agent/units/job-once.c). */
+static bool may_get_newer(const Deployment *deployment, const Unit *unit, const char *service) {
+        return streq(service_name(unit->name).text, service) && is_concerned(deployment, unit) &&
+               !unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options);
+}
+
+/* Instances that the deployment has not reached may share the upgraded data, and would then fail at
+ * their next start. So they follow, unless another instance has shown that the former version starts. */
+int deployment_lead_to_newer(const Deployment *deployment, const char *service, Diag *diag) {
+        _cleanup_(strlist_done) StrList unreached = { 0 }, chosen = { 0 };
         const Page *units = &deployment->intent.cluster.units;
-        int r = 0;
+        UpdateProgress *progress = &deployment->update->progress;
+        bool is_any_back = false;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
-                if (r < 0 || !streq(service_name(unit->name).text, service) ||
-                    !is_concerned(deployment, unit) || is_back(deployment, unit))
+                _cleanup_(strlist_done) StrList values = { 0 };
+                int r;
+
+                if (!may_get_newer(deployment, unit, service))
                         continue;
-                /* Their users run without them (agent/units/job-once.c). */
-                if (!unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options))
-                        r = add_newer(deployment, unit, ret_entries, diag);
+                r = find_newer(deployment, unit, &values, diag);
+                if (r < 0)
+                        return r;
+                if (values.n_items == 0)
+                        xstrlist_add(&unreached, unit->name);
+                else if (is_back(deployment, unit))
+                        is_any_back = true;
+                else {
+                        add_values_for(&progress->formers, unit->name, &values);
+                        strlist_done(&chosen);
+                        must(strlist_copy(&values, &chosen));
+                }
         }
-        return r;
+        if (chosen.n_items == 0)
+                return 0;
+
+        for (size_t i = 0; !is_any_back && i < unreached.n_items; i++)
+                add_values_for(&progress->formers, unreached.items[i], &chosen);
+        deployment_forget_newer(deployment->update, service);
+        add_values_for(&progress->newer, service, &chosen);
+        return 1;
+}
+
+bool deployment_lead_to_former(UpdateRecord *update, const char *service) {
+        return remove_values_for(&update->progress.formers, service);
+}
+
+bool deployment_leads_to_newer(const UpdateRecord *update, const char *unit) {
+        _cleanup_(strlist_done) StrList values = { 0 };
+
+        list_values_for(&update->progress.formers, unit, &values);
+        return values.n_items > 0;
+}
+
+void deployment_forget_newer(UpdateRecord *update, const char *service) {
+        (void)remove_values_for(&update->progress.newer, service);
 }
 
 void deployment_list_kept(const Deployment *deployment, StrList *ret_entries) {
@@ -377,7 +452,7 @@ static int want_revalued(Deployment *deployment, const Unit *unit, const UnitFil
         _cleanup_(unit_file_freep) UnitFile *former = NULL, *file = NULL;
         _cleanup_(strlist_done) StrList values = { 0 };
         Variables *variables = &deployment->intent.folder.variables;
-        const int r = find_former(deployment, unit, &former, diag);
+        const int r = find_former(deployment, unit, pattern, &former, diag);
 
         if (r != 0)
                 return r;

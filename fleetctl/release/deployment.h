@@ -43,7 +43,15 @@ bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit);
 /* After deployment_find_way_back(): fill an empty list with what ReleasesRecord.kept must become. */
 void deployment_list_kept(const Deployment *deployment, StrList *ret_entries);
 
-/* Append the entries of UpdateProgress.formers with which the way back leads the service's units to the
- * contents that it has taken from them. There are none if those have failed by themselves. */
-int deployment_find_newer(const Deployment *deployment, const char *service, StrList *ret_entries,
-                          Diag *diag);
+/* Let the way back lead the service to the version that it has taken from it, unless that has failed by
+ * itself. Returns 1 if it does so now. The caller saves the update. */
+int deployment_lead_to_newer(const Deployment *deployment, const char *service, Diag *diag);
+
+/* Undo that. Returns whether there was anything to undo. */
+bool deployment_lead_to_former(UpdateRecord *update, const char *service);
+
+/* Does the way back lead this unit to a newer version? */
+bool deployment_leads_to_newer(const UpdateRecord *update, const char *unit);
+
+/* Remove the service's entries from UpdateProgress.newer. */
+void deployment_forget_newer(UpdateRecord *update, const char *service);

@@ -11,9 +11,11 @@
  *
  * A service that migrates its data when it starts may refuse to run its former version. If another
  * service has made the deployment fail, the way back would then cause an outage. So such a service
- * keeps the newer version, provided that this one passes its checks, or has passed them before. */
+ * keeps the newer version, provided that this one passes its checks. If both fail, as while a database
+ * is down, only a later try can tell which of them works: the leader repeats the way back until then. */
 
 #include <limits.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/deployment.h"
@@ -96,7 +98,11 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
         int r = 0;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (number > 0 && change->current->update == number && is_failing_service(change))
+                const bool was_taken_back = (number > 0 && change->current->update == number) ||
+                                            update_has_newer(deployment->update,
+                                                             service_name(change->name).text);
+
+                if (was_taken_back && is_failing_service(change))
                         return diag_set(diag, -EHOSTDOWN,
                                         "%s fails with its former version, too. %s", change->name,
                                         advice);
@@ -191,30 +197,23 @@ static int roll_back(Update *update) {
         return n_left;
 }
 
-/* Lets the way back of a service that is down lead to the `newer` contents, once. If these fail, too,
- * the cause may be elsewhere, and go away. The service is then left with the version that has passed
- * last, since only that is known to work with its data. Returns whether the way back has changed. */
-static bool redirect_service(UpdateProgress *progress, const char *service, const StrList *newer,
-                             StrList *tried) {
-        StrList *formers = &progress->formers;
-        const size_t n_before = formers->n_items;
+/* Lets the way back of a service that is down lead to its newer version, once; and to the former one
+ * again if that fails, too. Returns 1 if the way back has changed, 0, or a negative errno. */
+static int redirect_service(const Deployment *deployment, const char *service, StrList *tried,
+                            Diag *diag) {
+        const bool was_tried = strlist_has(tried, service);
+        int r;
 
-        for (size_t i = 0; i < newer->n_items; i++) {
-                if (strlist_has(formers, newer->items[i]) &&
-                    strlist_has(&progress->passed, service))
-                        return false;
-                strlist_remove(formers, newer->items[i]);
-        }
-        if (formers->n_items < n_before)
+        xstrlist_add_once(tried, service);
+        if (deployment_lead_to_former(deployment->update, service)) {
                 (void)printf("%s fails with both versions, so it gets the former one.\n", service);
-        else if (newer->n_items > 0 && !strlist_has(tried, service)) {
+                return 1;
+        }
+        r = was_tried ? 0 : deployment_lead_to_newer(deployment, service, diag);
+        if (r > 0)
                 (void)printf("%s fails with its former version, so it gets the newer one again.\n",
                              service);
-                for (size_t i = 0; i < newer->n_items; i++)
-                        xstrlist_add(formers, newer->items[i]);
-        }
-        xstrlist_add_once(tried, service);
-        return formers->n_items != n_before;
+        return r;
 }
 
 /* Returns whether the way back has changed for any service that it has left down. */
@@ -225,15 +224,11 @@ static bool redirect(Update *update, StrList *tried) {
         Diag diag = { 0 };
         int r = down->n_items > 0 ? plan(update, &deployment, deployment_find_way_back, &diag) : 0;
 
-        for (size_t i = 0; r == 0 && i < down->n_items; i++) {
-                _cleanup_(strlist_done) StrList newer = { 0 };
-
-                r = deployment_find_newer(&deployment, down->items[i], &newer, &diag);
-                if (r == 0)
-                        has_changed |= redirect_service(&update->record.progress, down->items[i],
-                                                        &newer, tried);
+        for (size_t i = 0; r >= 0 && i < down->n_items; i++) {
+                r = redirect_service(&deployment, down->items[i], tried, &diag);
+                has_changed |= r > 0;
         }
-        if (r == 0 && has_changed)
+        if (r >= 0 && has_changed)
                 r = update_save(update, &diag);
         if (r < 0)
                 (void)update_fail(update, "Cannot take the deployment back", r, &diag);
@@ -258,6 +253,30 @@ static void accept_kept(const Update *update, const Deployment *deployment) {
         (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
 }
 
+/* Is it still unknown which version works? A unit that has failed may since have been stopped, or have
+ * lost its machine. */
+static bool is_undecided(const Update *update, const Changes *changes, const char *service) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (streq(service_name(change->name).text, service) &&
+                    change->workload == WORKLOAD_SERVICE && !unit_name_is_template(change->name) &&
+                    change->is_marked && !health_is_up(change->health) &&
+                    !deployment_leads_to_newer(&update->record, change->name))
+                        return true;
+        return strlist_has(&update->result.down, service);
+}
+
+static void forget_decided(Update *update, const Changes *changes) {
+        _cleanup_(strlist_done) StrList entries = { 0 };
+
+        must(strlist_copy(&update->record.progress.newer, &entries));
+        FOREACH_IN_ARRAY (char *, entry, entries.items, entries.n_items) {
+                _cleanup_(freep) char *service = xstrndup(*entry, strcspn(*entry, " "));
+
+                if (!is_undecided(update, changes, service))
+                        deployment_forget_newer(&update->record, service);
+        }
+}
+
 static void end_way_back(Update *update, bool is_whole) {
         _cleanup_(strlist_done) StrList kept = { 0 };
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
@@ -271,8 +290,9 @@ static void end_way_back(Update *update, bool is_whole) {
                 accept_kept(update, &deployment);
                 deployment_list_kept(&deployment, &kept);
                 store_kept(update, &deployment, &kept);
+                forget_decided(update, &deployment.intent.changes);
         }
-        if (!is_whole)
+        if (!is_whole || update_is_retried(&update->record))
                 return;
         r = r ?: check_taken_back(&deployment, update->record.number, &diag);
         if (r < 0)
@@ -281,8 +301,21 @@ static void end_way_back(Update *update, bool is_whole) {
                 (void)cli_fail("The deployment has failed, and was taken back.");
 }
 
-static int fail(Update *update) {
+/* Returns as roll_back(). */
+static int go_back(Update *update) {
         _cleanup_(strlist_done) StrList tried = { 0 };
+        int r;
+
+        client_want_facts(update->cli->client);
+        do
+                r = roll_back(update);
+        while (r >= 0 && !update_is_handed_over(update) && redirect(update, &tried));
+        if (r >= 0 && !update_is_handed_over(update))
+                end_way_back(update, r == 0);
+        return r;
+}
+
+static int fail(Update *update) {
         const UpdateProgress *progress = &update->record.progress;
         RolloutResult *result = &update->result;
         Diag diag = { 0 };
@@ -290,14 +323,9 @@ static int fail(Update *update) {
 
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
-        client_want_facts(update->cli->client);
-        do
-                r = roll_back(update);
-        while (r >= 0 && !update_is_handed_over(update) && redirect(update, &tried));
+        r = go_back(update);
         if (update_is_handed_over(update))
                 return EXIT_FAILED;
-        if (r >= 0)
-                end_way_back(update, r == 0);
 
         result->has_failed = true;
         strlist_done(&result->unfinished);
@@ -311,7 +339,34 @@ static int fail(Update *update) {
                 update->record.set);
 }
 
-int carry_out_deployment(Update *update) {
+/* Repeats the way back, unless an admin has completed another release since, or is in the middle of one. */
+static int retry(Update *update) {
+        _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
+        UpdateRecord *record = &update->record;
+        Diag diag = { 0 };
+        const int r = releases_get(update->cli->client, record->set, 0, &releases, &diag);
+        const Release *base = releases_complete(&releases, 0);
+
+        if (r < 0)
+                return update_fail(update, "Cannot take the deployment back", r, &diag);
+        strlist_done(&record->failures);
+        if (!base || base->number != record->progress.base)
+                strlist_done(&record->progress.newer);
+        else if (!release_is_unfinished(releases.outcome))
+                (void)go_back(update);
+        return EXIT_FAILED;
+}
+
+static void schedule_retry(UpdateRecord *record) {
+        const uint32_t pause_s = MIN(2 * record->retry_s, UPDATE_RETRY_MAX_S)
+                                         ?: UPDATE_RETRY_FIRST_S;
+
+        record->retry_s = record->progress.newer.n_items > 0 ? pause_s : 0;
+        if (record->retry_s > 0)
+                record->n_tries = 1;
+}
+
+static int deploy(Update *update) {
         const UpdateRecord *record = &update->record;
         Round round = ROUND_AGAIN;
         Diag diag = { 0 };
@@ -321,6 +376,8 @@ int carry_out_deployment(Update *update) {
         r = update_await_later(update->cli->client, record, &diag);
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
+        if (update_is_retried(record))
+                return retry(update);
         /* It pauses only if it was stopped before its first plan, or by a daemon of 2.3.0. */
         if (record->progress.is_reverting || record->state == UPDATE_PAUSING)
                 return fail(update);
@@ -330,4 +387,12 @@ int carry_out_deployment(Update *update) {
         if (round == ROUND_COMPLETE)
                 return EXIT_OK;
         return round == ROUND_STOPPED ? EXIT_FAILED : fail(update);
+}
+
+int carry_out_deployment(Update *update) {
+        const int code = deploy(update);
+
+        if (code != EXIT_OK)
+                schedule_retry(&update->record);
+        return code;
 }

@@ -229,7 +229,7 @@ static int roll(Update *update, Target target) {
                 policy.on_failure = FAILURE_STOPS_SERVICE;
         code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, &update->result);
         if (target.replaces > 0 && !update_is_handed_over(update))
-                take_back_mark(cli->client, &intent.changes);
+                take_back_mark(update, &intent.changes);
         return code;
 }
 

@@ -6,6 +6,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/secrets.h"
+#include "fleetctl/release/deployment.h"
 #include "fleetctl/release/rollback.h"
 #include "fleetctl/rollout/passed.h"
 #include "fleetctl/rollout/step.h"
@@ -14,18 +15,19 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-void take_back_mark(Client *client, const Changes *changes) {
+void take_back_mark(const Update *update, const Changes *changes) {
         _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (change->kind != CHANGE_CONTENT || streq(change->replaces, change->becomes))
+                if (change->kind != CHANGE_CONTENT || streq(change->replaces, change->becomes) ||
+                    deployment_leads_to_newer(&update->record, change->name))
                         continue;
                 memcpy(verdicts[names.n_items].hash, change->replaces, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = true;
                 xstrlist_add(&names, change->name);
         }
-        (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
+        (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
 }
 
 void take_back_spare_jobs(const Changes *changes) {
@@ -55,15 +57,19 @@ static bool is_left_down(const Update *update, const Change *change) {
                 (change->health != HEALTH_UP && change->health != HEALTH_WAITING));
 }
 
+/* A retry leaves all other services alone, whatever has happened to them since. */
 static bool is_of_deployment(const Update *update, const Change *change) {
-        return update->record.kind == UPDATE_DEPLOY &&
-               change->current->update == update->record.number;
+        const UpdateRecord *record = &update->record;
+
+        return update_has_newer(record, service_name(change->name).text) ||
+               (record->kind == UPDATE_DEPLOY && !update_is_retried(record) &&
+                change->current->update == record->number);
 }
 
 /* A deployment also finishes what its former owner has begun to take back. For other updates, a global
  * unit with two contents has canaries, and must stay so. */
 static bool is_due(const Update *update, const Change *change) {
-        if (!streq(change->replaces, change->becomes))
+        if (!streq(change->replaces, change->becomes) && !update_is_retried(&update->record))
                 return true;
         return is_of_deployment(update, change) &&
                (change->kind == CHANGE_CONTENT || change->is_unconfirmed ||
@@ -82,20 +88,6 @@ static bool has_run_newer(const Update *update, const Page *all, const Change *c
                 if (state->facts.ended_s >= update->deployed_s)
                         return true;
         return false;
-}
-
-/* take_back_mark() is about to overwrite their verdicts. */
-static void note_passed(Update *update, const Changes *changes) {
-        UpdateProgress *progress = &update->record.progress;
-        const size_t n_before = progress->passed.n_items;
-
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->kind == CHANGE_CONTENT && !change->is_marked &&
-                    !change->is_unconfirmed && change->health == HEALTH_UP &&
-                    !strlist_has(&update->result.down, service_name(change->name).text))
-                        xstrlist_add_once(&progress->passed, service_name(change->name).text);
-        if (progress->passed.n_items > n_before)
-                (void)update_save(update, &(Diag){ 0 });
 }
 
 /* Leaves out the services that are back already, and keeps jobs from running. */
@@ -144,8 +136,6 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         if (r < 0)
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
-        if (update->record.kind == UPDATE_DEPLOY)
-                note_passed(update, &intent->changes);
         strlist_done(&update->result.down);
         if (changes_are_none(&intent->changes))
                 return 0;
@@ -165,7 +155,7 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         (void)rollout_run(update->cli, &intent->changes, &intent->cluster, &policy, &result);
         must(strlist_copy(&result.down, &update->result.down));
         if (!update->cli->client->owner.is_lost)
-                take_back_mark(update->cli->client, &intent->changes);
+                take_back_mark(update, &intent->changes);
         return note_error(update, result.error, &result.why)
                        ?: (int)changes_count(&intent->changes, CHANGE_CONTENT);
 }

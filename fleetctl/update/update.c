@@ -338,6 +338,9 @@ UpdateEvent update_final_event(const Update *update, int code) {
         const RolloutResult *result = &update->result;
         const UpdateRecord *record = &update->record;
 
+        /* A retry changes nothing about the outcome. */
+        if (record->state == UPDATE_FAILED)
+                return UPDATE_EVENT_NONE;
         /* If this command joined an update but failed before the rollout began, the update keeps the
          * state that it had. */
         if (!update->is_under_way && update->was_joined && !is_run_by_leader(update))

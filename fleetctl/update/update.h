@@ -176,5 +176,6 @@ void take_back_rest(Update *update, const Intent *intent);
 /* Correct the plan of a way back, whose starts repeat no job (Unit.skips_jobs). */
 void take_back_spare_jobs(const Changes *changes);
 
-/* Mark the contents that the changes replace as failed, so that rollbacks skip them. */
-void take_back_mark(Client *client, const Changes *changes);
+/* Mark the contents that the changes replace as failed, so that rollbacks skip them. That spares a
+ * former version which a deployment replaces by the newer one again. */
+void take_back_mark(const Update *update, const Changes *changes);

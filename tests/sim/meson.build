@@ -78,9 +78,11 @@ test('sim update-table',
   executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
-test('sim deploy',
-  executable('test-deploy', 'test-deploy.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
+foreach name : ['deploy', 'deploy-kept']
+  test('sim ' + name,
+    executable('test-' + name, 'test-' + name + '.c', 'deploy.c', dependencies: [unit_test, sim_ctl], include_directories: root),
+    suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 480)
+endforeach
 
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),

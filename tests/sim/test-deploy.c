@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Deployments that meet other commands, and the way back of updates that overlap. What follows a failed
- * deployment is in test-after-failure.c. With the argument "trace", it prints what happens. */
+ * deployment is in test-after-failure.c, and services that cannot go back are in test-deploy-kept.c.
+ * With the argument "trace", it prints what happens. */
 
 #include <check.h>
 #include <unistd.h>
@@ -9,49 +10,8 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/record/release.h"
 #include "lib/model/record/update.h"
-#include "tests/sim/shop.h"
+#include "tests/sim/deploy.h"
 #include "tests/unit/fault.h"
-
-enum { POLL_MS = 100 };
-
-static const ShopStyle strict = { "after", "[Unit]\nAfter=migrate.service\n", "",
-                                  .is_strict = true };
-static const FakeProgram crashes = { FAKE_EXITS_1, 100, 500 }, hangs = { FAKE_NEVER_READY };
-
-static Shop shop; /* large */
-static Site *const site = &shop.site;
-static Ctl earlier; /* a command that is under way */
-static bool is_traced;
-
-#define EXPECT(code, ...) \
-        ck_assert_msg(shop_run(&shop, __VA_ARGS__) == (code), "%.3000s", shop.output)
-#define EXPECT_EARLIER(code) \
-        ck_assert_msg(shop_finish(&shop, &earlier) == (code), "%.3000s", shop.output)
-#define EXPECT_SAID(text) ck_assert_msg(strstr(shop.output, text), "%.3000s", shop.output)
-#define EXPECT_TAGS(text) ck_assert_str_eq(tags(), text)
-
-/* The tags of web's processes, of the workers', and of a run of the timer's job: "22 22 2". */
-static const char *tags(void) {
-        static char text[128];
-        char *end = text;
-
-        memset(shop.n_begun[SHOP_REPORT], 0, sizeof(shop.n_begun[SHOP_REPORT]));
-        for (size_t i = 1; i < SITE_MACHINES; i++)
-                (void)fake_machine_trigger(site->sim.machines[i].fake, "report.timer");
-        rig_run_ms(&site->sim.rig, 1000);
-        for (ShopPart part = SHOP_WEB; part <= SHOP_WORKER; part++) {
-                for (size_t i = 0; i < SHOP_INSTANCES_MAX; i++)
-                        for (size_t machine = 1; machine < SITE_MACHINES; machine++)
-                                if (shop.running[part][i][machine] > 0)
-                                        *end++ = (char)('0' + shop.running[part][i][machine]);
-                *end++ = ' ';
-        }
-        for (unsigned tag = 1; tag < SHOP_TAGS; tag++)
-                if (shop.n_begun[SHOP_REPORT][tag] > 0)
-                        *end++ = (char)('0' + tag);
-        *end = '\0';
-        return text;
-}
 
 static void expect_secret(unsigned value) {
         for (ShopPart part = SHOP_WEB; part <= SHOP_WORKER; part++)
@@ -62,38 +22,6 @@ static void expect_secret(unsigned value) {
                                 sum += shop_secret(&shop, part, i, machine);
                         ck_assert_uint_eq(sum, value);
                 }
-}
-
-static void set_up(void) {
-        shop_init(&shop, &strict, false);
-        site->is_traced = is_traced;
-}
-
-/* Starts the earlier command, and returns once it has started a process of the part with that tag. */
-static void begin(const char *command, const char *argument, ShopPart part, unsigned tag) {
-        const unsigned n_before = shop.n_begun[part][tag];
-        char line[256];
-
-        (void)snprintf(line, sizeof(line), "%s %s", command, argument);
-        earlier = (Ctl){ 0 };
-        site_start(site, &earlier, "earlier:", line);
-        while (shop.n_begun[part][tag] == n_before)
-                ck_assert_msg(!ctl_wait(&earlier, POLL_MS), "%.3000s", earlier.output.data);
-}
-
-static const char *path_of(const char *name) {
-        static char path[256];
-
-        (void)snprintf(path, sizeof(path), "%s/%s", site->folder, name);
-        return path;
-}
-
-static void append_to(const char *name, const char *lines) {
-        FILE *file = fopen(path_of(name), "ae");
-
-        ck_assert_ptr_nonnull(file);
-        (void)fputs(lines, file);
-        ck_assert_int_eq(fclose(file), 0);
 }
 
 /* Runs the command that the last output has advised. */
@@ -446,153 +374,6 @@ START_TEST(test_a_former_version_that_fails_too_is_no_success) {
 }
 END_TEST
 
-/* The ways in which a deployment meets a service that migrates its data when it starts. */
-static const struct {
-        const char *worker_lines;
-        const char *tags;
-} upgrades[] = {
-        { "[Unit]\nAfter=web@1.service web@2.service\n", "22 11 1" },
-        { "", "21 11 1" }, /* the first copy of web is in its healthy period */
-};
-
-static void set_up_upgrade(size_t i, FakeProgram former) {
-        set_up();
-        append_to("worker@.container", upgrades[i].worker_lines);
-        EXPECT(0, "apply %s", site->folder);
-        *shop_program(&shop, SHOP_WORKER, 2) = crashes;
-        *shop_program(&shop, SHOP_WEB, 1) = former;
-}
-
-START_TEST(test_a_service_that_cannot_go_back_keeps_its_version) {
-        for (size_t i = 0; i < 2 * ELEMENTSOF(upgrades); i++) {
-                const char *kept = upgrades[i / 2].tags;
-
-                set_up_upgrade(i / 2, i % 2 ? hangs : crashes);
-                EXPECT(1, "deploy --set=shop TAG=2");
-                EXPECT_SAID("keeps the version of a failed deployment");
-                EXPECT_TAGS(kept);
-                EXPECT(1, "deploy --set=shop --rollback");
-                EXPECT_SAID("keeps the version of a failed deployment");
-                EXPECT(1, "deploy --set=shop TAG=1");
-                EXPECT_TAGS(kept);
-                *shop_program(&shop, SHOP_WEB, 3) = crashes;
-                EXPECT(1, "deploy --set=shop TAG=3");
-                EXPECT_TAGS(kept);
-                memset(shop.n_begun, 0, sizeof(shop.n_begun));
-                EXPECT(0, "apply %s", site->folder);
-                ck_assert_uint_eq(shop.n_begun[SHOP_WEB][1], 0);
-                EXPECT_TAGS(kept);
-                EXPECT(0, "deploy --set=shop TAG=4");
-                EXPECT_TAGS("44 44 4");
-                site_done(site);
-        }
-}
-END_TEST
-
-START_TEST(test_a_kept_version_outlasts_an_outage_of_its_database) {
-        FakeProgram works;
-
-        set_up_upgrade(0, crashes);
-        works = *shop_program(&shop, SHOP_WEB, 2);
-        EXPECT(1, "deploy --set=shop TAG=2");
-        *shop_program(&shop, SHOP_WEB, 2) = *shop_program(&shop, SHOP_WEB, 3) = crashes;
-        EXPECT(1, "deploy --set=shop TAG=3");
-        EXPECT(1, "apply --var=TAG=2 %s", site->folder);
-        *shop_program(&shop, SHOP_WEB, 2) = works;
-        EXPECT(1, "deploy --set=shop TAG=3");
-        ck_assert_msg(begins_with(tags(), "22 "), "%s: %.3000s", tags(), shop.output);
-        site_done(site);
-}
-END_TEST
-
-START_TEST(test_a_kept_version_outlasts_a_second_try_at_its_tag) {
-        FakeProgram works;
-
-        set_up_upgrade(1, crashes);
-        works = *shop_program(&shop, SHOP_WEB, 2);
-        EXPECT(1, "deploy --set=shop TAG=2");
-        *shop_program(&shop, SHOP_WEB, 2) = (FakeProgram){ FAKE_EXITS_1, 100, 1500 };
-        EXPECT(1, "restart web@1.container");
-        EXPECT(1, "deploy --set=shop TAG=2");
-        *shop_program(&shop, SHOP_WEB, 2) = works;
-        EXPECT(0, "start web@1.container");
-        EXPECT_TAGS("21 11 1");
-        site_done(site);
-}
-END_TEST
-
-START_TEST(test_apply_starts_a_kept_version_that_was_down) {
-        FakeProgram works;
-
-        set_up_upgrade(0, crashes);
-        works = *shop_program(&shop, SHOP_WEB, 3);
-        *shop_program(&shop, SHOP_WORKER, 2) = *shop_program(&shop, SHOP_WORKER, 1);
-        EXPECT(0, "deploy --set=shop TAG=2");
-        *shop_program(&shop, SHOP_WEB, 2) = *shop_program(&shop, SHOP_WORKER, 3) = crashes;
-        EXPECT(1, "deploy --set=shop TAG=3");
-        *shop_program(&shop, SHOP_WEB, 3) = *shop_program(&shop, SHOP_WEB, 4) = crashes;
-        EXPECT(1, "deploy --set=shop TAG=4");
-        *shop_program(&shop, SHOP_WEB, 3) = works;
-        EXPECT(0, "apply %s", site->folder);
-        EXPECT_TAGS("33 22 2");
-        append_to("web@.container", "[Container]\nEnvironment=MORE=1\n");
-        for (size_t i = 0; i < 2; i++) {
-                EXPECT(0, "apply %s", site->folder);
-                EXPECT(1, "deploy --set=shop TAG=4");
-                EXPECT_TAGS("33 22 2");
-        }
-        site_done(site);
-}
-END_TEST
-
-START_TEST(test_a_kept_version_scales_and_outlasts_its_release) {
-        set_up_upgrade(0, crashes);
-        EXPECT(1, "deploy --set=shop TAG=2");
-        EXPECT(0, "scale web@.container=3");
-        *shop_program(&shop, SHOP_WEB, 3) = crashes;
-        for (size_t i = 0; i <= RELEASES_KEPT; i++)
-                EXPECT(1, "deploy --set=shop TAG=3");
-        EXPECT(1, "deploy --set=shop --rollback");
-        EXPECT_SAID("keeps the version of a failed deployment");
-        EXPECT_TAGS("222 11 1");
-        site_done(site);
-}
-END_TEST
-
-START_TEST(test_it_keeps_the_version_of_a_deployment_that_was_replaced) {
-        static const char *const arguments[] = { "TAG=3", "--rollback" };
-
-        for (size_t i = 0; i < ELEMENTSOF(arguments); i++) {
-                set_up_upgrade(0, crashes);
-                *shop_program(&shop, SHOP_WORKER, 2) = hangs;
-                *shop_program(&shop, SHOP_WEB, 3) = crashes;
-                begin("deploy --set=shop", "TAG=2", SHOP_WORKER, 2);
-                EXPECT(1, "deploy --set=shop %s", arguments[i]);
-                EXPECT_EARLIER(1);
-                EXPECT_TAGS("22 11 1");
-                site_done(site);
-        }
-}
-END_TEST
-
-START_TEST(test_a_service_that_fails_with_both_versions_gets_the_last_that_passed) {
-        for (size_t i = 0; i < ELEMENTSOF(upgrades); i++) {
-                FakeProgram works;
-
-                set_up_upgrade(i, crashes);
-                works = *shop_program(&shop, SHOP_WEB, 2);
-                begin("deploy --set=shop", "TAG=2", SHOP_WEB, 1);
-                *shop_program(&shop, SHOP_WEB, 2) = crashes;
-                EXPECT_EARLIER(1);
-                EXPECT_SAID("fails with its former version, too");
-                *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = works;
-                EXPECT(0, "apply %s", site->folder);
-                EXPECT_TAGS(i == 0 ? "22 11 1" : "11 11 1");
-                site_done(site);
-        }
-}
-END_TEST
-
 START_TEST(test_stop_names_copies_on_lost_machines) {
         static const char *const units[] = { "worker@*", "agent.service" };
 
@@ -671,8 +452,7 @@ END_TEST
 
 /* --- the owner --- */
 
-static unsigned n_children, n_writes_left;
-static Ctl *victim;
+static unsigned n_children;
 
 /* Until its first change, each read of the child takes almost as long as a request may. */
 static void on_slow_request(Ctl *ctl, const char *method, const char *target, const char *body) {
@@ -716,46 +496,6 @@ START_TEST(test_scale_fails_if_it_cannot_stop_an_update) {
         memory_store_set_full(site->sim.rig.memory, false);
         ctl_done(&earlier);
         site_done(site);
-}
-END_TEST
-
-static void count_write(Ctl *ctl, const char *method, const char *target, const char *body) {
-        (void)body;
-        if (!streq(method, "GET") && !strstr(target, "/wait") && !strstr(target, "/versions") &&
-            n_writes_left > 0 && --n_writes_left == 0)
-                victim = ctl;
-}
-
-static void count_writes(Site *unused, SiteChild *child, bool has_ended) {
-        (void)unused;
-        (void)has_ended;
-        child->ctl.on_request = count_write;
-}
-
-static void fail_without_owner_after(unsigned n_writes) {
-        site->on_child = count_writes;
-        n_writes_left = n_writes;
-        earlier = (Ctl){ 0 };
-        site_start(site, &earlier, "*", "deploy --set=shop TAG=2");
-        while (!victim && !ctl_wait(&earlier, 1))
-                continue;
-        if (victim)
-                ctl_kill(TAKE(victim));
-        EXPECT_EARLIER(1);
-}
-
-START_TEST(test_a_service_keeps_its_version_whenever_the_owner_is_lost) {
-        for (size_t i = 0; i < ELEMENTSOF(upgrades); i++) {
-                for (unsigned n = 1; n_writes_left == 0; n++) {
-                        set_up_upgrade(i, crashes);
-                        fail_without_owner_after(n);
-                        /* The delay decides how many copies of web the deployment reaches. */
-                        ck_assert_msg(streq(tags() + 2, " 11 1"), "%u: %s: %.3000s", n, tags(),
-                                      shop.output);
-                        site_done(site);
-                }
-                n_writes_left = 0;
-        }
 }
 END_TEST
 
@@ -858,19 +598,11 @@ int main(int argc, char **argv) {
                 test_a_copy_in_its_stop_delay_starts_no_rejected_build,
                 test_a_rejected_build_reaches_no_further_machine,
                 test_a_former_version_that_fails_too_is_no_success,
-                test_a_service_that_cannot_go_back_keeps_its_version,
-                test_a_kept_version_outlasts_an_outage_of_its_database,
-                test_a_kept_version_outlasts_a_second_try_at_its_tag,
-                test_apply_starts_a_kept_version_that_was_down,
-                test_a_kept_version_scales_and_outlasts_its_release,
-                test_it_keeps_the_version_of_a_deployment_that_was_replaced,
-                test_a_service_that_fails_with_both_versions_gets_the_last_that_passed,
                 test_stop_names_copies_on_lost_machines,
                 test_stop_notices_a_loss_without_a_history,
                 test_stop_awaits_an_exclusive_unit_on_a_lost_machine,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
-                test_a_service_keeps_its_version_whenever_the_owner_is_lost,
                 test_a_failing_deployment_loses_its_owner_after_each_write,
                 test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write,
                 test_a_superseded_update_ends_its_release_at_once,

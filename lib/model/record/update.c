@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/versions.h"
 
@@ -65,16 +66,17 @@ static const Field update_fields[] = {
         { "kind", MEMBER_WORD(UpdateRecord, kind), FIELD_ALWAYS },
         { "lines", MEMBER(UpdateRecord, n_lines) },
         { "log", MEMBER(UpdateRecord, log) },
+        { "newer", MEMBER(UpdateRecord, progress.newer) },
         { "nonce", MEMBER(UpdateRecord, nonce) },
         { "number", MEMBER(UpdateRecord, number) },
         { "outdated", MEMBER(UpdateRecord, is_outdated) },
         { "overruled", MEMBER(UpdateRecord, is_overruled) },
         { "owner", MEMBER(UpdateRecord, owner) },
-        { "passed", MEMBER(UpdateRecord, progress.passed) },
         { "placed", MEMBER(UpdateRecord, progress.placed) },
         { "ran", MEMBER(UpdateRecord, ran) },
         { "release", MEMBER(UpdateRecord, progress.release) },
         { "request", MEMBER(UpdateRecord, request), FIELD_REQUIRED },
+        { "retry", MEMBER(UpdateRecord, retry_s) },
         { "reverting", MEMBER(UpdateRecord, progress.is_reverting) },
         { "rollback", MEMBER(UpdateRecord, is_rollback) },
         { "secretBefore", MEMBER(UpdateRecord, progress.secret_before) },
@@ -149,6 +151,8 @@ static const struct {
 };
 
 void update_next(UpdateRecord *record, UpdateEvent event) {
+        if (event == UPDATE_EVENT_ABANDON || event == UPDATE_EVENT_RESTORE)
+                record->retry_s = 0;
         if (event == UPDATE_EVENT_NONE || !update_is_active(record))
                 return;
         record->is_overruled |= event == UPDATE_EVENT_OVERRULE || event == UPDATE_EVENT_SUPERSEDE;
@@ -178,6 +182,59 @@ int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases
         if (update->event == UPDATE_EVENT_NONE && update->state != UPDATE_RUNNING)
                 return 0;
         return releases_note(releases, &news);
+}
+
+/* --- the way back of a deployment --- */
+
+bool update_blames(const UpdateRecord *record, const char *service) {
+        return strlist_has(&record->progress.failed, service) &&
+               !strlist_has(&record->progress.blameless, service);
+}
+
+bool update_has_newer(const UpdateRecord *record, const char *service) {
+        const StrList *newer = &record->progress.newer;
+
+        FOREACH_IN_ARRAY (char *, entry, newer->items, newer->n_items)
+                if (begins_with(*entry, service) && (*entry)[strlen(service)] == ' ')
+                        return true;
+        return false;
+}
+
+static bool is_released(const ReleasesRecord *releases, const char *entry) {
+        const char *space = strchr(entry, ' ');
+
+        FOREACH_IN_ARRAY (const Release, release, releases->releases, releases->n_releases)
+                if (space && strlist_has(&release->variables.values, space + 1))
+                        return true;
+        return false;
+}
+
+/* Values of releases that are gone are left out, so that a series of deployments which replace each
+ * other cannot grow the list. */
+static int inherit_unfinished(StrList *newer, const UpdateRecord *last,
+                              const ReleasesRecord *releases) {
+        _cleanup_(strlist_done) StrList all = { 0 };
+        int r = strlist_copy(&last->progress.newer, &all);
+
+        FOREACH_IN_ARRAY (char *, service, last->services.items, last->services.n_items)
+                FOREACH_IN_ARRAY (char *, value, last->values.items, last->values.n_items)
+                        if (r == 0 && !update_blames(last, *service))
+                                r = strlist_addf(&all, "%s %s", *service, *value);
+        FOREACH_IN_ARRAY (char *, entry, all.items, all.n_items)
+                if (r == 0 && is_released(releases, *entry))
+                        r = strlist_add_once(newer, *entry);
+        return r;
+}
+
+int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases) {
+        UpdateProgress *progress = &record->progress;
+
+        strlist_done(&progress->formers);
+        strlist_done(&progress->newer);
+        if (release_is_unfinished(releases->outcome))
+                return strlist_copy(&last->progress.formers, &progress->formers)
+                               ?: inherit_unfinished(&progress->newer, last, releases);
+        return update_has_work(last) ? strlist_copy(&last->progress.newer, &progress->newer) : 0;
 }
 
 /* --- owners --- */
@@ -237,6 +294,12 @@ int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
         /* The leader's next takeover does not follow a failed try. */
         if (record->kind == UPDATE_DEPLOY && record->n_tries > 1)
                 record->n_tries = 1;
+        /* The next retry waits for an admin's update, and finds out whether it has helped. */
+        if (update_is_retried(record)) {
+                record->is_outdated = true;
+                record->retry_s = later->kind == UPDATE_DEPLOY ? 0 : UPDATE_RETRY_FIRST_S;
+                return update_set_owner(record, NULL);
+        }
         if (record->kind == UPDATE_DEPLOY && later->kind == UPDATE_SECRET)
                 return update_set_owner(record, NULL);
         /* Only an update of the set can finish a deployment's service: another records no release. */
@@ -253,7 +316,7 @@ int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
 /* --- messages --- */
 
 bool update_is_notable(const UpdateRecord *record) {
-        if (update_is_active(record))
+        if (update_has_work(record))
                 return true;
         return !record->is_outdated && record->n_tries > 0 &&
                (record->state == UPDATE_FAILED || record->state == UPDATE_ABANDONED);
@@ -269,6 +332,10 @@ static int append_state(const UpdateRecord *record, Buf *out) {
         if (record->state == UPDATE_ABANDONED)
                 return buf_printf(out, "was given up by the leader after %" PRIu32 " tries",
                                   record->n_tries);
+        if (update_is_retried(record))
+                return buf_append_string(
+                        out,
+                        "has failed, and the leader keeps trying to start what it has left down");
         if (record->state == UPDATE_FAILED)
                 return buf_append_string(out, "has failed");
         if (record->state == UPDATE_CANARY)

@@ -9,6 +9,9 @@
  *       v │
  *     no owner ──> abandoned, after UPDATE_TRIES_MAX takeovers
  *
+ * A deployment that has failed may leave a service down with both of its versions. For its clients it
+ * has ended, but the leader takes it over again after a pause, until one of the versions runs.
+ *
  * An update has at most one owner: the fleetctl that carries it out. Each change of the owner begins a
  * new term, and the API refuses the requests of earlier terms. */
 
@@ -17,9 +20,11 @@
 
 /* The intervals and limits of updates. */
 enum {
-        UPDATE_HEARTBEAT_S = 3, /* the owner writes the record this often */
-        UPDATE_SILENCE_S = 9,   /* after this time without a write, the leader takes over */
-        UPDATE_TRIES_MAX = 5,   /* most takeovers before the leader gives up */
+        UPDATE_HEARTBEAT_S = 3,    /* the owner writes the record this often */
+        UPDATE_SILENCE_S = 9,      /* after this time without a write, the leader takes over */
+        UPDATE_TRIES_MAX = 5,      /* most takeovers before the leader gives up */
+        UPDATE_RETRY_FIRST_S = 10, /* UpdateRecord.retry_s doubles from this */
+        UPDATE_RETRY_MAX_S = 120,
         UPDATES_ACTIVE_MAX = 32,
         UPDATE_LOG_LINES = 100,
         UPDATES_KEPT = 16,       /* how many of the latest finished updates are kept */
@@ -86,9 +91,13 @@ typedef struct UpdateProgress {
         StrList untried;
 
         /* Where a deployment returns to if it fails. */
-        uint64_t base;   /* the complete release that it builds on; 0 = it has not begun */
-        StrList formers; /* "UNIT HASH": the units that return to other values */
-        StrList passed;  /* services whose newer version had passed when the way back replaced it */
+        uint64_t base; /* the complete release that it builds on; 0 = it has not begun */
+        /* The units that return to other values: "UNIT HASH" for a content from before the deployment,
+         * and "UNIT NAME=VALUE", which takes precedence, for one of `newer`. */
+        StrList formers;
+        /* "SERVICE NAME=VALUE": versions that were taken back or replaced, but have not failed by
+         * themselves. A service gets them again if its former version fails. */
+        StrList newer;
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
@@ -110,7 +119,9 @@ typedef struct UpdateRecord {
         uint32_t n_tries; /* takeovers by a leader since a user last ran the command */
         uint64_t at_s;    /* time of the last write, in seconds since the epoch */
 
-        UpdateState state; /* only a running or pausing update has an owner, or is taken over */
+        UpdateState state;
+        uint32_t
+                retry_s; /* of a failed deployment: the pause before the leader takes it over; or 0 */
         const char *error; /* the last error */
         StrList taken;     /* those of `services` that later updates have taken over */
         bool is_overruled; /* a later request stopped the update; `error` says which request */
@@ -161,16 +172,37 @@ typedef struct UpdateDescription {
 } UpdateDescription;
 DECLARE_ENTITY(UpdateDescription, update_description)
 
-/* Is the update running or pausing? Only then does it have an owner, or need one. */
+/* Is the update running or pausing? */
 static inline bool update_is_active(const UpdateRecord *record) {
         return record->state <= UPDATE_PAUSING;
 }
+
+/* Is it a failed deployment whose way back the leader repeats? */
+static inline bool update_is_retried(const UpdateRecord *record) {
+        return record->state == UPDATE_FAILED && record->retry_s > 0;
+}
+
+/* Only such an update has an owner, or is taken over. */
+static inline bool update_has_work(const UpdateRecord *record) {
+        return update_is_active(record) || update_is_retried(record);
+}
+
+/* Has the service failed in this update, with its new version as the cause? */
+bool update_blames(const UpdateRecord *record, const char *service);
+
+/* Has the service an entry in UpdateProgress.newer? */
+bool update_has_newer(const UpdateRecord *record, const char *service);
+
+/* Give a new deployment the way back that `last`, the set's previous one, has not finished. Returns 0
+ * or -ENOMEM. */
+int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases);
 
 /* Does the update `later` have the same set as `record`, or cover one of its services? */
 bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later);
 
 /* Give the update the state that follows the event; nothing else changes a state. An update that has
- * ended stays as it is. The caller changes the owner and the term. */
+ * ended keeps its state, but ABANDON and RESTORE end its retries. The caller changes the owner and
+ * the term. */
 void update_next(UpdateRecord *record, UpdateEvent event);
 
 /* The outcome of an update's release after the event. */
@@ -180,9 +212,10 @@ ReleaseOutcome update_event_outcome(UpdateEvent event);
  * releases_note(). */
 int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases);
 
-/* Stop the active update `record` in favour of `later`, and remove its owner. It becomes superseded, or
+/* Stop `record`, which has work, in favour of `later`, and remove its owner. It becomes superseded, or
  * pausing if `later` covers only some of its services. A deployment never pauses: it continues after a
- * secret's rollout, and else takes back what `later` leaves to it. Returns 0 or -ENOMEM. */
+ * secret's rollout, and else takes back what `later` leaves to it. Only a deployment ends the retries
+ * of another. Returns 0 or -ENOMEM. */
 int update_overrule(UpdateRecord *record, const UpdateRecord *later);
 
 /* Set the owner to a copy of `owner`, which may be NULL, and increment `term`. Returns 0 or -ENOMEM. */
@@ -197,7 +230,7 @@ int update_blame(UpdateRecord *record, const UpdateRecord *later);
 /* Pause an active update that was restored from a backup. Returns 0 or -ENOMEM. */
 int update_pause_restored(UpdateRecord *record);
 
-/* Is the update active, or did it fail or get abandoned after a takeover, and is not outdated? */
+/* Has the update work, or did it fail or get abandoned after a takeover, and is not outdated? */
 bool update_is_notable(const UpdateRecord *record);
 
 /* Append a sentence that says who runs the update or how it ended, and its last error. The sentence may

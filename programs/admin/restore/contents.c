@@ -268,7 +268,7 @@ static int stage_update(Stage *stage, const BackupEntry *entry, Diag *diag) {
         _cleanup_(freep) char *json = NULL;
         int r = update_record_decode(entry->value, entry->n_value_bytes, &update, NULL);
 
-        if (r < 0 || !update_is_active(&update))
+        if (r < 0 || !update_has_work(&update))
                 return r == -ENOMEM ? r : stage_add(stage, entry, NULL, diag);
         r = update_pause_restored(&update) ?: update_record_encode(&update, &json);
         return r ?: stage_add(stage, entry, json, diag);
