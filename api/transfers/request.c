@@ -76,7 +76,7 @@ static int take_other(ApiCall *call, const Record *record) {
         const bool is_dead = has_ended || transfer_is_void(other, api_call_wall_s(call)) ||
                              transfer_lacks_machine(call, other);
         const bool is_notable = !record->is_bad && has_ended && other->source && other->why &&
-                                self->n_records < TRANSFERS_MAX / 2;
+                                !other->is_scheduled && self->n_records < TRANSFERS_MAX / 2;
         const uint64_t kept_s = is_notable ? FAILED_MOVE_KEPT_S : KEPT_S;
 
         self->n_records++;

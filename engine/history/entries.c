@@ -386,7 +386,7 @@ static Event of_transfer(const Record *record) {
         const TransferRecord *transfer = &record->transfer;
 
         if (!transfer_has_ended(transfer) || transfer->verb == TRANSFER_SNAPSHOTS ||
-            (transfer->is_scheduled && !transfer->why))
+            (transfer->verb == TRANSFER_BACKUP && transfer->is_scheduled && !transfer->why))
                 return (Event){ .kind = EVENT_UNKNOWN };
         return (Event){ .kind = EVENT_TRANSFER,
                         .revision = (uint64_t)record->mod_revision,

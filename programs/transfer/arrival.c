@@ -5,7 +5,12 @@
  * have written comes along.
  *
  * The move back to the first fallback has no `starts`, and so is the last: a unit that fails where it
- * has run before would fail anywhere. A move to another one has the remaining fallbacks. */
+ * has run before would fail anywhere. A move to another one has the remaining fallbacks.
+ *
+ * The first attempts follow each other at once, and the client can find them. If they all fail, the job
+ * retries with growing pauses for as long as a unit is down, since a full disk or a cut cable may pass. */
+
+#include <sys/param.h>
 
 #include "lib/base/retry.h"
 #include "lib/base/text.h"
@@ -17,6 +22,8 @@
 enum {
         POLL_MS = 200,
         POLLS_PER_DATA = 10, /* the list of data can be long */
+        RETRY_FIRST_US = 30 * US_PER_S,
+        RETRY_MAX_US = 600 * US_PER_S,
 };
 
 /* Returns -ESTALE if the data has been moved, restored or forgotten since, or its unit destroyed. */
@@ -36,12 +43,13 @@ static int check_data_here(const Job *job, Diag *diag) {
         return 0;
 }
 
-/* `ret_verdict` is that of start_watch(). */
+/* `ret_verdict` is that of start_watch(), or of start_check() if `watch` is NULL. */
 static int look_at(const Job *job, const char *name, StartWatch *watch, int *ret_verdict,
                    Diag *diag) {
         _cleanup_(buf_done) Buf path = buf_make(PATH_MAX);
         _cleanup_(page_done) Page page = { 0 };
         _cleanup_(unit_done) Unit unit = { 0 };
+        const UnitState *state;
         int r = unit_fetch(name, &unit, diag);
 
         *ret_verdict = 0;
@@ -50,10 +58,12 @@ static int look_at(const Job *job, const char *name, StartWatch *watch, int *ret
         need(buf_printf(&path, "state?facts=true&machineID=%s&unitName=", job->identity.machine)
                      ?: buf_append_encoded(&path, name, "-_.@"));
         r = daemon_get(path.data, &page_schema, &page, API_RETRY_US, diag);
-        if (r == 0)
-                *ret_verdict = start_watch(watch, &unit, page.n_states > 0 ? page.states : NULL,
-                                           env_system_us() / US_PER_MS, diag);
-        return r;
+        if (r < 0)
+                return r;
+        state = page.n_states > 0 ? page.states : NULL;
+        *ret_verdict = watch ? start_watch(watch, &unit, state, env_system_us() / US_PER_MS, diag)
+                             : start_check(&unit, state, diag);
+        return 0;
 }
 
 /* If a unit fails, `ret_failed` gets its name, and `diag` the reason. */
@@ -94,58 +104,72 @@ static Path path_of_attempt(const Job *job, unsigned attempt) {
         return path_of("transfers/%s", id);
 }
 
-/* If only a unit without data has failed, the first attempt lets the others run during the copy. The
- * later ones stop them at once, which needs less room. */
-static int request_attempt(const Job *job, unsigned attempt, const char *failed, Diag *diag) {
+static int say_moving(Diag *diag) {
+        return diag_set(diag, -EINPROGRESS, "the units are moving to another machine");
+}
+
+/* `next` has the machine and the flags. Returns -EINPROGRESS on success. */
+static int request_move(const Job *job, const char *path, TransferRecord next, Diag *diag) {
         const TransferRecord *forth = &job->record;
         TransferPart parts[TRANSFER_PARTS_MAX];
-        TransferRecord next = { TRANSFER_MOVE,
-                                .machine = machine_of(job, attempt),
-                                .source = forth->machine,
-                                .parts = parts,
-                                .n_parts = forth->n_parts,
-                                .is_down = attempt > 0 || transfer_find_part(forth, failed) };
         _cleanup_(strlist_done) StrList others = { 0 };
         _cleanup_(freep) char *json = NULL;
 
+        next.source = forth->machine;
+        next.parts = parts;
+        next.n_parts = forth->n_parts;
         for (size_t i = 0; i < forth->n_parts; i++)
                 parts[i] = (TransferPart){ forth->parts[i].unit, forth->parts[i].names,
                                            forth->parts[i].new_id };
-        if (attempt >= START_BACK_ATTEMPTS) {
+        if (!streq(next.machine, forth->fallbacks.items[0])) {
                 need(strlist_copy(&forth->fallbacks, &others));
                 strlist_remove(&others, next.machine);
                 next.fallbacks = others;
                 next.starts = forth->starts;
         }
         need(transfer_record_encode(&next, &json));
-        return daemon_put(path_of_attempt(job, attempt).text, json, API_RETRY_US, diag)
-                       ?: diag_set(diag, -EINPROGRESS, "the units are moving to another machine");
+        return daemon_put(path, json, API_RETRY_US, diag) ?: say_moving(diag);
 }
 
-/* Notes which attempts have been made. Returns -EINPROGRESS during one, or -ESTALE after the last. */
+/* If only a unit without data has failed, the first attempt lets the others run during the copy. The
+ * later ones stop them at once, which needs less room. */
+static int request_attempt(const Job *job, unsigned attempt, const char *failed, Diag *diag) {
+        const TransferRecord next = { TRANSFER_MOVE, .machine = machine_of(job, attempt),
+                                      .is_down = attempt > 0 ||
+                                                 transfer_find_part(&job->record, failed) };
+
+        return request_move(job, path_of_attempt(job, attempt).text, next, diag);
+}
+
+/* Returns -EINPROGRESS during this move, or -ESTALE if it was never asked for. */
+static int check_move_over(const Job *job, const char *path, Diag *diag) {
+        _cleanup_(transfer_record_done) TransferRecord move = { 0 };
+        const int r = daemon_get(path, &transfer_record_schema, &move, API_RETRY_US, diag);
+
+        /* The next request ends one that is stuck. */
+        if (r < 0 || transfer_has_ended(&move) || move.lacks_machine ||
+            transfer_is_void(&move, env_system_wall_s()))
+                return r;
+        /* Repeating the request reminds the machine whose turn it is. */
+        if (move.stage <= TRANSFER_TAKEN)
+                return request_move(job, path,
+                                    (TransferRecord){ TRANSFER_MOVE, .machine = move.machine },
+                                    diag);
+        return say_moving(diag);
+}
+
+/* Notes which attempts have been made. Returns -EINPROGRESS during one, or during a retry. */
 static int read_attempts(const Job *job, bool ret_made[static START_ATTEMPTS_MAX], Diag *diag) {
-        int result = -ESTALE;
+        int r = *job->retries.id
+                        ? check_move_over(job, path_of("transfers/%s", job->retries.id).text, diag)
+                        : 0;
 
-        for (unsigned i = 0; i < start_count_attempts(&job->record); i++) {
-                _cleanup_(transfer_record_done) TransferRecord move = { 0 };
-                const int r = daemon_get(path_of_attempt(job, i).text, &transfer_record_schema,
-                                         &move, API_RETRY_US, diag);
-
-                if (r < 0 && r != -ESTALE)
-                        return r;
+        for (unsigned i = 0; (r == 0 || r == -ESTALE) && i < start_count_attempts(&job->record);
+             i++) {
+                r = check_move_over(job, path_of_attempt(job, i).text, diag);
                 ret_made[i] = r == 0;
-                if (r < 0)
-                        result = 0;
-                /* The next request ends one that is stuck. */
-                if (r < 0 || transfer_has_ended(&move) || move.lacks_machine ||
-                    transfer_is_void(&move, env_system_wall_s()))
-                        continue;
-                /* Repeating the request reminds the machine whose turn it is. */
-                if (move.stage <= TRANSFER_TAKEN)
-                        return request_attempt(job, i, "", diag);
-                return diag_set(diag, -EINPROGRESS, "the units are moving to another machine");
         }
-        return result;
+        return r == -ESTALE ? 0 : r;
 }
 
 /* Lists the fallbacks that take units now. The first may be drained: the move may be for that. */
@@ -160,16 +184,56 @@ static int list_open(const StrList *fallbacks, StrList *ret_ids, Diag *diag) {
         return after_decoding(walk.error);
 }
 
-static int request_next(const Job *job, const bool *made, const char *failed, Diag *diag) {
+/* A retry may well fail again. So it stops no unit with data that runs or is still starting, until the
+ * copy has found room. */
+static int request_retry(Job *job, const char *machine, Diag *diag) {
+        TransferRecord next = { TRANSFER_MOVE, .machine = machine, .is_down = true,
+                                .is_scheduled = true };
+
+        FOREACH_IN_ARRAY (const TransferPart, part, job->record.parts, job->record.n_parts) {
+                int verdict;
+                const int r = look_at(job, part->unit, NULL, &verdict, diag);
+
+                if (r < 0)
+                        return r;
+                next.is_down &= verdict == -EIO || !strlist_has(&job->record.starts, part->unit);
+        }
+        transfer_id_make(job->retries.id);
+        return request_move(job, path_of("transfers/%s", job->retries.id).text, next, diag);
+}
+
+/* Each round begins with a pause, and then tries each of the `open` fallbacks once. */
+static int retry(Job *job, const StrList *open, Diag *diag) {
+        const StrList *fallbacks = &job->record.fallbacks;
+        MoveRetries *retries = &job->retries;
+
+        if (retries->n_left == 0) {
+                retries->n_left = fallbacks->n_items;
+                retries->pause_us = MIN(2 * retries->pause_us, RETRY_MAX_US) ?: RETRY_FIRST_US;
+                retries->due_us = env_system_us() + retries->pause_us;
+        }
+        while (retries->n_left > 0 && env_system_us() >= retries->due_us) {
+                const char *machine = fallbacks->items[fallbacks->n_items - retries->n_left--];
+
+                if (strlist_has(open, machine))
+                        return request_retry(job, machine, diag);
+        }
+        return diag_set(diag, -EAGAIN, "no other machine has taken the units; trying again later");
+}
+
+static int request_next(Job *job, const bool *made, const char *failed, Diag *diag) {
         _cleanup_(strlist_done) StrList open = { 0 };
         const int r = list_open(&job->record.fallbacks, &open, diag);
 
         for (unsigned i = 0; r == 0 && i < start_count_attempts(&job->record); i++)
                 if (!made[i] && strlist_has(&open, machine_of(job, i)))
                         return request_attempt(job, i, failed, diag);
-        return r
-                       ?: diag_set(diag, -EHOSTDOWN,
-                                   "the machines that could take the units are away or drained");
+        if (r < 0 || job->record.fallbacks.n_items == 0)
+                return r;
+        if (open.n_items == 0)
+                return diag_set(diag, -EHOSTDOWN,
+                                "the machines that could take the units are away or drained");
+        return retry(job, &open, diag);
 }
 
 int arrival_conclude(Job *job, Diag *diag) {

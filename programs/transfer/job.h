@@ -83,6 +83,14 @@ typedef enum JobPhase {
         JOB_RELEASED,  /* the units may run on it; a hold on it is another job's from now on */
 } JobPhase;
 
+/* For arrival.c: the moves that follow when all attempts have failed. Zeroed is before the first. */
+typedef struct MoveRetries {
+        char id[TRANSFER_ID_BYTES]; /* of the last one */
+        size_t n_left;              /* how many of the fallbacks this round has yet to try */
+        uint64_t pause_us;          /* before this round */
+        uint64_t due_us;
+} MoveRetries;
+
 /* The job. */
 typedef struct Job {
         const char *id; /* borrowed */
@@ -96,6 +104,7 @@ typedef struct Job {
         uint64_t reported_us, report_pause_us;
         bool has_stopped; /* services_stop() was called */
         bool is_way_back; /* units that are down return to a stale copy, and were stopped first */
+        MoveRetries retries;
 
         /* The journal has these, and `record`. */
         JobPhase phase;

@@ -408,7 +408,7 @@ class Moves(TransferTest):
             self.m3.exec(*command.replace("FILE", batch).replace("COPY", f"/root/{os.path.basename(path)}").split()).ok()
         self.assertEqual(self.m3.exec("sh", "-c", listing, "/root").ok(), self.m2.exec("sh", "-c", listing, "/root/before").ok())
 
-    def test_changed_blocks_that_fit_nowhere_leave_the_stale_copy_whole(self):
+    def test_changed_blocks_that_fit_nowhere_leave_the_stale_copy_whole_until_there_is_room(self):
         for machine in self.m2, self.m3:
             self.mount_disk(machine, "/srv/redone", "10m")
         self.m2.exec("sh", "-ec", "cd /srv/redone; mkdir d; head -c 6M /dev/urandom >d/rows").ok()
@@ -416,10 +416,15 @@ class Moves(TransferTest):
         rewrite = "ExecStartPre=sh -c '[ %H != m3 ] || { head -c 6M /dev/urandom 1<>/srv/redone/d/rows; exit 1; }'"
         self.start_on_m2({"redone.service": service(service_lines=[rewrite], fleet_lines=["DataPath=/srv/redone/d"])})
         self.assert_fails("make room on either", "move", "redone")
-        await_idle(self.cluster)
         self.assertEqual((self.m2.root / "srv/redone/d/rows").read_bytes(), rows)
         for machine in self.m2, self.m3:
-            self.assertEqual(os.listdir(machine.root / "srv/redone"), ["d"])
+            wait_for(lambda: os.listdir(machine.root / "srv/redone") == ["d"], WAIT_S)
+
+        self.m3.exec("mount", "-o", "remount,size=20m", "/srv/redone").ok()
+        wait_for(lambda: self.m2.is_active("redone.service"), 3 * WAIT_S, "a retry moves it back", 1)
+        await_idle(self.cluster)
+        self.assertEqual((self.m2.root / "srv/redone/d/rows").read_bytes(), (self.m3.root / "srv/redone/d/rows").read_bytes())
+        self.assertEqual([path.read_bytes() for path in self.m3.root.glob("srv/redone/d.replaced-*/d/rows")], [rows])
 
     def test_an_interrupted_update_in_place_leaves_no_half_copy(self):
         self.mount_disk(self.m2, "/srv/torn", "10m")
@@ -541,6 +546,33 @@ class Moves(TransferTest):
         self.assert_fails("machine m1 takes no units", "move", "big", "--to=m1")
         self.assert_fails("has no local data", "move", "plain")
         self.assertEqual(self.assert_each_active_once(units), before)
+
+
+class Retries(TransferTest):
+    def test_they_outlast_a_reboot_and_stop_no_running_unit_in_vain(self):
+        """Only the unit without data fails on m3. From then on, m2 cannot fetch anything."""
+        mate = service("sh -c '[ %H != m3 ] && exec sleep infinity; touch /lab/cut; exit 1'", fleet_lines=["MachineOf=db.service"])
+        self.start_db("db", others={"mate.service": mate})
+        wrap(self.m2, "rsync", "[ ! -e /lab/cut ] || { touch /run/has-tried; exit 10; }")
+        self.assert_fails("the move back has failed.*next retry", "move", "db")
+        self.m3.power_off()
+        (self.m2.root / "run/has-tried").unlink()
+        self.m3.power_on()
+        wait_for(lambda: self.m3.is_active("db.service"), WAIT_S)
+        show = "systemctl", "show", "--property=InvocationID,ActiveState", "db"
+        before = self.m3.exec(*show).ok()
+        self.rows(self.m3, "db").write_text("second")
+        wait_for((self.m2.root / "run/has-tried").exists, 3 * WAIT_S, "a retry fails", 1)
+        self.assertEqual(self.m3.exec(*show).ok(), before)
+
+        wrap(self.m2, "rsync", None)
+        wait_for(lambda: self.m2.is_active("db.service") and self.m2.is_active("mate.service"), 4 * WAIT_S, "a retry moves them back", 1)
+        self.assertEqual(self.rows(self.m2, "db").read_text(), "second")
+        await_idle(self.cluster)
+        wait_for(lambda: any(event.get("change") == "move" and not event.get("why") for event in self.events("db")), WAIT_S, "the history has it")
+
+    def events(self, unit):
+        return map(json.loads, self.m1.fleetctl("events", "--output=json", "--since=-1h", unit).ok().splitlines())
 
 
 class ThirdMachines(JoinedTest):

@@ -70,7 +70,7 @@ Diag start_way_out(const char *unit, const char *former) {
 
         (void)diag_set(
                 &advice, 0,
-                "remove that cause, then run: fleetctl data move %s --to=%.8s; or choose a third machine: fleetctl data move %s --to=MACHINE",
+                "remove that cause, then wait for the next retry, or run: fleetctl data move %s --to=%.8s; or choose a third machine: fleetctl data move %s --to=MACHINE",
                 unit, former, unit);
         return advice;
 }

@@ -83,7 +83,7 @@ typedef struct TransferRecord {
         /* Of a move: IDs of the machines to try in turn if `starts` fail. They ran on the first. */
         StrList fallbacks;
         const char *by;
-        bool is_scheduled; /* Backup= has asked for it, not a person */
+        bool is_scheduled; /* Backup= or a retry has asked for it, and no person waits */
         uint64_t at_s;     /* time of the last write */
         uint64_t done_bytes, total_bytes;
         const char *why; /* why it has failed; after the switch, why it cannot go on for now */
