@@ -104,8 +104,8 @@ static void note_formers(const Deployment *deployment) {
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 const bool has_passed = !unit->has_failed && unit->healthy_ms == 0 &&
-                                        !update_has_newer(deployment->update,
-                                                          service_name(unit->name).text);
+                                        !strlist_has(&deployment->update->progress.pending,
+                                                     service_name(unit->name).text);
                 char hash[UNIT_HASH_BYTES];
 
                 if (!is_concerned(deployment, unit) ||

@@ -11,8 +11,10 @@
  *
  * A service that migrates its data when it starts may refuse to run its former version. If another
  * service has made the deployment fail, the way back would then cause an outage. So such a service
- * keeps the newer version, provided that this one passes its checks. If both fail, as while a database
- * is down, only a later try can tell which of them works: the leader repeats the way back until then. */
+ * keeps the newer version, provided that this one passes its checks.
+ *
+ * While its database is down, a service fails with any version, and only a later try can tell which one
+ * works. So the leader repeats the way back for the services that it has left down. */
 
 #include <limits.h>
 #include <sys/param.h>
@@ -23,6 +25,7 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/oneshot.h"
 
 enum { ROUNDS_MAX = 5 }; /* in each direction */
 
@@ -99,8 +102,8 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 const bool was_taken_back = (number > 0 && change->current->update == number) ||
-                                            update_has_newer(deployment->update,
-                                                             service_name(change->name).text);
+                                            strlist_has(&deployment->update->progress.pending,
+                                                        service_name(change->name).text);
 
                 if (was_taken_back && is_failing_service(change))
                         return diag_set(diag, -EHOSTDOWN,
@@ -205,6 +208,7 @@ static int redirect_service(const Deployment *deployment, const char *service, S
         int r;
 
         xstrlist_add_once(tried, service);
+        xstrlist_add_once(&deployment->update->progress.pending, service);
         if (deployment_lead_to_former(deployment->update, service)) {
                 (void)printf("%s fails with both versions, so it gets the former one.\n", service);
                 return 1;
@@ -253,28 +257,39 @@ static void accept_kept(const Update *update, const Deployment *deployment) {
         (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
 }
 
-/* Is it still unknown which version works? A unit that has failed may since have been stopped, or have
- * lost its machine. */
-static bool is_undecided(const Update *update, const Changes *changes, const char *service) {
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (streq(service_name(change->name).text, service) &&
-                    change->workload == WORKLOAD_SERVICE && !unit_name_is_template(change->name) &&
-                    change->is_marked && !health_is_up(change->health) &&
-                    !deployment_leads_to_newer(&update->record, change->name))
-                        return true;
-        return strlist_has(&update->result.down, service);
+/* A oneshot is not retried, since it may be a migration. */
+static bool needs_retry(const Update *update, const Change *change) {
+        const ServiceName service = service_name(change->name);
+        const UpdateRecord *record = &update->record;
+
+        if (unit_name_is_template(change->name) || unit_runs_once(change->file) ||
+            unit_is_remaining_oneshot(change->file))
+                return false;
+        if (strlist_has(&update->result.down, service.text))
+                return true;
+        if (change->workload != WORKLOAD_SERVICE || !take_back_concerns(update, change))
+                return false;
+        /* It may lack one of those. */
+        if (update->result.down.n_items > 0 && (is_failing_service(change) || change->is_stopped))
+                return true;
+        /* It may have been stopped since its failure, or have lost its machine. */
+        return strlist_has(&record->progress.pending, service.text) &&
+               (change->is_marked || is_failing_service(change)) && !health_is_up(change->health) &&
+               !deployment_leads_to_newer(record, change->name);
 }
 
-static void forget_decided(Update *update, const Changes *changes) {
-        _cleanup_(strlist_done) StrList entries = { 0 };
+static void note_pending(Update *update, const Changes *changes) {
+        UpdateRecord *record = &update->record;
+        StrList pending = { 0 };
 
-        must(strlist_copy(&update->record.progress.newer, &entries));
-        FOREACH_IN_ARRAY (char *, entry, entries.items, entries.n_items) {
-                _cleanup_(freep) char *service = xstrndup(*entry, strcspn(*entry, " "));
-
-                if (!is_undecided(update, changes, service))
-                        deployment_forget_newer(&update->record, service);
-        }
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->file && needs_retry(update, change))
+                        xstrlist_add_once(&pending, service_name(change->name).text);
+        FOREACH_IN_ARRAY (char *, service, record->services.items, record->services.n_items)
+                if (!strlist_has(&pending, *service))
+                        deployment_forget_newer(record, *service);
+        strlist_done(&record->progress.pending);
+        record->progress.pending = pending;
 }
 
 static void end_way_back(Update *update, bool is_whole) {
@@ -290,7 +305,7 @@ static void end_way_back(Update *update, bool is_whole) {
                 accept_kept(update, &deployment);
                 deployment_list_kept(&deployment, &kept);
                 store_kept(update, &deployment, &kept);
-                forget_decided(update, &deployment.intent.changes);
+                note_pending(update, &deployment.intent.changes);
         }
         if (!is_whole || update_is_retried(&update->record))
                 return;
@@ -351,7 +366,7 @@ static int retry(Update *update) {
                 return update_fail(update, "Cannot take the deployment back", r, &diag);
         strlist_done(&record->failures);
         if (!base || base->number != record->progress.base)
-                strlist_done(&record->progress.newer);
+                strlist_done(&record->progress.pending);
         else if (!release_is_unfinished(releases.outcome))
                 (void)go_back(update);
         return EXIT_FAILED;
@@ -361,7 +376,7 @@ static void schedule_retry(UpdateRecord *record) {
         const uint32_t pause_s = MIN(2 * record->retry_s, UPDATE_RETRY_MAX_S)
                                          ?: UPDATE_RETRY_FIRST_S;
 
-        record->retry_s = record->progress.newer.n_items > 0 ? pause_s : 0;
+        record->retry_s = record->progress.pending.n_items > 0 ? pause_s : 0;
         if (record->retry_s > 0)
                 record->n_tries = 1;
 }

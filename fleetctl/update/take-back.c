@@ -57,11 +57,10 @@ static bool is_left_down(const Update *update, const Change *change) {
                 (change->health != HEALTH_UP && change->health != HEALTH_WAITING));
 }
 
-/* A retry leaves all other services alone, whatever has happened to them since. */
-static bool is_of_deployment(const Update *update, const Change *change) {
+bool take_back_concerns(const Update *update, const Change *change) {
         const UpdateRecord *record = &update->record;
 
-        return update_has_newer(record, service_name(change->name).text) ||
+        return strlist_has(&record->progress.pending, service_name(change->name).text) ||
                (record->kind == UPDATE_DEPLOY && !update_is_retried(record) &&
                 change->current->update == record->number);
 }
@@ -71,7 +70,7 @@ static bool is_of_deployment(const Update *update, const Change *change) {
 static bool is_due(const Update *update, const Change *change) {
         if (!streq(change->replaces, change->becomes) && !update_is_retried(&update->record))
                 return true;
-        return is_of_deployment(update, change) &&
+        return take_back_concerns(update, change) &&
                (change->kind == CHANGE_CONTENT || change->is_unconfirmed ||
                 is_left_down(update, change));
 }
@@ -98,7 +97,7 @@ static void adapt(const Update *update, Changes *changes) {
                 if (is_due(update, change))
                         xstrlist_add_once(&services, service_name(change->name).text);
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                const bool is_down = is_of_deployment(update, change) &&
+                const bool is_down = take_back_concerns(update, change) &&
                                      is_left_down(update, change);
 
                 if (!strlist_has(&services, service_name(change->name).text))

@@ -173,6 +173,9 @@ int take_back(Update *update, Intent *intent, bool is_repeated);
  * that passed. */
 void take_back_rest(Update *update, const Intent *intent);
 
+/* Must a deployment's way back see that this unit runs? A retry takes only the pending services. */
+bool take_back_concerns(const Update *update, const Change *change);
+
 /* Correct the plan of a way back, whose starts repeat no job (Unit.skips_jobs). */
 void take_back_spare_jobs(const Changes *changes);
 

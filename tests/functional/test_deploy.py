@@ -185,16 +185,18 @@ class FormerServices(UpdateTest):
         """The app upgrades its data, and is still in its healthy period when the worker fails and the database goes down."""
         start = f"test ! -e {SCRATCH}/down && test ! -e {SCRATCH}/schema2 -o $$VERSION = 2 && touch {SCRATCH}/schema$$VERSION || exit 1"
         fail = f"until test -e {SCRATCH}/schema2; do sleep 0.1; done; touch {SCRATCH}/down; exit 1"
-        app = server(0, start, fleet=["HealthyFor=3s", "Instances=2"])
+        app = server(0, service=[f"ExecStartPre=/bin/sh -c '{start}'"], fleet=["HealthyFor=3s", "Instances=2"])
+        proxy = server(0, unit=["Requires=app@1.service", "After=app@1.service"], fleet=["MachineOf=app@1.service"])
         worker = server(0, service=[f"ExecStartPre=/bin/sh -c 'test $$VERSION = 1 || {{ {fail}; }}'"])
-        self.apply({"fleet.set": DEPLOYABLE, "app@.service": versioned(app), "worker.service": versioned(worker)}, "--var=V=1", "--healthy-for=0")
+        self.apply({"fleet.set": DEPLOYABLE, "app@.service": versioned(app), "worker.service": versioned(worker), "proxy.service": versioned(proxy)},
+                   "--var=V=1", "--healthy-for=0")
         self.assertIn("the leader keeps trying", self.fleetctl("deploy", "--set=site", "V=2", code=1))
         self.desk.exec("systemctl", "restart", "fleet").ok()
         self.unmark("down")
-        self.assert_alive([("app@1", 2), ("app@2", 2), ("worker", 1)], timeout_s=120)
+        self.assert_alive([("app@1", 2), ("app@2", 2), ("proxy", 1), ("worker", 1)], timeout_s=120)
         wait_for(lambda: "keeps trying" not in self.fleetctl("history", "--set=site"), 60)
         self.fleetctl("restart", "app@2", "--healthy-for=0")
-        self.assert_alive([("app@1", 2), ("app@2", 2), ("worker", 1)])
+        self.assert_alive([("app@1", 2), ("app@2", 2), ("proxy", 1), ("worker", 1)])
 
     def test_one_behind_a_socket(self):
         """The app never accepts a connection, so the socket starts it again and again, until systemd stops both."""

@@ -280,12 +280,18 @@ START_TEST(test_a_good_release_ends_the_retries) {
 }
 END_TEST
 
+/* The second copy fails, and the first keeps running the new version until the former one starts. */
 START_TEST(test_a_version_that_has_failed_by_itself_is_not_retried) {
         set_up();
+        web_works = *shop_program(&shop, SHOP_WEB, 1);
+        begin("deploy --set=shop", "TAG=2", SHOP_WEB, 2);
         *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = crashes;
-        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_EARLIER(1);
+        *shop_program(&shop, SHOP_WEB, 2) = web_works;
         rig_run_ms(&site->sim.rig, RETRIES_MS);
-        ck_assert_uint_eq(shop.n_begun[SHOP_WEB][2], 1);
+        ck_assert_uint_eq(shop.n_begun[SHOP_WEB][2], 2);
+        EXPECT_TAGS("2 11 1");
+        expect_recovery(1, "only the former");
         site_done(site);
 }
 END_TEST

@@ -72,6 +72,7 @@ static const Field update_fields[] = {
         { "outdated", MEMBER(UpdateRecord, is_outdated) },
         { "overruled", MEMBER(UpdateRecord, is_overruled) },
         { "owner", MEMBER(UpdateRecord, owner) },
+        { "pending", MEMBER(UpdateRecord, progress.pending) },
         { "placed", MEMBER(UpdateRecord, progress.placed) },
         { "ran", MEMBER(UpdateRecord, ran) },
         { "release", MEMBER(UpdateRecord, progress.release) },
@@ -191,15 +192,6 @@ bool update_blames(const UpdateRecord *record, const char *service) {
                !strlist_has(&record->progress.blameless, service);
 }
 
-bool update_has_newer(const UpdateRecord *record, const char *service) {
-        const StrList *newer = &record->progress.newer;
-
-        FOREACH_IN_ARRAY (char *, entry, newer->items, newer->n_items)
-                if (begins_with(*entry, service) && (*entry)[strlen(service)] == ' ')
-                        return true;
-        return false;
-}
-
 static bool is_released(const ReleasesRecord *releases, const char *entry) {
         const char *space = strchr(entry, ' ');
 
@@ -231,10 +223,15 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
 
         strlist_done(&progress->formers);
         strlist_done(&progress->newer);
+        strlist_done(&progress->pending);
         if (release_is_unfinished(releases->outcome))
                 return strlist_copy(&last->progress.formers, &progress->formers)
+ ?: strlist_copy(&last->services, &progress->pending)
                                ?: inherit_unfinished(&progress->newer, last, releases);
-        return update_has_work(last) ? strlist_copy(&last->progress.newer, &progress->newer) : 0;
+        if (!update_has_work(last))
+                return 0;
+        return strlist_copy(&last->progress.pending, &progress->pending)
+                       ?: strlist_copy(&last->progress.newer, &progress->newer);
 }
 
 /* --- owners --- */

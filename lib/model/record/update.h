@@ -9,8 +9,8 @@
  *       v │
  *     no owner ──> abandoned, after UPDATE_TRIES_MAX takeovers
  *
- * A deployment that has failed may leave a service down with both of its versions. For its clients it
- * has ended, but the leader takes it over again after a pause, until one of the versions runs.
+ * A deployment that has failed may leave a service down. For its clients it has ended, but the leader
+ * takes it over again after a pause, until the service runs.
  *
  * An update has at most one owner: the fleetctl that carries it out. Each change of the owner begins a
  * new term, and the API refuses the requests of earlier terms. */
@@ -98,6 +98,7 @@ typedef struct UpdateProgress {
         /* "SERVICE NAME=VALUE": versions that were taken back or replaced, but have not failed by
          * themselves. A service gets them again if its former version fails. */
         StrList newer;
+        StrList pending; /* services that an earlier way back has not finished: retries take these */
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
@@ -189,9 +190,6 @@ static inline bool update_has_work(const UpdateRecord *record) {
 
 /* Has the service failed in this update, with its new version as the cause? */
 bool update_blames(const UpdateRecord *record, const char *service);
-
-/* Has the service an entry in UpdateProgress.newer? */
-bool update_has_newer(const UpdateRecord *record, const char *service);
 
 /* Give a new deployment the way back that `last`, the set's previous one, has not finished. Returns 0
  * or -ENOMEM. */
