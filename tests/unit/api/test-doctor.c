@@ -537,6 +537,25 @@ static void put_key(Fixture *f, unsigned number, const char *machine, unsigned r
         put(f, key, value);
 }
 
+/* A restore does not know the expiry of a login that is newer than its backup. */
+START_TEST(test_an_unknown_expiry_is_not_a_past_one) {
+        for (unsigned expires_s = 0; expires_s < 2; expires_s++) {
+                _cleanup_(freep) char *body = NULL;
+                Fixture *f = healthy();
+                char value[128];
+
+                (void)snprintf(
+                        value, sizeof(value),
+                        "{\"kind\":\"person\",\"name\":\"ci\",\"role\":\"deploy\",\"expires\":%u}",
+                        expires_s);
+                put(f, "/fleet/key/" HASH "000000000000000000000000", value);
+                body = doctor(f);
+                ck_assert_msg(!strstr(body, "or has expired") == (expires_s == 0), "%s", body);
+                fixture_free(f);
+        }
+}
+END_TEST
+
 /* Its units have moved, so no other record has it. */
 START_TEST(test_a_machine_that_was_just_lost_is_named) {
         Fixture *f = healthy();
@@ -606,6 +625,7 @@ int main(void) {
                 test_checkup_many,
                 test_no_false_alarms,
                 test_clock_of_a_late_answer,
+                test_an_unknown_expiry_is_not_a_past_one,
                 test_a_machine_that_was_just_lost_is_named,
         };
 
