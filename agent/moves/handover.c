@@ -16,6 +16,8 @@
  * successor's machine is lost, the leader places the unit on another machine, or on this one again,
  * which then gets an assignment. While the store is unreachable, the unit keeps running.
  *
+ * A successor in a crash loop is up now and then, so its run must last a while: steady_from_us().
+ *
  * In a drain, a rebalance or while this machine leaves, a copy that is up waits until its successor has
  * answered and has been up for its healthy period. If the leader watches the move
  * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
@@ -38,14 +40,20 @@
  */
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "agent/moves/wait.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 
-enum { COMEBACK_US = 30 * US_PER_S /* time for a leader, even a new one, to notice our return */ };
+enum {
+        COMEBACK_US = 30 * US_PER_S, /* time for a leader, even a new one, to notice our return */
+        STEADY_AFTER_RESTART_MS = 10 * 1000,
+        STEADY_MAX_MS = 300 * 1000, /* two copies run meanwhile */
+};
 
 /* Where the leader has placed the unit. */
 typedef enum HandoverPlace {
@@ -64,6 +72,14 @@ typedef enum HandoverWatch {
         WATCH_MACHINE,   /* the placement, and the schedule and state of the unit on base.machine */
 } HandoverWatch;
 
+/* The successor's present run. Zeroed if it is not up. */
+typedef struct SuccessorRun {
+        uint64_t seen_us; /* when this machine learned of it */
+        uint64_t age_ms;  /* at that time, if the two clocks agree */
+        uint32_t n_restarts;
+        uint32_t former_ms; /* how long the run before it took */
+} SuccessorRun;
+
 typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
@@ -81,6 +97,7 @@ typedef struct Handover {
         Health health[EXPECT_RUNNING + 1];       /* of that copy, for each Expectation */
         uint64_t generation;                     /* of the placement */
         uint64_t successor_generation; /* the generation that the state of that copy reports */
+        SuccessorRun run;
 } Handover;
 
 static int handover_follow(Handover *handover, HandoverWatch watch);
@@ -154,9 +171,45 @@ static AgentMove planned_progress(const Handover *handover) {
                        : AGENT_MOVE_OPEN;
 }
 
+/* When has the successor's run lasted long enough? That is after its healthy period, and after a restart
+ * also twice as long as its last run. */
+static uint64_t steady_from_us(const Handover *handover) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        UpdateOptions options = { .healthy_ms = UPDATE_HEALTHY_DEFAULT_MS };
+        const SuccessorRun *run = &handover->run;
+        uint64_t left_ms;
+
+        if (agent_unit_read(handover->base.unit, &file) >= 0)
+                (void)update_options_read(file, &options, NULL);
+        left_ms = MAX(options.healthy_ms, 2 * (uint64_t)run->former_ms);
+        left_ms = MIN(left_ms, STEADY_MAX_MS);
+        left_ms -= MIN(left_ms, run->age_ms);
+        if (handover->health[EXPECT_START] == HEALTH_RECOVERED)
+                left_ms = MAX(left_ms, STEADY_AFTER_RESTART_MS);
+        return run->seen_us + left_ms * US_PER_MS;
+}
+
+/* Both copies are up, and no leader watches the move. May set the timer. */
+static AgentMove await_steady(Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+        const Agent *agent = unit->agent;
+        uint64_t from_us;
+
+        if (agent->stay != AGENT_STAYS || host_check_reason(agent->host, unit->name) ||
+            !unit_keeps_running(unit))
+                return AGENT_MOVE_OVER;
+        if (handover->health[EXPECT_START] == HEALTH_FAILED)
+                return AGENT_MOVE_STUCK;
+        from_us = steady_from_us(handover);
+        if (loop_now_us(agent->loop) >= from_us)
+                return AGENT_MOVE_OVER;
+        timer_set_at(agent->loop, &handover->base.timer, from_us);
+        return AGENT_MOVE_OPEN;
+}
+
 /* The progress of the copy on the new machine. Outside a drain or rebalance, that copy need only
  * complete its request, or get as far as the copy here (agent_progress()). */
-static AgentMove successor_progress(const Handover *handover) {
+static AgentMove successor_progress(Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
         const unsigned progress = agent_progress(agent_unit_active(unit));
 
@@ -168,6 +221,8 @@ static AgentMove successor_progress(const Handover *handover) {
                 return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;
+        if (handover->progress == 2 && progress == 2)
+                return await_steady(handover);
         if (handover->progress > 0)
                 return handover->progress >= progress ? AGENT_MOVE_OVER : AGENT_MOVE_OPEN;
         return handover->successor_generation >= handover->generation ? AGENT_MOVE_OVER
@@ -216,7 +271,8 @@ static void handover_explain(Handover *handover, AgentMove move) {
                 what = "is to have it again";
         else if (move == AGENT_MOVE_STUCK)
                 what = "cannot run it";
-        else if (handover->health[EXPECT_START] == HEALTH_PROVISIONAL)
+        else if (handover->health[EXPECT_START] == HEALTH_PROVISIONAL ||
+                 (!handover->is_planned && handover->progress == 2))
                 what = "has not run it for its healthy period yet";
 
         agent_wait_say(
@@ -263,7 +319,7 @@ static void handover_check(Handover *handover) {
         }
 }
 
-static void on_comeback_over(LoopTimer *timer) {
+static void on_timer(LoopTimer *timer) {
         Handover *handover = container_of(timer, Handover, base.timer);
         const Agent *agent = handover->base.unit->agent;
 
@@ -329,6 +385,19 @@ static void on_assignment(Handover *handover, const Record *record) {
                                            assignment->data_use == DATA_USED));
 }
 
+static void note_run(Handover *handover, const UnitFacts *facts) {
+        Loop *loop = handover->base.unit->agent->loop;
+        const uint64_t now_ms = env_wall_us(loop_env(loop)) / US_PER_MS;
+        const uint64_t since_ms = ((uint64_t)facts->since_s + 1) * 1000; /* rounded up */
+        SuccessorRun *run = &handover->run;
+
+        if (handover->progress < 2)
+                *run = (SuccessorRun){ 0 };
+        else if (run->seen_us == 0 || run->n_restarts != facts->n_restarts)
+                *run = (SuccessorRun){ loop_now_us(loop), now_ms - MIN(now_ms, since_ms),
+                                       facts->n_restarts, facts->run_ms };
+}
+
 static void on_state(Handover *handover, const Record *record) {
         const StateRecord *state = &record->state;
         bool is_there = !record->is_deleted && !record->is_bad;
@@ -338,6 +407,7 @@ static void on_state(Handover *handover, const Record *record) {
         handover->successor_generation = is_there ? state->generation : 0;
         for (Expectation i = 0; i <= EXPECT_RUNNING; i++)
                 handover->health[i] = is_there ? health_judge(state, i).health : HEALTH_IDLE;
+        note_run(handover, &state->facts);
 }
 
 static void on_reset(RegistryFollow *follow) {
@@ -347,6 +417,7 @@ static void on_reset(RegistryFollow *follow) {
         handover->must_end = handover->is_watched = handover->is_to_run = false;
         handover->is_awaited = handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;
+        handover->run = (SuccessorRun){ 0 };
         memset(handover->health, 0, sizeof(handover->health));
         handover->generation = handover->successor_generation = 0;
 }
@@ -415,7 +486,7 @@ static int handover_begin(AgentUnit *unit) {
                 return -ENOMEM;
 
         handover->base.unit = unit;
-        handover->base.timer.fn = on_comeback_over;
+        handover->base.timer.fn = on_timer;
         handover->base.ended = agent_needs_release;
         r = handover_follow(handover, WATCH_NOTHING);
         if (r < 0) {

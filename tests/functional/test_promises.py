@@ -253,6 +253,24 @@ class Machines(PromiseTest):
             self.assertEqual(before[unit].get(machine), processes, f"{unit}: what is left ran all along")
         self.assertFalse(others & watch.changed().keys(), "units elsewhere did not move")
 
+    def test_a_machine_that_returns_keeps_its_copy_while_the_successor_keeps_crashing(self):
+        victim = self.not_leading()
+        others = [machine for machine in self.machines if machine != victim]
+        (victim.root / "run/works").touch()
+        self.cluster.fleetctl("drain", *(machine.name for machine in others)).ok()
+        self.cluster.start({"loop.service": service("sh -c 'test -e /run/works && exec sleep infinity; echo >>/run/crashes; sleep 1; exit 1'",
+                                                    service_lines=["Restart=always", "RestartSec=2"])})
+        self.cluster.fleetctl("undrain", "m*").ok()
+        victim.cut()
+        [crashes] = wait_for(lambda: [path for machine in others for path in machine.root.glob("run/crashes")], 3 * TTL_S)
+        victim.heal()
+        self.wait_whole()
+        before = crashes.stat().st_size
+        wait_for(lambda: crashes.stat().st_size >= before + 3, 60)
+        self.assertTrue(victim.is_active("loop.service"))
+        (crashes.parent / "works").touch()
+        wait_for(lambda: not victim.is_active("loop.service"), 60)
+
     def test_a_machine_boots_with_a_schedule_that_is_out_of_date(self):
         watch = self.start_units()
         victim = self.not_leading()

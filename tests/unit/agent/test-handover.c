@@ -175,6 +175,68 @@ START_TEST(test_step_by_step) {
 }
 END_TEST
 
+/* The successor has been up for `age_s` by its own clock. */
+static void set_run(Sim *sim, unsigned age_s, const char *members) {
+        const uint64_t now_s = env_wall_us(loop_env(sim->rig.loop)) / US_PER_S;
+        char value[256];
+
+        (void)snprintf(value, sizeof(value), "{%s\"since\":%u,%s", members, (unsigned)now_s - age_s,
+                       active + 1);
+        set(sim, "state", successor, value);
+}
+
+START_TEST(test_a_successor_must_keep_running) {
+        static const struct {
+                unsigned age_s;
+                const char *members;
+                uint64_t kept_ms;
+        } successors[] = {
+                { 0, "", 20000 },
+                { 0, "\"fell\":\"x\",\"restarts\":1,\"runMs\":30000,", 60000 },
+                { 0, "\"fell\":\"x\",\"restarts\":1,\"runMs\":9000000,", 300000 },
+                { 3600, "\"fell\":\"x\",\"restarts\":1,\"runMs\":30000,", 10000 },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(successors); i++) {
+                Sim sim;
+
+                set_up(&sim, "[X-Fleet]\nHealthyFor=20s\n");
+                set(&sim, "placement", NULL, placed);
+                set(&sim, "schedule", successor, row);
+                lose_row(&sim);
+                set_run(&sim, successors[i].age_s, successors[i].members);
+                rig_run_ms(&sim.rig, successors[i].kept_ms - 2000);
+                ck_assert_msg(runs(&sim), "successor %zu", i);
+                rig_run_ms(&sim.rig, 3000);
+                ck_assert_msg(!runs(&sim), "successor %zu", i);
+                expect_gone(&sim);
+        }
+}
+END_TEST
+
+/* Each report finds it up. */
+START_TEST(test_a_successor_that_keeps_crashing_or_fails_its_check) {
+        Sim sim;
+
+        set_up(&sim, "");
+        set(&sim, "placement", NULL, placed);
+        set(&sim, "schedule", successor, row);
+        lose_row(&sim);
+        for (unsigned n = 1; n < 20; n++) {
+                char members[64];
+
+                (void)snprintf(members, sizeof(members), "\"fell\":\"x\",\"restarts\":%u,", n);
+                set_run(&sim, 0, members);
+                rig_run_ms(&sim.rig, 4000);
+        }
+        set_run(&sim, 3600, "\"why\":\"its check fails\",");
+        rig_run_ms(&sim.rig, 60000);
+        ck_assert(runs(&sim));
+        set_run(&sim, 3600, "");
+        expect_gone(&sim);
+}
+END_TEST
+
 /* The successor's machine is lost, and another gets the unit; then this one gets it back. */
 START_TEST(test_another_successor) {
         Sim sim;
@@ -379,6 +441,8 @@ int main(void) {
                 test_situations,
                 test_no_machine_of_that_name,
                 test_step_by_step,
+                test_a_successor_must_keep_running,
+                test_a_successor_that_keeps_crashing_or_fails_its_check,
                 test_another_successor,
                 test_copies_that_are_not_up,
                 test_cut_off_and_restarted,
