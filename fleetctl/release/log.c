@@ -242,8 +242,7 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set) {
 
 /* --- an apply begins --- */
 
-/* Do the changes need a new release? New versions of secrets, or starting a unit again, do not. */
-static bool changes_contents(const Changes *changes) {
+bool release_is_needed(const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind == CHANGE_CREATE || item->kind == CHANGE_PRUNE ||
                     item->changes_set ||
@@ -320,7 +319,7 @@ static int edit_apply(Edit *edit) {
                               record->releases->number == log->continues);
         const Release *present = releases_present(record);
         const Variables *variables = &intent->folder.variables;
-        const bool has_news = changes_contents(&intent->changes) ||
+        const bool has_news = release_is_needed(&intent->changes) ||
                               (is_deployment(log) && release_is_unfinished(record->outcome)) ||
                               (present && variables->values.n_items > 0 &&
                                has_other_variables(present, *variables));

@@ -47,6 +47,9 @@ typedef enum ReleaseBegin {
  * of the last release. `last` is the set's record, or zeroed. */
 ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
 
+/* Do the changes need a new release? New versions of secrets, or starting a unit again, do not. */
+bool release_is_needed(const Changes *changes);
+
 /* If an update that the cluster does not store is in progress, ask it to stop for a rollback to release
  * `number`, and give it time. Returns true if there was one; then read the cluster again. */
 bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number);

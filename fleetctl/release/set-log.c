@@ -83,6 +83,8 @@ void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *c
         }
 
         log->set = set;
+        /* Without a release, the record would pass for that of an older fleetctl. */
+        log->record.release = release_is_needed(changes) ? 0 : log->former.release;
         digest_folder(changes, log->record.folder);
         log->record.by = xstrdup_optional(cli->options.by);
         for (size_t i = 0; i < changes->n_items; i++)
@@ -101,7 +103,7 @@ void set_log_begin(SetLog *log, uint64_t release) {
                 log->set = NULL;
         if (!log->set)
                 return;
-        log->record.release = release;
+        log->record.release = release ?: log->record.release;
         r = sets_put(log->client, log->set, record, &diag);
         warn(log->set, r, &diag);
         log->set = r == 0 ? log->set : NULL;
