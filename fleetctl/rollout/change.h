@@ -80,13 +80,14 @@ typedef struct Change {
 
         /* Set for a stored update. */
         uint64_t seen_generation; /* the unit's generation when the update began */
-        bool is_begun;    /* the change or its revert was sent before we took the update over */
-        bool is_placed;   /* it had no machine before the update, and gets one */
-        bool has_run;     /* the unit is a job that counts as run without being started */
-        bool ends_run;    /* with `has_run`: a run in progress has had its time, and is ended */
-        bool is_tried;    /* an on-demand service is started and watched even if it is idle */
-        bool is_proven;   /* as in Unit */
-        const char *home; /* a new unit's local data is on this machine; or NULL */
+        bool is_begun;      /* the change or its revert was sent before we took the update over */
+        bool is_placed;     /* it had no machine before the update, and gets one */
+        bool has_run;       /* the unit is a job that counts as run without being started */
+        bool ends_run;      /* with `has_run`: a run in progress has had its time, and is ended */
+        bool is_tried;      /* an on-demand service is started and watched even if it is idle */
+        bool was_left_down; /* on a way back: an earlier try has left its service down */
+        bool is_proven;     /* as in Unit */
+        const char *home;   /* a new unit's local data is on this machine; or NULL */
 } Change;
 
 /* A list of changes. A zeroed one is empty. */

@@ -258,7 +258,8 @@ void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *uni
 
 static void give_back_turn(Step *step, const RolloutPolicy *policy, size_t first,
                            Requests *requests) {
-        step_await_former(step, first, step->global.n_reached, 0);
+        step_await_former(step, first, step->global.n_reached,
+                          step->change->desired == JOB_STATE_LAUNCHED ? step->healthy_ms : 0);
         move_back(step, policy, first, requests);
 }
 
@@ -420,6 +421,7 @@ static void restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machi
                      &(Unit){ .name = step->change->name,
                               .machine_id = machine_id(step, i_machine),
                               .restart = true,
+                              .starts_once = whole.starts_once,
                               .healthy_ms = whole.healthy_ms });
 }
 
@@ -554,6 +556,73 @@ static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *re
         }
 }
 
+/* A copy in a crash loop is up now and then. */
+static bool is_down_at(const Step *step, size_t i_machine, bool or_recovered) {
+        const Health health = i_machine < step_count_machines(step)
+                                      ? step_copy(step, i_machine)->health
+                                      : HEALTH_UP;
+
+        if (health == HEALTH_ENDED)
+                return !file_has_other_condition(step->change->file, NULL);
+        return health_is_failing(health) || health == HEALTH_STARTING ||
+               health == HEALTH_STOPPING || (or_recovered && health == HEALTH_RECOVERED);
+}
+
+/* An earlier try has left copies down at the limit. If they were checked last, each try would take
+ * another machine down. So they are a turn of their own, in which no running copy is touched. `phase`
+ * gives the direction. Returns false if there are none. */
+static bool retry_turn(Step *step, const RolloutPolicy *policy, GlobalPhase phase,
+                       Requests *requests) {
+        Global *global = &step->global;
+        const size_t limit = global->n_reached;
+        size_t first = limit, end = limit;
+
+        while (first > 0 && is_down_at(step, first - 1, false))
+                first--;
+        while (is_down_at(step, end, false))
+                end++;
+        if (first == end) {
+                first -= first > 0 && is_down_at(step, first - 1, true);
+                end += is_down_at(step, end, true);
+        }
+        /* begin() has already given the first machine the content. */
+        if (!step->change->was_left_down || first == end ||
+            (global->phase == GLOBAL_BEGUN && first > 0))
+                return false;
+
+        for (size_t i = first; i < end; i++) {
+                Copy *copy = step_copy(step, i);
+                const bool has_content = (i < limit) == (phase == GLOBAL_ADVANCING);
+
+                copy->was_deferred = true;
+                step_await(step, policy, i, i + 1);
+                copy_await(copy, copy->healthy_ms, false);
+                if (has_content && global->phase == GLOBAL_NEW)
+                        restart_copy(step, policy, i, requests);
+        }
+        global->phase = phase;
+        global->i_turn = first;
+        global->needs_pass = true;
+        if (phase == GLOBAL_ADVANCING)
+                move_to(step, policy, end, requests);
+        else
+                move_back(step, policy, first, requests);
+        return true;
+}
+
+/* One copy is enough, since another may have been failing all along. */
+static CopiesOutcome end_retry_turn(Step *step, CopiesOutcome outcome) {
+        Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
+
+        step->global.needs_pass = false;
+        FOREACH_IN_ARRAY (Copy, copy, step->copies.items, step->copies.n_items)
+                copy->was_deferred &= copy->stage != STAGE_PASSED;
+        if (!excused || copies_find(&step->copies, STAGE_PASSED))
+                return outcome;
+        excused->stage = STAGE_FAILED;
+        return COPIES_FAILED;
+}
+
 /* The new content failed before this process took the update over. Continues the revert, which either
  * moves the limit back or rolls the old content out (revert_all()). */
 static void continue_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -578,8 +647,10 @@ static void advance_new(Step *step, const RolloutPolicy *policy, Requests *reque
                    (is_other && step->change->workload == WORKLOAD_JOB)) {
                 begin(step, policy, requests);
         } else if (is_other) {
-                take_back_turn(step, policy, requests);
-        } else {
+                if (!streq(step->global.former, step->change->becomes) ||
+                    !retry_turn(step, policy, GLOBAL_TAKING_BACK, requests))
+                        take_back_turn(step, policy, requests);
+        } else if (!retry_turn(step, policy, GLOBAL_ADVANCING, requests)) {
                 resume(step, policy);
                 restart_failed(step, policy, requests);
         }
@@ -606,9 +677,10 @@ static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outco
                 advance_new(step, policy, requests);
         else if (global->phase == GLOBAL_TAKING_BACK)
                 advance_taking_back(step, policy, requests);
-        else if (global->phase == GLOBAL_BEGUN)
-                take_turn(step, policy, 0, requests);
-        else if (global->phase != GLOBAL_ADVANCING && global->phase != GLOBAL_ENDING)
+        else if (global->phase == GLOBAL_BEGUN) {
+                if (!retry_turn(step, policy, GLOBAL_ADVANCING, requests))
+                        take_turn(step, policy, 0, requests);
+        } else if (global->phase != GLOBAL_ADVANCING && global->phase != GLOBAL_ENDING)
                 step->state = final_state(step);
         else if (global->n_reached < count_wanted(step, policy))
                 take_turn(step, policy, global->n_reached, requests);
@@ -632,6 +704,8 @@ void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests)
 
                 if (outcome == COPIES_OPEN)
                         break;
+                if (step->global.needs_pass)
+                        outcome = end_retry_turn(step, outcome);
                 advance(step, policy, outcome, requests);
         }
 }

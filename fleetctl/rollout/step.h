@@ -134,6 +134,7 @@ typedef struct Global {
         size_t i_turn;             /* index of the first machine that is being updated now */
         size_t i_failed, n_failed; /* the range of machines where the update failed */
         size_t n_touched;          /* `n_reached` at the time of the failure */
+        bool needs_pass; /* this turn has only copies that were down; one of them must come up */
 } Global;
 
 /* The rollout of one unit's change. */

@@ -162,8 +162,10 @@ static Round roll_forward(Update *update, Round last) {
                 return ROUND_COMPLETE;
         }
 
-        if (update->record.is_rollback)
+        if (update->record.is_rollback) {
                 take_back_spare_jobs(&intent->changes);
+                take_back_note_down(update, &intent->changes);
+        }
         update_adapt_changes(update, &intent->changes);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);

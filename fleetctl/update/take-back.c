@@ -35,6 +35,15 @@ void take_back_spare_jobs(const Changes *changes) {
                 change->repeated_job = NULL;
 }
 
+void take_back_note_down(const Update *update, const Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const ServiceName service = service_name(change->name);
+
+                change->was_left_down = strlist_has(&update->result.down, service.text) ||
+                                        strlist_has(&update->record.progress.pending, service.text);
+        }
+}
+
 static bool has_failed_in(const Update *update, const char *unit) {
         return strlist_has(&update->record.progress.failed, service_name(unit).text);
 }
@@ -135,6 +144,7 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         if (r < 0)
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
+        take_back_note_down(update, &intent->changes);
         strlist_done(&update->result.down);
         if (changes_are_none(&intent->changes))
                 return 0;

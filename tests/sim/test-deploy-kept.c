@@ -193,6 +193,7 @@ START_TEST(test_a_service_that_fails_with_both_versions_gets_the_one_that_works_
 
                 fail_with_both(i / 2);
                 rig_run_ms(&site->sim.rig, 2ULL * RETRIES_MS);
+                ck_assert_uint_gt(sim_running(&site->sim, "web@2.service"), 0);
                 expect_recovery(tag, upgrades[i / 2]);
                 EXPECT(tag == 2, "deploy --set=shop --rollback");
                 EXPECT(0, "apply %s", site->folder);
@@ -327,6 +328,84 @@ START_TEST(test_a_retry_loses_its_owner_after_each_write) {
 }
 END_TEST
 
+/* A global unit, which counts as SHOP_REPORT. The worker follows it, and fails. */
+static void set_up_global(FakeProgram works) {
+        set_up();
+        site_write_file(site, "agent.container",
+                        "[Container]\nImage=builds.example/agent:{{TAG}}\n[X-Fake]\nProgram=30\n"
+                        "[Unit]\nAfter=migrate.service\n[X-Fleet]\nGlobal=true\n");
+        append_to("worker@.container", "[Unit]\nAfter=agent.service\n");
+        *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT, 2) = works;
+        EXPECT(0, "apply %s", site->folder);
+        *shop_program(&shop, SHOP_WORKER, 2) = crashes;
+        memset(shop.n_begun, 0, sizeof(shop.n_begun));
+}
+
+static unsigned count_global(unsigned tag) {
+        unsigned n = 0;
+
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                n += shop.running[SHOP_REPORT][0][i] == tag;
+        return n;
+}
+
+/* The database goes down after each number of starts, on the way forth and on the way back. */
+START_TEST(test_retries_take_no_further_copy_of_a_global_unit_down) {
+        const FakeProgram works = { FAKE_RUNS, 100 };
+
+        for (unsigned i = 0; i < 3 * SITE_MACHINES; i++) {
+                const unsigned tag = i < 2 * SITE_MACHINES ? 1 : 2;
+                const unsigned n_starts = tag == 1 ? i : i - SITE_MACHINES;
+
+                set_up_global(works);
+                begin("deploy --set=shop", "TAG=2", SHOP_MIGRATE, 2);
+                while (shop.n_begun[SHOP_REPORT][1] + shop.n_begun[SHOP_REPORT][2] < n_starts)
+                        ck_assert(!ctl_wait(&earlier, 100));
+                *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT,
+                                                                     2) = crashes;
+                EXPECT_EARLIER(1);
+                rig_run_ms(&site->sim.rig, RETRIES_MS);
+                ck_assert_msg(count_global(0) <= 1, "%u: %.3000s", i, shop.output);
+
+                *shop_program(&shop, SHOP_REPORT, tag) = works;
+                rig_run_ms(&site->sim.rig, RETRIES_MS);
+                ck_assert_msg(count_global(tag) == SITE_MACHINES && !has_retries(),
+                              "%u: %u: %.3000s", i, count_global(tag), shop.output);
+                site_done(site);
+        }
+}
+END_TEST
+
+/* The apply only continues the global unit's way back, and so adds no release. */
+START_TEST(test_an_apply_during_the_outage_of_a_global_unit) {
+        const FakeProgram works = { FAKE_RUNS, 100 };
+
+        for (unsigned i = 0; i < 2 * (SITE_MACHINES - 1); i++) {
+                const unsigned tag = 1 + i % 2;
+
+                set_up_global(works);
+                begin("deploy --set=shop", "TAG=2", SHOP_WORKER, 2);
+                while (shop.n_begun[SHOP_REPORT][1] < i / 2)
+                        ck_assert(!ctl_wait(&earlier, 100));
+                *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT,
+                                                                     2) = crashes;
+                *shop_program(&shop, SHOP_MIGRATE, 3) = crashes;
+                EXPECT_EARLIER(1);
+                EXPECT(1, "deploy --set=shop --rollback");
+                ck_assert_msg(count_global(0) <= 1, "%u: %.3000s", i, shop.output);
+                EXPECT(1, "apply %s", site->folder);
+                EXPECT(1, "deploy --set=shop TAG=3");
+
+                *shop_program(&shop, SHOP_REPORT, tag) = *shop_program(&shop, SHOP_REPORT,
+                                                                       4) = works;
+                rig_run_ms(&site->sim.rig, RETRIES_MS);
+                ck_assert_msg(count_global(tag) == SITE_MACHINES, "%u: %.3000s", i, shop.output);
+                EXPECT(0, "deploy --set=shop TAG=4");
+                site_done(site);
+        }
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_service_that_cannot_go_back_keeps_its_version,
@@ -343,6 +422,8 @@ int main(int argc, char **argv) {
                 test_a_version_that_has_failed_by_itself_is_not_retried,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced_on_its_way_back,
                 test_a_retry_loses_its_owner_after_each_write,
+                test_retries_take_no_further_copy_of_a_global_unit_down,
+                test_an_apply_during_the_outage_of_a_global_unit,
         };
 
         is_traced = argc > 1 && streq(argv[1], "trace");

@@ -219,6 +219,7 @@ static int inherit_unfinished(StrList *newer, const UpdateRecord *last,
 }
 
 int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases) {
+        const bool has_failed = last->progress.is_reverting || last->progress.failed.n_items > 0;
         UpdateProgress *progress = &record->progress;
 
         strlist_done(&progress->formers);
@@ -226,7 +227,7 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
         strlist_done(&progress->pending);
         if (release_is_unfinished(releases->outcome))
                 return strlist_copy(&last->progress.formers, &progress->formers)
- ?: strlist_copy(&last->services, &progress->pending)
+ ?: strlist_copy(has_failed ? &last->services : &last->progress.pending, &progress->pending)
                                ?: inherit_unfinished(&progress->newer, last, releases);
         if (!update_has_work(last))
                 return 0;
