@@ -225,7 +225,7 @@ class Apply(PlanTest):
     def test_a_global_unit_that_fails(self):
         self.unit("g", GLOBAL, GLOBAL + outcome("failed"))
         self.assertIn("on a machine; above is which version runs where", self.do("apply --healthy-for=3 f", 1).stderr)
-        self.assertEqual((self.asked("upto"), self.waits("healthyMs")), ([IDS[0], None], [None, 3000, None]))
+        self.assertEqual((self.asked("upto"), self.waits("healthyMs")), ([IDS[0], None], [None, 3000, 3000]))
         self.assertIn("and was left there", self.do("apply --no-revert --parallel=2 f", 1).stderr)
         self.assertEqual(self.asked("upto"), IDS[:2])
 
