@@ -150,14 +150,16 @@ uint64_t story_orders_cause_us(const Story *story, const StoryUnit *unit, size_t
                        : operations->rebalanced_us;
 }
 
-static void check_rebalanced(Story *story, size_t u) {
-        uint64_t *moved_us = &story->operations.moved_us[u];
+/* A rebalance that a person asks for has no cooldown, so a unit may move on; but never in a circle. */
+static void check_rebalanced(Story *story, size_t u, const PlacementRecord *record) {
+        unsigned *left = &story->operations.left[u];
 
         if (story_is_exclusive(&story->units[u]))
                 story_violate(story, "%s is Exclusive, and rebalanced", story->units[u].name);
-        if (*moved_us > 0)
-                story_violate(story, "%s is rebalanced twice in an hour", story->units[u].name);
-        *moved_us = now_us(story);
+        if (*left & 1U << (*record->machine - '0'))
+                story_violate(story, "%s is rebalanced back to a machine that it has left",
+                              story->units[u].name);
+        *left |= 1U << (*record->from - '0');
         story->operations.n_moves++;
 }
 
@@ -172,7 +174,7 @@ static void check_placement(Story *story, MirrorUnit *unit, const PlacementRecor
                 if (unit->rows[*record->machine - '0'].after & 1U << (*from - '0'))
                         story_violate(story, "%s must end before its successor starts", unit->name);
                 if (story->operations.is_rebalancing && !record->is_return)
-                        check_rebalanced(story, u);
+                        check_rebalanced(story, u, record);
         }
         story->operations.from[u] = *from;
 }
@@ -299,7 +301,7 @@ void story_orders_in_calm(Story *story) {
         story->sim.rig.env.wall_offset_us += UINT64_C(100) * GROUP_COOLDOWN_S * US_PER_S;
         for (unsigned i = 0; !story->is_violated && operations->n_moves > 0 && i < HOURS_MAX; i++) {
                 story->sim.rig.env.wall_offset_us += (uint64_t)GROUP_COOLDOWN_S * US_PER_S;
-                memset(operations->moved_us, 0, sizeof(operations->moved_us));
+                memset(operations->left, 0, sizeof(operations->left));
                 operations->n_moves = 0;
                 set_order(story, OPERATION_CLUSTER, "rebalance", true);
                 story_orders_settle(story);

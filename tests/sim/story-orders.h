@@ -20,7 +20,8 @@ typedef struct StoryOrders {
         uint64_t drained_us[SIM_MACHINES_MAX]; /* likewise for a drain */
         bool is_answered[SIM_MACHINES_MAX];    /* a leader has answered its drain */
         char from[MIRROR_UNITS_MAX]; /* first digit of the machine that it moves from; or 0 */
-        uint64_t moved_us[MIRROR_UNITS_MAX]; /* when rebalancing in calm weather moved it */
+        unsigned left
+                [MIRROR_UNITS_MAX]; /* bits of the machines that this rebalance has moved it from */
         unsigned n_moves;
 } StoryOrders;
 
