@@ -171,8 +171,8 @@ static AgentMove planned_progress(const Handover *handover) {
                        : AGENT_MOVE_OPEN;
 }
 
-/* When has the successor's run lasted long enough? That is after its healthy period, and after a restart
- * also twice as long as its last run. */
+/* When has the successor's run lasted long enough? That is after its healthy period, and after a
+ * restart also twice as long as its last run. */
 static uint64_t steady_from_us(const Handover *handover) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         UpdateOptions options = { .healthy_ms = UPDATE_HEALTHY_DEFAULT_MS };

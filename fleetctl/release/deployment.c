@@ -343,7 +343,7 @@ static bool may_get_newer(const Deployment *deployment, const Unit *unit, const 
 }
 
 /* Instances that the deployment has not reached may share the upgraded data, and would then fail at
- * their next start. So they follow, unless another instance has shown that the former version starts. */
+ * their next start. So they follow, unless the former version has started in another instance. */
 int deployment_lead_to_newer(const Deployment *deployment, const char *service, Diag *diag) {
         _cleanup_(strlist_done) StrList unreached = { 0 }, chosen = { 0 };
         const Page *units = &deployment->intent.cluster.units;

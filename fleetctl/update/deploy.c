@@ -356,7 +356,7 @@ static int fail(Update *update) {
                 update->record.set);
 }
 
-/* Repeats the way back, unless an admin has completed another release since, or is in the middle of one. */
+/* Repeats the way back, unless an admin has completed another release since, or has begun one. */
 static int retry(Update *update) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         UpdateRecord *record = &update->record;

@@ -8,7 +8,7 @@
  * has run before would fail anywhere. A move to another one has the remaining fallbacks.
  *
  * The first attempts follow each other at once, and the client can find them. If they all fail, the job
- * retries with growing pauses for as long as a unit is down, since a full disk or a cut cable may pass. */
+ * retries with growing pauses while a unit is down, since a full disk or a cut cable may pass. */
 
 #include <sys/param.h>
 

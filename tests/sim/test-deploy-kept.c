@@ -328,6 +328,17 @@ START_TEST(test_a_retry_loses_its_owner_after_each_write) {
 }
 END_TEST
 
+START_TEST(test_a_restore_of_the_store_ends_the_retries) {
+        _cleanup_(update_record_done) UpdateRecord record = { .kind = UPDATE_DEPLOY,
+                                                              .state = UPDATE_FAILED,
+                                                              .retry_s = UPDATE_RETRY_FIRST_S };
+
+        ck_assert(update_has_work(&record));
+        ck_assert_int_eq(update_pause_restored(&record), 0);
+        ck_assert(!update_has_work(&record) && record.state == UPDATE_FAILED);
+}
+END_TEST
+
 /* A global unit, which counts as SHOP_REPORT. The worker follows it, and fails. */
 static void set_up_global(FakeProgram works) {
         set_up();
@@ -422,6 +433,7 @@ int main(int argc, char **argv) {
                 test_a_version_that_has_failed_by_itself_is_not_retried,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced_on_its_way_back,
                 test_a_retry_loses_its_owner_after_each_write,
+                test_a_restore_of_the_store_ends_the_retries,
                 test_retries_take_no_further_copy_of_a_global_unit_down,
                 test_an_apply_during_the_outage_of_a_global_unit,
         };

@@ -220,6 +220,7 @@ static int inherit_unfinished(StrList *newer, const UpdateRecord *last,
 
 int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases) {
         const bool has_failed = last->progress.is_reverting || last->progress.failed.n_items > 0;
+        const StrList *pending = has_failed ? &last->services : &last->progress.pending;
         UpdateProgress *progress = &record->progress;
 
         strlist_done(&progress->formers);
@@ -227,7 +228,7 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
         strlist_done(&progress->pending);
         if (release_is_unfinished(releases->outcome))
                 return strlist_copy(&last->progress.formers, &progress->formers)
- ?: strlist_copy(has_failed ? &last->services : &last->progress.pending, &progress->pending)
+ ?: strlist_copy(pending, &progress->pending)
                                ?: inherit_unfinished(&progress->newer, last, releases);
         if (!update_has_work(last))
                 return 0;

@@ -120,7 +120,7 @@ typedef struct UpdateRecord {
         uint32_t n_tries; /* takeovers by a leader since a user last ran the command */
         uint64_t at_s;    /* time of the last write, in seconds since the epoch */
 
-        UpdateState state;
+        UpdateState state; /* only update_next() changes it */
         uint32_t
                 retry_s; /* of a failed deployment: the pause before the leader takes it over; or 0 */
         const char *error; /* the last error */
