@@ -98,6 +98,8 @@ typedef struct Handover {
         uint64_t generation;                     /* of the placement */
         uint64_t successor_generation; /* the generation that the state of that copy reports */
         SuccessorRun run;
+        /* If that copy is inactive, then because it was stopped, or is being restarted. */
+        bool is_cut_short;
 } Handover;
 
 static int handover_follow(Handover *handover, HandoverWatch watch);
@@ -189,15 +191,17 @@ static uint64_t steady_from_us(const Handover *handover) {
         return run->seen_us + left_ms * US_PER_MS;
 }
 
+/* Is the copy here a healthy service, which can keep running for as long as it takes? */
+static bool can_stand_in(const AgentUnit *unit) {
+        return unit->agent->stay == AGENT_STAYS && agent_progress(agent_unit_active(unit)) == 2 &&
+               !host_check_reason(unit->agent->host, unit->name) && unit_keeps_running(unit);
+}
+
 /* Both copies are up, and no leader watches the move. May set the timer. */
 static AgentMove await_steady(Handover *handover) {
-        const AgentUnit *unit = handover->base.unit;
-        const Agent *agent = unit->agent;
+        const Agent *agent = handover->base.unit->agent;
         uint64_t from_us;
 
-        if (agent->stay != AGENT_STAYS || host_check_reason(agent->host, unit->name) ||
-            !unit_keeps_running(unit))
-                return AGENT_MOVE_OVER;
         if (handover->health[EXPECT_START] == HEALTH_FAILED)
                 return AGENT_MOVE_STUCK;
         from_us = steady_from_us(handover);
@@ -221,8 +225,10 @@ static AgentMove successor_progress(Handover *handover) {
                 return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;
-        if (handover->progress == 2 && progress == 2)
+        if (handover->progress == 2 && can_stand_in(unit))
                 return await_steady(handover);
+        if (handover->progress == 0 && handover->is_cut_short && can_stand_in(unit))
+                return AGENT_MOVE_OPEN;
         if (handover->progress > 0)
                 return handover->progress >= progress ? AGENT_MOVE_OVER : AGENT_MOVE_OPEN;
         return handover->successor_generation >= handover->generation ? AGENT_MOVE_OVER
@@ -407,6 +413,7 @@ static void on_state(Handover *handover, const Record *record) {
         handover->successor_generation = is_there ? state->generation : 0;
         for (Expectation i = 0; i <= EXPECT_RUNNING; i++)
                 handover->health[i] = is_there ? health_judge(state, i).health : HEALTH_IDLE;
+        handover->is_cut_short = is_there && (state->fell || state->is_stopped);
         note_run(handover, &state->facts);
 }
 

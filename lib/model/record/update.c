@@ -226,10 +226,12 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
         strlist_done(&progress->formers);
         strlist_done(&progress->newer);
         strlist_done(&progress->pending);
-        if (release_is_unfinished(releases->outcome))
-                return strlist_copy(&last->progress.formers, &progress->formers)
- ?: strlist_copy(pending, &progress->pending)
-                               ?: inherit_unfinished(&progress->newer, last, releases);
+        if (release_is_unfinished(releases->outcome)) {
+                int r = strlist_copy(&last->progress.formers, &progress->formers);
+
+                r = r ?: strlist_copy(pending, &progress->pending);
+                return r ?: inherit_unfinished(&progress->newer, last, releases);
+        }
         if (!update_has_work(last))
                 return 0;
         return strlist_copy(&last->progress.pending, &progress->pending)

@@ -214,7 +214,7 @@ START_TEST(test_a_successor_must_keep_running) {
 }
 END_TEST
 
-/* Each report finds it up. */
+/* A report may find it up, or inactive just before its restart. */
 START_TEST(test_a_successor_that_keeps_crashing_or_fails_its_check) {
         Sim sim;
 
@@ -229,6 +229,12 @@ START_TEST(test_a_successor_that_keeps_crashing_or_fails_its_check) {
                 set_run(&sim, 0, members);
                 rig_run_ms(&sim.rig, 4000);
         }
+        set(&sim, "state", successor,
+            "{\"active\":\"inactive\",\"fell\":\"x\",\"generation\":3,\"state\":\"launched\"}");
+        rig_run_ms(&sim.rig, 1000);
+        set(&sim, "state", successor,
+            "{\"active\":\"inactive\",\"stopped\":true,\"generation\":3,\"state\":\"launched\"}");
+        rig_run_ms(&sim.rig, 1000);
         set_run(&sim, 3600, "\"why\":\"its check fails\",");
         rig_run_ms(&sim.rig, 60000);
         ck_assert(runs(&sim));
