@@ -55,6 +55,7 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
                 .why = item->why,
                 .set = item->set,
                 .healthy_ms = item->healthy_ms,
+                .is_moving = item->is_moving,
                 .generation = item->generation,
                 .update = item->update,
                 .has_failed = item->has_failed,
@@ -197,6 +198,7 @@ static int placement_take(const UnitsCall *units, UnitsItem *item, const Record 
 
         if (record->is_bad)
                 return 0;
+        item->is_moving = units->wants_sets && from;
         if (units->then && (strlist_copy(&record->placement.left, &item->formers) < 0 ||
                             (from && strlist_add_once(&item->formers, from) < 0)))
                 return -ENOMEM;

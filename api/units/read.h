@@ -31,7 +31,8 @@ typedef struct UnitsItem {
         uint64_t generation; /* only with wants_generations */
         uint32_t update;     /* only with wants_generations */
         bool has_failed;
-        bool has_run; /* only with wants_sets */
+        bool has_run;   /* only with wants_sets */
+        bool is_moving; /* likewise */
 } UnitsItem;
 
 /* GET units, GET units/NAME */

@@ -137,7 +137,8 @@ static bool is_current(const Move *move) {
         const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
 
         return unit && streq_optional(unit->wanted->from, move->from.machine->id) &&
-               streq_optional(unit->wanted->machine, move->to.machine->id);
+               streq_optional(unit->wanted->machine, move->to.machine->id) &&
+               move->is_update == (unit->wanted->former != NULL);
 }
 
 /* Frees a move that is not current. If the unit only has another successor, watches that one. */
@@ -323,13 +324,25 @@ static int report_ended(Moves *moves, const Move *move) {
         return moves->ended(moves, move);
 }
 
+/* Would the way back replace an old copy by content that has not passed? */
+static bool has_open_update(const Moves *moves, const Group *group) {
+        for (size_t i = 0; i < group->n_units; i++) {
+                const Move *move = moves_find(moves, group->units[i]);
+
+                if (move && move->is_update && move->period != PERIOD_PASSED &&
+                    health_is_up(move->from.health))
+                        return true;
+        }
+        return false;
+}
+
 static int take_back(Moves *moves, const Move *move) {
         ClusterMachine *home = cluster_find_machine(moves->cluster, move->from.machine->id);
         Group group;
         int r = 0;
 
         if (!group_find(&group, moves->cluster, move->unit) || group.why_broken ||
-            !group_fits(&group, moves->cluster, home))
+            !group_fits(&group, moves->cluster, home) || has_open_update(moves, &group))
                 return 0;
 
         for (size_t i = 0; r == 0 && i < group.n_units; i++) {

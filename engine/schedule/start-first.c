@@ -244,6 +244,27 @@ static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to)
         return 0;
 }
 
+/* Is the new request a restart, which must not stop the old copy first? */
+static bool restarts_first(const ClusterAssignment *current) {
+        const ClusterUnit *unit = current->unit;
+
+        return unit->file->starts_first && unit->record.restart > current->wanted.generation;
+}
+
+/* The request replaces the unit's copy where it is. If that is a successor, the old copy must not get
+ * the request when the successor fails. Returns 0 or -ENOMEM. */
+static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
+        ClusterUnit *unit = current->unit;
+        const ClusterPlacement *known = cluster_placement(unit);
+        const ClusterMachine *old = known->from ? cluster_find_machine(cluster, known->from) : NULL;
+
+        if (!old || !old->is_present || known->is_return || unit->requirements->exclusive ||
+            unit->file->runs_once ||
+            (streq(current->wanted.file, unit->record.file) && !restarts_first(current)))
+                return 0;
+        return cluster_note_former(cluster, unit, current->wanted.file);
+}
+
 int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
         Cluster *cluster = candidates->cluster;
         const ClusterUnit *unit = current->unit;
@@ -263,18 +284,19 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
         if (cluster_placement_former(cluster_placement(unit))) {
                 group_gather(&group, cluster, current);
                 target.machine = find_return(cluster, &group);
-                if (!target.machine)
+                if (!target.machine ||
+                    (restarts_first(current) && streq(current->wanted.file, unit->record.file)))
                         return 0;
                 return group_move(&group, cluster, target.machine) ?: 1;
         }
         if (!unit->record.starts_first || !current->is_stored || !current->machine->is_present)
-                return 0;
+                return spare_old_copy(cluster, current);
 
         group_gather(&group, cluster, current);
         r = start_first_find(candidates, current, &target);
         if (r == 0 && target.machine)
                 r = keep_spread(candidates, &group, current, &target.machine);
         if (r < 0 || !target.machine)
-                return r;
+                return r ?: spare_old_copy(cluster, current);
         return begin_trial(cluster, &group, target.machine) ?: 1;
 }

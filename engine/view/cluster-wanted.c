@@ -766,6 +766,19 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         return r;
 }
 
+int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former) {
+        PlacementRecord record;
+        int r;
+
+        assert(cluster_placement(unit)->from);
+
+        (void)cluster_placement_to_record(cluster_placement(unit), &record); /* as above */
+        record.former = former;
+        r = want_placement(cluster, unit, &record);
+        note_placement(cluster, unit);
+        return r;
+}
+
 void cluster_end_move(Cluster *cluster, ClusterUnit *unit) {
         ClusterPlacement *own = (ClusterPlacement *)unit->wanted;
 

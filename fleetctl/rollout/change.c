@@ -192,8 +192,10 @@ static bool does_its_work(const Change *change, bool was_global) {
                 return health_is_up(change->health);
         if (unit_desired(change->current) != JOB_STATE_LAUNCHED)
                 return false;
-        /* A global unit that has failed on one machine may still run on others. */
-        if (was_global && change->former_workload == WORKLOAD_SERVICE)
+        /* A global unit that has failed on one machine may still run on others. The state of a unit
+         * that moves is that of its successor. */
+        if ((was_global || change->current->is_moving) &&
+            change->former_workload == WORKLOAD_SERVICE)
                 return true;
         /* The unit has not started yet, because of WaitFor=. */
         if (change->has_state && change->health == HEALTH_WAITING)

@@ -347,6 +347,11 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
         if (unit_desired(change->current) < change->desired && !change->runs &&
             !step->service->is_replaced)
                 return false;
+        /* WaitFor= has only held the former content up, as after a failover. */
+        if (change->health == HEALTH_WAITING &&
+            unit_desired(change->current) == JOB_STATE_LAUNCHED && !change->is_marked &&
+            !change->is_unconfirmed)
+                return is_wanted;
         return is_wanted &&
                (step->service->is_replaced || change->runs || change->desired == JOB_STATE_LOADED);
 }

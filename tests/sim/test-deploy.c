@@ -136,6 +136,93 @@ START_TEST(test_a_set_keeps_its_last_update) {
 }
 END_TEST
 
+/* --- units that move --- */
+
+/* A single service with a slow start, which counts as SHOP_REPORT. Returns the machine that it is
+ * leaving, since `delay_ms` ago. Its successor first waits for `base`, if `lines` says so. */
+static size_t begin_move(const char *lines, unsigned delay_ms) {
+        size_t home;
+
+        set_up();
+        append_to("solo.container",
+                  "[Container]\nImage=builds.example/solo:{{TAG}}\n[X-Fake]\nProgram=30\n"
+                  "[X-Fleet]\nMachineMetadata=role=worker\n");
+        append_to("solo.container", lines);
+        append_to(
+                "base.service",
+                "[Service]\nExecStart=/bin/base\n[X-Fake]\nProgram=8\n[X-Fleet]\nMachineMetadata=role=control\n");
+        if (!*lines)
+                append_to("mate.service",
+                          "[Service]\nExecStart=/bin/mate\n[X-Fleet]\nMachineOf=solo.container\n");
+        site->programs[8] = (FakeProgram){ FAKE_RUNS, 4000 };
+        *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT,
+                                                             3) = (FakeProgram){ FAKE_RUNS, 3000 };
+        *shop_program(&shop, SHOP_REPORT, 2) = crashes;
+        EXPECT(0, "apply %s", site->folder);
+        home = shop_find(&shop, SHOP_REPORT, 1);
+        EXPECT(0, "restart --no-block base.service");
+        rig_run_ms(&site->sim.rig, 1000);
+        EXPECT(0, "drain --parallel=10 %s", site->sim.machines[home].id);
+        rig_run_ms(&site->sim.rig, delay_ms);
+        return home;
+}
+
+/* Runs the command, during which a copy with the tag 1 or 3 must be active at all times. */
+static void expect_no_gap(int code, const char *command, const char *argument) {
+        char line[256];
+
+        (void)snprintf(line, sizeof(line), "%s %s", command, argument);
+        earlier = (Ctl){ 0 };
+        site_start(site, &earlier, "*", line);
+        for (unsigned n_after = 0; n_after < 300; n_after += ctl_wait(&earlier, 1)) {
+                bool is_up = false;
+
+                rig_run_ms(&site->sim.rig, 100);
+                for (size_t i = 0; i < SITE_MACHINES; i++)
+                        is_up |= shop.running[SHOP_REPORT][0][i] != 2 &&
+                                 fake_machine_unit_is_active(site->sim.machines[i].fake,
+                                                             "solo.service");
+                ck_assert_msg(is_up, "%s: %.3000s", line, earlier.output.data ?: "");
+        }
+        EXPECT_EARLIER(code);
+}
+
+START_TEST(test_an_update_during_a_drain_leaves_no_gap) {
+        static const char *const styles[] = { "", "WaitFor=base.service\n",
+                                              "UpdateOrder=start-first\n" };
+
+        FOREACH_IN_ARRAY (const char *const, lines, styles, ELEMENTSOF(styles))
+                for (unsigned i = 0; i < 3 * 4; i++) {
+                        const size_t home = begin_move(*lines, i / 3 * 1200);
+                        const unsigned tag = i % 3 == 2 ? 3 : 1;
+
+                        if (i % 3 == 0)
+                                expect_no_gap(1, "apply --var=TAG=2", site->folder);
+                        else
+                                expect_no_gap(tag == 1, "deploy --set=shop",
+                                              tag == 1 ? "TAG=2" : "TAG=3");
+                        ck_assert_msg(shop_find(&shop, SHOP_REPORT, tag) > 0 &&
+                                              shop.running[SHOP_REPORT][0][home] == 0,
+                                      "%s %u: %.3000s", *lines, i, shop.output);
+                        site_done(site);
+                }
+}
+END_TEST
+
+START_TEST(test_restarts_that_start_first_and_fail_leave_no_gap) {
+        for (unsigned delay_ms = 1000; delay_ms < 60000; delay_ms += 30000) {
+                (void)begin_move("UpdateOrder=start-first\n", delay_ms);
+                *shop_program(&shop, SHOP_REPORT, 1) = crashes;
+                expect_no_gap(1, "restart", "solo.container");
+                expect_no_gap(1, "restart", "solo.container");
+                *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT, 3);
+                expect_no_gap(0, "restart", "solo.container");
+                ck_assert_uint_eq(sim_running(&site->sim, "solo.service"), 1);
+                site_done(site);
+        }
+}
+END_TEST
+
 /* --- the way back --- */
 
 START_TEST(test_ci_returns_to_the_previous_values) {
@@ -586,6 +673,8 @@ int main(int argc, char **argv) {
                 test_a_deployment_follows_starts_and_stops,
                 test_a_rollback_of_one_service_ends_the_whole_deployment,
                 test_a_set_keeps_its_last_update,
+                test_an_update_during_a_drain_leaves_no_gap,
+                test_restarts_that_start_first_and_fail_leave_no_gap,
                 test_ci_returns_to_the_previous_values,
                 test_a_failed_deployment_keeps_an_admins_rollback,
                 test_a_failed_apply_returns_its_job,

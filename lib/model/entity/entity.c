@@ -83,6 +83,7 @@ static const Field unit_fields[] = {
         { "home", MEMBER(Unit, home) },
         { "keepRunning", MEMBER(Unit, keeps_running) },
         { "machineID", MEMBER(Unit, machine_id) },
+        { "moving", MEMBER(Unit, is_moving) },
         { "name", MEMBER(Unit, name) },
         { "options", offsetof(Unit, options) },
         { "proven", MEMBER(Unit, is_proven) },

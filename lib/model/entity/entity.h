@@ -54,6 +54,7 @@ typedef struct Unit {
         bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */
         bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */
         bool has_failed;    /* "failed", in replies: the last update to this content has failed */
+        bool is_moving;     /* "moving", in replies: an old copy may still run on another machine */
         bool must_run;      /* "mustRun", in waits: it has failed if it ends */
         bool restart;       /* our addition ("restart"), in requests: restart the unit */
         bool has_run;       /* "hasRun": the job counts as run, and is not started */
