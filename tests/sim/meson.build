@@ -78,10 +78,10 @@ test('sim update-table',
   executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
 
-foreach name : ['deploy', 'deploy-kept']
+foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', 'deploy.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-    suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 480)
+    suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: timeout)
 endforeach
 
 test('sim takeover',
