@@ -452,7 +452,7 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
 }
 
 /* Was the step's revert requested before this process took the update over? A global unit that still
- * has two contents is in the middle of its revert, which global.c handles. */
+ * has two contents is in the middle of its revert, which global/ handles. */
 static bool is_reverted_already(const Step *step) {
         const Change *change = step->change;
 

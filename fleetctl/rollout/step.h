@@ -108,7 +108,7 @@ typedef struct Dependency {
         bool is_tied;    /* both start on one machine, so they may share a request */
 } Dependency;
 
-/* The progress of a global unit's replacement (global.c). */
+/* The progress of a global unit's replacement (global/). */
 typedef enum GlobalPhase {
         GLOBAL_NONE, /* the unit is not updated machine by machine */
         GLOBAL_NEW,
@@ -347,7 +347,7 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
 /* Set the stage of the copies on these machines without awaiting them: untouched, or passed earlier. */
 void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage);
 
-/* --- global.c: the step of a running global unit, which gets its new content machine by machine. */
+/* --- global/: the step of a running global unit, which gets its new content machine by machine. */
 
 /* Turn the step into one that proceeds machine by machine. Returns 0, or -EBADMSG if the cluster names
  * no valid former content. */
