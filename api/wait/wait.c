@@ -414,7 +414,20 @@ static int wait_begin(WaitCall *wait, uint64_t timeout_ms) {
         return wait_start(call);
 }
 
-/* Check the units, and take their names from the request. Returns 0, -EINVAL or -ENOMEM. */
+/* Returns 0, or -EINVAL with a message. */
+static int check_units(const WaitRequest *request, Diag *diag) {
+        for (size_t i = 0; i < request->n_units; i++) {
+                const Unit *unit = &request->units[i];
+
+                if (unit_name_check(unit->name, diag) < 0)
+                        return diag_wrap(diag, -EINVAL, "%s", unit->name);
+                if (unit->machine_id && !record_machine_id_is_valid(unit->machine_id))
+                        return diag_set(diag, -EINVAL, "%s: invalid machineID", unit->name);
+        }
+        return 0;
+}
+
+/* Take the names of the units from the request. Returns 0, -EINVAL or -ENOMEM. */
 static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
         const uint32_t healthy_ms = request->healthy_ms < UPDATE_HEALTHY_MAX_MS
                                             ? (uint32_t)request->healthy_ms
@@ -434,10 +447,6 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
                 unit->hint = TAKE(request->units[i].machine_id);
                 unit->must_run = request->units[i].must_run;
                 unit->healthy_ms = request->units[i].healthy_ms ?: healthy_ms;
-                if (unit_name_check(unit->name, diag) < 0)
-                        return diag_wrap(diag, -EINVAL, "%s", unit->name);
-                if (unit->hint && !record_machine_id_is_valid(unit->hint))
-                        return diag_set(diag, -EINVAL, "%s: invalid machineID", unit->name);
                 r = hash_map_put(&wait->by_name, &unit->node, unit->name);
                 if (r == -EEXIST)
                         return diag_set(diag, -EINVAL, "%s: given more than once", unit->name);
@@ -471,7 +480,7 @@ static int wait_on_request(ApiCall *call) {
         wait->timeout.fn = on_timeout;
         wait->heartbeat.fn = on_heartbeat;
         wait->retry.fn = on_retry;
-        r = wait_take_units(wait, &request, &diag);
+        r = check_units(&request, &diag) ?: wait_take_units(wait, &request, &diag);
         if (r == -EINVAL)
                 return api_call_error(call, 400, "%s", diag.message);
         if (r < 0)
