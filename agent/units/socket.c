@@ -3,7 +3,7 @@
 /* The agent: sockets. systemd refuses to start a socket while its service runs, unless each connection
  * gets an instance of its own (Accept=yes).
  *
- *   stop the socket --> stop the service --> start the socket --> start the service, if it is launched
+ *   stop the socket --> stop the service --> start the socket --> start the service, if fleet had
  *
  * In this order no connection can start the service in between, and the agent does not either. The
  * service is stopped once: if something else starts it at once, systemd's refusal is reported.
@@ -43,9 +43,12 @@ AgentUnit *agent_socket_service(const AgentUnit *unit) {
         return find_service(unit, &service) == 0 ? service : NULL;
 }
 
-/* Is it a launched service that was stopped for its socket, and must be started again? */
+/* Was the service stopped for its socket, and must be started again? One that an update has started
+ * once would otherwise pass as having ended cleanly. */
 static bool must_return(const AgentUnit *unit) {
-        return state_of(unit)->awaits_socket && agent_unit_is_to_run(unit);
+        return state_of(unit)->awaits_socket &&
+               (agent_unit_is_to_run(unit) ||
+                (agent_assignment(unit) && unit->assignment.starts_once));
 }
 
 /* Restarts the stopped services once all sockets have started, since a service may have several. */

@@ -118,6 +118,20 @@ START_TEST(test_launched_service_returns) {
 }
 END_TEST
 
+START_TEST(test_a_start_of_the_socket_does_not_end_the_healthy_period) {
+        Sim sim;
+
+        set_up(&sim);
+        listen_and_run(&sim, JOB_STATE_LOADED);
+        set_row_with(&sim, name, new_text, JOB_STATE_LOADED, 3, once);
+        note_changes(&sim);
+        set_row(&sim, "a.socket", new_socket, JOB_STATE_LAUNCHED, 2);
+        ck_assert_str_eq(changes, "svSV");
+        expect_state(&sim, name, "provisional");
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_restarted_socket) {
         Sim sim;
 
@@ -201,6 +215,7 @@ int main(void) {
                 test_constant_connections,
                 test_changed_socket,
                 test_launched_service_returns,
+                test_a_start_of_the_socket_does_not_end_the_healthy_period,
                 test_restarted_socket,
                 test_service_returns_after_a_failure,
                 test_accepting_socket,
