@@ -25,6 +25,7 @@ void units_call_done(ApiCall *call) {
                 free_text(units->items[i].machine);
                 free_text(units->items[i].scheduled);
                 strlist_done(&units->items[i].formers);
+                strlist_done(&units->items[i].left_down);
                 free_text(units->items[i].why);
                 free_text(units->items[i].set);
                 free(units->items[i].rollout);
@@ -60,6 +61,7 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
                 .update = item->update,
                 .has_failed = item->has_failed,
                 .has_run = item->has_run,
+                .left_down = item->left_down,
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
         };
@@ -308,6 +310,8 @@ int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
                 item->rollout = unit_rollout_new(rollout->former, rollout->upto,
                                                  rollout->generation);
         if (rollout && !item->rollout)
+                return -ENOMEM;
+        if (units->wants_sets && strlist_copy(&record->unit.left_down, &item->left_down) < 0)
                 return -ENOMEM;
         item->file = (UnitsFile *)hash_map_get(&units->files, item->hash)
                              ?: hash_map_put_new(&units->files, item->hash, sizeof(UnitsFile));

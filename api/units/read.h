@@ -31,8 +31,9 @@ typedef struct UnitsItem {
         uint64_t generation; /* only with wants_generations */
         uint32_t update;     /* only with wants_generations */
         bool has_failed;
-        bool has_run;   /* only with wants_sets */
-        bool is_moving; /* likewise */
+        bool has_run;      /* only with wants_sets */
+        bool is_moving;    /* likewise */
+        StrList left_down; /* likewise */
 } UnitsItem;
 
 /* GET units, GET units/NAME */

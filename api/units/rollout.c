@@ -42,6 +42,11 @@ int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *
         const char *desired = stored ? job_state_to_string(stored->desired) : NULL;
         bool is_new;
 
+        for (size_t i = 0; i < asked->left_down.n_items; i++)
+                if (i == LEFT_DOWN_MAX || !record_machine_id_is_valid(asked->left_down.items[i]))
+                        return diag_set(diag, 400,
+                                        "\"leftDown\" must be at most %d IDs of machines",
+                                        LEFT_DOWN_MAX);
         if (!unit_rollout_is_asked(asked))
                 return 0;
         if (!stored)
@@ -134,6 +139,11 @@ int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored) {
         UnitRecord *record = &change->record;
         const Unit *asked = &change->asked;
 
+        if (unit_rollout_is_asked(asked) || (asked->restart && asked->machine_id)) {
+                strlist_done(&record->left_down);
+                if (strlist_copy(&asked->left_down, &record->left_down) < 0)
+                        return -ENOMEM;
+        }
         if (unit_rollout_is_asked(asked) && is_new_content(change, stored))
                 return set_rollout(record, former_of(stored), asked->upto,
                                    stored->rollout ? stored->rollout->generation

@@ -178,15 +178,17 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
 static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, RegistryWrite *txn) {
         UnitRecord record = *stored; /* a shallow copy */
 
-        /* Agents that wait for a job read its unit, but not its versions. */
-        record.is_rejected |= verdict->is_admin && verdict->verdict.has_failed &&
-                              stored->update > 0;
-        if (!streq(stored->file, verdict->verdict.hash) ||
-            (stored->healthy_ms == 0 && !stored->starts_once &&
-             record.is_rejected == stored->is_rejected))
+        if (verdict->verdict.has_started)
+                record.left_down = (StrList){ 0 };
+        if (streq(stored->file, verdict->verdict.hash)) {
+                /* Agents that wait for a job read its unit, but not its versions. */
+                record.is_rejected |= verdict->is_admin && verdict->verdict.has_failed &&
+                                      stored->update > 0;
+                record.healthy_ms = 0;
+                record.starts_once = false;
+        }
+        if (unit_record_equals(&record, stored))
                 return;
-        record.healthy_ms = 0;
-        record.starts_once = false;
         record.is_judged = true;
         registry_write_put(txn, &(Record){ key_of(verdict, RECORD_UNIT), .unit = record });
 }

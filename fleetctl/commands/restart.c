@@ -165,6 +165,7 @@ static int restart_all(const Work *work) {
         policy.on_failure = FAILURE_STOPS_ALL;
         policy.runs = RUNS_MAY_END;
         policy.watches_always = true;
+        policy.names_machines = work->cli->options.machine;
         policy.words = &words;
         code = rollout_run(work->cli, &work->changes, &work->snapshot, &policy, NULL);
         return code == EXIT_OK && work->n_refused > 0 ? EXIT_FAILED : code;

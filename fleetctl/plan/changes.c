@@ -414,8 +414,9 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
 
 /* How suitable an instance is as a canary, best first. */
 typedef enum Merit {
-        MERIT_HAS_IT, /* it has the new content already */
-        MERIT_DOWN,   /* it is down, so nothing is lost if it fails */
+        MERIT_HAS_IT,   /* it has the new content already */
+        MERIT_DOWN,     /* it is down, so nothing is lost if it fails */
+        MERIT_UNSTEADY, /* it may be in a crash loop */
         MERIT_UP,
         MERIT_IDLE, /* it does not run, so it would not test the content */
         MERIT_NEW,
@@ -429,7 +430,9 @@ static Merit merit_of(const Change *change) {
                 return MERIT_HAS_IT;
         if (!change->has_state || change->health == HEALTH_IDLE)
                 return MERIT_IDLE;
-        return health_is_up(change->health) ? MERIT_UP : MERIT_DOWN;
+        if (!health_is_up(change->health))
+                return MERIT_DOWN;
+        return change->health == HEALTH_RECOVERED ? MERIT_UNSTEADY : MERIT_UP;
 }
 
 static bool is_instance(const Change *change) {

@@ -21,6 +21,7 @@
 void changes_done(Changes *changes) {
         for (size_t i = 0; i < changes->n_items; i++) {
                 strlist_done(&changes->items[i].containers);
+                strlist_done(&changes->items[i].left_down);
                 strlist_done(&changes->items[i].predecessors);
                 strlist_done(&changes->items[i].data_of);
                 strlist_done(&changes->items[i].data_notes);
@@ -170,6 +171,9 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
 
         change->is_marked = listed && listed->has_failed;
         change->is_unconfirmed = listed && listed->healthy_ms > 0;
+        for (size_t i = 0; listed && i < listed->left_down.n_items; i++)
+                if (states_find(&snapshot->states, change->name, listed->left_down.items[i]))
+                        xstrlist_add_once(&change->left_down, listed->left_down.items[i]);
         change->has_state = best;
         for (size_t i = 0; i < n_states; i++) {
                 change->differs |= unit_state_is_newer(&states[i]) &&

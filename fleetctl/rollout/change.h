@@ -67,6 +67,7 @@ typedef struct Change {
         const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */
+        StrList left_down;        /* owned; as in Unit, without machines that have gone */
 
         /* Found by apply. */
         const char *unfinished_job; /* an unfinished job in its After= that has no change */
@@ -80,14 +81,13 @@ typedef struct Change {
 
         /* Set for a stored update. */
         uint64_t seen_generation; /* the unit's generation when the update began */
-        bool is_begun;      /* the change or its revert was sent before we took the update over */
-        bool is_placed;     /* it had no machine before the update, and gets one */
-        bool has_run;       /* the unit is a job that counts as run without being started */
-        bool ends_run;      /* with `has_run`: a run in progress has had its time, and is ended */
-        bool is_tried;      /* an on-demand service is started and watched even if it is idle */
-        bool was_left_down; /* on a way back: an earlier try has left its service down */
-        bool is_proven;     /* as in Unit */
-        const char *home;   /* a new unit's local data is on this machine; or NULL */
+        bool is_begun;    /* the change or its revert was sent before we took the update over */
+        bool is_placed;   /* it had no machine before the update, and gets one */
+        bool has_run;     /* the unit is a job that counts as run without being started */
+        bool ends_run;    /* with `has_run`: a run in progress has had its time, and is ended */
+        bool is_tried;    /* an on-demand service is started and watched even if it is idle */
+        bool is_proven;   /* as in Unit */
+        const char *home; /* a new unit's local data is on this machine; or NULL */
 } Change;
 
 /* A list of changes. A zeroed one is empty. */
@@ -156,6 +156,12 @@ static inline bool change_is_swapped_out(const Change *change) {
 static inline bool change_leaves_bad_version(const Change *change) {
         return change->kind == CHANGE_CONTENT && change->has_failed && !change->is_global &&
                (change->is_marked || change->is_unconfirmed);
+}
+
+/* Is the unit meant to keep running, at least once it is activated? */
+static inline bool change_is_service(const Change *change) {
+        return change->workload == WORKLOAD_ON_DEMAND ||
+               (change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED);
 }
 
 /* The disruption that the new content causes: none, unless the unit is running. */

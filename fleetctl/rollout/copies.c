@@ -4,6 +4,7 @@
 #include "lib/unit/oneshot.h"
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/left-down.h"
 
 void copies_done(Copies *copies) {
         for (size_t i = 0; i < copies->n_items; i++) {
@@ -193,14 +194,20 @@ static bool is_started(const Step *step, const Copy *copy) {
         return step->change->desired == JOB_STATE_LAUNCHED;
 }
 
+/* A copy that an update has left down is awaited in its turn, although its failure is excused. */
+static bool is_checked_last(const Step *step, const Copy *copy) {
+        return copy->was_deferred && !left_down_has(step, copy->wait.unit.machine_id);
+}
+
 static void queue_containers(const Step *step, Copy *pod, bool must_keep_running) {
         for (Copy *copy = pod + 1; copy < pod + copies_per_machine(step); copy++) {
                 copy->stage = pod->stage == STAGE_AWAITED && pod->goal == JOB_STATE_LAUNCHED &&
-                                              !pod->was_deferred
+                                              !is_checked_last(step, pod)
                                       ? STAGE_QUEUED
                                       : STAGE_UNTOUCHED;
                 copy->healthy_ms = pod->healthy_ms;
                 copy->is_proven = pod->is_proven;
+                copy->was_deferred = pod->was_deferred;
                 copy->wait.unit.must_run = must_keep_running;
         }
 }
@@ -214,7 +221,7 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
                 copy->healthy_ms = copy->is_started ? step->healthy_ms : 0;
                 copy->wait.unit.must_run = policy->is_update && must_run(step, copy) &&
                                            !may_be_skipped(step->change, policy);
-                if (copy->was_deferred)
+                if (is_checked_last(step, copy))
                         copy->stage = STAGE_DEFERRED;
                 else
                         copy_await(copy, end - begin > 1 ? 0 : copy->healthy_ms, false);
@@ -224,7 +231,9 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
 
 /* Should a revert wait for the old content on this machine? If that content had failed there, only if
  * the new copy may be running. Not if it never ran there, since it may not even fit. */
-static bool awaits_former(const Copy *copy) {
+static bool awaits_former(const Step *step, const Copy *copy) {
+        if (left_down_has(step, copy->wait.unit.machine_id))
+                return true;
         if (copy->was_deferred)
                 return copy->wait.end == WAIT_END_NONE || copy->wait.end == WAIT_END_REACHED;
         return copy->health != HEALTH_IDLE && copy->health != HEALTH_WAITING;
@@ -236,12 +245,12 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
                 const bool is_global = step->global.phase != GLOBAL_NONE;
 
                 copy->is_proven = false;
-                copy->healthy_ms = healthy_ms;
+                copy->healthy_ms = !is_global || is_started(step, copy) ? healthy_ms : 0;
                 copy->wait.unit.must_run &= health_is_up(copy->health);
-                if (is_global && !awaits_former(copy))
+                if (is_global && !awaits_former(step, copy))
                         copy->stage = STAGE_UNTOUCHED;
                 else
-                        copy_await(copy, healthy_ms, is_global);
+                        copy_await(copy, copy->healthy_ms, is_global);
                 queue_containers(step, copy, copy->wait.unit.must_run);
         }
 }

@@ -10,8 +10,10 @@
 enum { MS_PER_S = 1000 };
 
 void rollout_done(Rollout *rollout) {
-        for (size_t i = 0; i < rollout->n_steps; i++)
+        for (size_t i = 0; i < rollout->n_steps; i++) {
                 step_done(&rollout->steps[i]);
+                left_down_done(&rollout->lists[i]);
+        }
         for (size_t i = 0; i < rollout->n_services; i++)
                 free(rollout->services[i].name);
         hash_map_done(&rollout->steps_by_name);
@@ -19,6 +21,7 @@ void rollout_done(Rollout *rollout) {
         free(rollout->steps);
         free(rollout->services);
         free(rollout->later);
+        free(rollout->lists);
         *rollout = (Rollout){ 0 };
 }
 
@@ -91,6 +94,28 @@ static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
         step->n_parallel = policy->parallel.is_given ? policy->parallel.value : options->n_parallel;
 }
 
+static bool restarts_by_machine(const Step *step) {
+        const Change *change = step->change;
+
+        if (!change_is_service(change))
+                return false;
+        return change->machine || (step->global.phase != GLOBAL_NONE &&
+                                   (change->difference == UNIT_CHANGE_RESTART ||
+                                    change->current->former || change->kind == CHANGE_STATE));
+}
+
+/* Restarts of a global unit's copies are adjacent steps, which share one list. */
+static void find_left_down(const Rollout *rollout, Step *step) {
+        if (!restarts_by_machine(step) || rollout->policy->no_block)
+                return;
+        if (step > rollout->steps && streq(step[-1].change->name, step->change->name)) {
+                step->left_down = step[-1].left_down;
+                return;
+        }
+        step->left_down = &rollout->lists[step - rollout->steps];
+        left_down_init(step->left_down, step->change);
+}
+
 static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         const RolloutPolicy *policy = rollout->policy;
         Step *step = &rollout->steps[rollout->n_steps];
@@ -114,7 +139,8 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         set_pace(step, policy, has_stakes);
         if (change->is_by_machine && policy->is_update && !policy->no_block &&
             !step->keeps_running && change->predecessors.n_items == 0)
-                r = global_init(step);
+                r = global_init(step, policy);
+        find_left_down(rollout, step);
         /* Skip restarts of single copies of a global unit, which all have the same name. */
         if (r == 0 && !change->machine)
                 r = hash_map_put(&rollout->steps_by_name, &step->node, change->name);
@@ -162,6 +188,7 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                               .changes = changes,
                               .steps = xcalloc(changes->n_items + 1, sizeof(Step)),
                               .services = xcalloc(changes->n_items + 1, sizeof(Service)),
+                              .lists = xcalloc(changes->n_items + 1, sizeof(LeftDown)),
                               .later = xcalloc(changes->n_items + 1, sizeof(Later)) };
 
         for (size_t i = 0; i < changes->n_items; i++) {

@@ -3,6 +3,7 @@
 #include "fleetctl/rollout/rollout.h"
 
 #include "fleetctl/units/expand.h"
+#include "lib/unit/unit-name.h"
 
 /* One poll of the states. */
 typedef struct Observer {
@@ -180,4 +181,37 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
         for (size_t i = 0; i < rollout->n_later; i++)
                 rollout->later[i].is_down = is_down(rollout->later[i].change, states, false);
         return observer.has_news;
+}
+
+/* --- instances that may be in a crash loop --- */
+
+void rollout_list_troubled(const Rollout *rollout, StrList *ret_prefixes) {
+        const RolloutPolicy *policy = rollout->policy;
+
+        FOREACH_STEP (step, rollout) {
+                const Change *change = step->change;
+
+                if (policy->is_update && !policy->no_block && step->service->is_replaced &&
+                    unit_name_is_instance(change->name) && !change->is_global &&
+                    (change->health == HEALTH_RECOVERED ||
+                     (!policy->is_take_back && (change->is_marked || change->is_unconfirmed))))
+                        name_add_family(change->name, ret_prefixes);
+        }
+}
+
+static uint32_t since_s(const Step *step, const Page *states) {
+        const UnitState *state = step ? states_find(states, step->change->name, NULL) : NULL;
+
+        return state ? state->facts.since_s : 0;
+}
+
+void rollout_find_unsteady(Rollout *rollout, const Page *states, uint64_t now_s) {
+        FOREACH_STEP (step, rollout) {
+                const uint64_t up_s = since_s(step, states);
+
+                if (!step->change->is_global && step_is_at_stake(step, rollout->policy) &&
+                    (step->health == HEALTH_RECOVERED || up_s + step->healthy_ms / 1000 >= now_s) &&
+                    up_s > since_s(step->service->unsteady, states))
+                        step->service->unsteady = step;
+        }
 }

@@ -55,9 +55,10 @@ typedef struct RolloutPolicy {
         /* The contents once passed as a complete release, so a lost machine is not blamed on them. */
         bool is_proven;
         bool is_rollback; /* a unit that requires one of the changed jobs does not run it either */
-        bool is_deployment; /* no step begins after a failure, unless `is_take_back` */
-        bool is_take_back;  /* it follows the failure of `update`, and undoes what that has left */
-        bool no_block;      /* request everything, and wait for nothing */
+        bool is_deployment;  /* no step begins after a failure, unless `is_take_back` */
+        bool is_take_back;   /* it follows the failure of `update`, and undoes what that has left */
+        bool names_machines; /* the user has chosen the copies of global units */
+        bool no_block;       /* request everything, and wait for nothing */
         Count parallel, healthy_for, block_attempts; /* if given, they override the unit files */
         size_t n_canaries;         /* machines of a global unit that get new content; 0 = all */
         size_t n_pruned_at_once;   /* units to destroy at a time, highest name first; 0 = all */

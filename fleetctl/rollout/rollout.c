@@ -9,10 +9,22 @@
 
 /* --- counting --- */
 
+/* May the copy be up only between two crashes? */
+static bool is_unsteady(const Step *step) {
+        const Health before = step->change->health;
+
+        if (step->change->is_global)
+                return left_down_has(step, step->change->machine);
+        return step == step->service->unsteady || !health_is_up(before) ||
+               (step->health == HEALTH_RECOVERED && before != HEALTH_RECOVERED);
+}
+
 static Rank rank_of(const Step *step, const RolloutPolicy *policy) {
         if (policy->order == ROLLOUT_BY_DEPENDENCIES && unit_name_is_template(step->change->name))
                 return RANK_TEMPLATE;
-        return step_is_at_stake(step, policy) ? RANK_AT_STAKE : RANK_FIRST;
+        if (!step_is_at_stake(step, policy))
+                return RANK_FIRST;
+        return is_unsteady(step) ? RANK_UNSTEADY : RANK_AT_STAKE;
 }
 
 static bool is_under_way(const Step *step) {
@@ -230,7 +242,8 @@ static bool has_turn(const Step *step, const RolloutPolicy *policy) {
         for (Rank earlier = RANK_FIRST; earlier < rank; earlier++)
                 if (service->n_open[earlier] > 0)
                         return false;
-        return rank != RANK_AT_STAKE || service->group->n_busy < step->n_parallel;
+        return rank == RANK_FIRST || rank == RANK_TEMPLATE ||
+               service->group->n_busy < (left_down_count(step) > 0 ? 1 : step->n_parallel);
 }
 
 static bool is_due(const Step *step, const RolloutPolicy *policy) {
@@ -239,6 +252,36 @@ static bool is_due(const Step *step, const RolloutPolicy *policy) {
              step->change->predecessors.n_items == 0))
                 return true;
         return !waits_for(step, policy, false) && has_turn(step, policy);
+}
+
+static LeftStop count_copies(const Rollout *rollout, const LeftDown *list) {
+        LeftStop stop = { .n_stopped = 1 };
+
+        FOREACH_STEP (step, rollout) {
+                stop.n_copies += step->left_down == list;
+                stop.n_running += step->left_down == list && is_up(step);
+        }
+        return stop;
+}
+
+/* Ends the restart of a global unit if it has failed again on too many of the copies left down. */
+static void spare_running_copies(Rollout *rollout) {
+        const RolloutPolicy *policy = rollout->policy;
+
+        FOREACH_STEP (step, rollout) {
+                size_t n_least;
+
+                if (step->state != STEP_WAITING || !step->change->machine ||
+                    policy->names_machines || left_down_count(step) == 0 ||
+                    rank_of(step, policy) != RANK_AT_STAKE || !has_turn(step, policy))
+                        continue;
+                n_least = left_down_least_parallel(step, count_copies(rollout, step->left_down));
+                if (n_least > step->n_parallel) {
+                        step->left_down->n_needed = n_least;
+                        step->state = STEP_LEFT;
+                        return;
+                }
+        }
 }
 
 /* One pass over the steps that wait. */
@@ -478,6 +521,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
                 return;
 
         count(rollout);
+        spare_running_copies(rollout);
         skip_blocked(rollout);
         share_failures_of_heirs(rollout);
         count(rollout);
@@ -552,7 +596,9 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
                 return VERDICT_NONE;
         /* The rollout has learned nothing new about the content. */
         if (!has_succeeded(step) || rollout->is_stopped) {
-                if (!is_awaited || (rollout->is_stopped && !step->service->has_failed))
+                if (!is_awaited ||
+                    (step->global.phase == GLOBAL_TAKING_BACK && left_down_count(step) > 0) ||
+                    (rollout->is_stopped && !step->service->has_failed))
                         return VERDICT_NONE;
                 if (change->is_marked && !change_brings_content(change))
                         return VERDICT_FAILED;

@@ -13,7 +13,7 @@
  * shows whether the new content works. Repeating a failed rollout thus breaks no further replica. */
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/rollout/step.h"
+#include "fleetctl/rollout/left-down.h"
 #include "lib/base/buf.h"
 
 /* A launched instance that is not a canary, and so keeps its content for now. It has no step, but while
@@ -34,6 +34,7 @@ typedef struct Rollout {
         size_t n_services;
         Later *later; /* owned array */
         size_t n_later;
+        LeftDown *lists; /* owned array of `n_steps`, for Step.left_down */
         HashMap steps_by_name, services_by_name;
         size_t n_turns;         /* number of decisions in which any step began */
         bool has_further_turns; /* steps were still waiting when the rollout stopped */
@@ -100,12 +101,21 @@ typedef void (*RolloutOnFailure)(const UnitState *state, const char *why, void *
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
                      void *userdata);
 
+/* An instance that cannot work is up for a moment after each start. List the prefixes of the services
+ * that may have one; then set Service.unsteady by their states, which have facts. */
+void rollout_list_troubled(const Rollout *rollout, StrList *ret_prefixes);
+void rollout_find_unsteady(Rollout *rollout, const Page *states, uint64_t now_s);
+
 /* --- unwatched.c: unchanged services that systemd stopped along with changed ones. */
 
 /* After a rollout, append the services that were up before it and that it has not watched. Appends
  * nothing if the rollout has replaced nothing, or has left a unit failed. With `has_pruned`, appends
  * all that were up, since stopping a pruned unit may have stopped any of them. */
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
+
+/* A deployment has only the units that use its variables. Append the other running units of its set
+ * that need one of its steps. */
+void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names);
 
 /* Append the unchanged sockets and paths of services that had failed and are repaired; systemd may have
  * stopped them. They must wait for the end of the rollout: starting a socket stops its service, which

@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/left-down.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
@@ -210,6 +211,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
                                                  step->service->is_replaced;
         /* A copy of a global unit that had failed before must not block the other copies. */
         step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
+        left_down_note_request(step, step_copy(step, 0));
 }
 
 static void carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -488,6 +490,8 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         const CopiesOutcome outcome = copies_advance(&step->copies);
         Copy *failed = copies_find(&step->copies, STAGE_FAILED);
 
+        if (outcome != COPIES_OPEN)
+                left_down_note_outcomes(step);
         if (outcome == COPIES_OPEN)
                 step->state = STEP_UNDER_WAY;
         else if (outcome == COPIES_PASSED)

@@ -10,6 +10,7 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/versions.h"
 
+typedef struct LeftDown LeftDown;
 typedef struct Service Service;
 typedef struct Step Step;
 
@@ -134,7 +135,7 @@ typedef struct Global {
         size_t i_turn;             /* index of the first machine that is being updated now */
         size_t i_failed, n_failed; /* the range of machines where the update failed */
         size_t n_touched;          /* `n_reached` at the time of the failure */
-        bool needs_pass; /* this turn has only copies that were down; one of them must come up */
+        bool is_way_back;          /* the step takes a deployment back */
 } Global;
 
 /* The rollout of one unit's change. */
@@ -153,9 +154,11 @@ struct Step {
         Copies copies; /* for each machine: the unit, then its containers */
         Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING */
         Global global;
-        Health health;    /* the unit's health as last seen before the change */
-        WaitEnd failure;  /* how this unit itself failed; WAIT_END_NONE = it has not */
-        UnitFile *former; /* borrowed: the content to revert to */
+        LeftDown
+                *left_down; /* borrowed; NULL unless the step restarts copies of a global service */
+        Health health;      /* the unit's health as last seen before the change */
+        WaitEnd failure;    /* how this unit itself failed; WAIT_END_NONE = it has not */
+        UnitFile *former;   /* borrowed: the content to revert to */
         /* If this unit is unloaded to make room for another step's revert, that step; else NULL. */
         const Step *gave_way_to;
         UnitVersions versions;             /* owned: read to find content to revert to, if needed */
@@ -179,6 +182,7 @@ struct Step {
 /* The order of the steps within a service: each waits until all of earlier ranks have ended. */
 typedef enum Rank {
         RANK_FIRST,    /* no running copy is at risk: all begin at once */
+        RANK_UNSTEADY, /* as the next, but the copy may be in a crash loop */
         RANK_AT_STAKE, /* `n_parallel` at a time */
         RANK_TEMPLATE,
         _RANK_MAX,
@@ -192,8 +196,9 @@ struct Service {
         bool is_replaced;  /* running instances get other content, or are restarted */
         bool had_replicas; /* an instance was up when the rollout began */
         bool has_failed;
-        bool had_failed;   /* it failed before this process took the update over */
-        bool is_blameless; /* it failed only because systemd stopped it or a dependency failed */
+        bool had_failed;      /* it failed before this process took the update over */
+        bool is_blameless;    /* it failed only because systemd stopped it or a dependency failed */
+        const Step *unsteady; /* the running instance that is most likely to be failing, or NULL */
 
         /* Recomputed by each rollout_decide(). */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
@@ -351,7 +356,7 @@ void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage);
 
 /* Turn the step into one that proceeds machine by machine. Returns 0, or -EBADMSG if the cluster names
  * no valid former content. */
-int global_init(Step *step);
+int global_init(Step *step, const RolloutPolicy *policy);
 
 /* As step_advance() and step_take_machines(). */
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);

@@ -155,6 +155,13 @@ static void describe_reverted(const Step *step, const RolloutPolicy *policy, boo
                         name_former(step, policy).text);
 }
 
+static bool ends_for_left_down(const Step *step) {
+        return left_down_count(step) > 0 &&
+               (step->left_down->n_needed > 0 ||
+                (step->state == STEP_FAILED &&
+                 (step->global.is_way_back || step->global.phase == GLOBAL_ENDED)));
+}
+
 static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *out) {
         const Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
 
@@ -165,6 +172,8 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
                 xbuf_printf(out,
                             "has the new version %s, and still fails where it had failed before",
                             name_new(step, policy).text);
+        else if (ends_for_left_down(step))
+                xbuf_append_string(out, "is down on the machines that are named above");
         else if (step->service->had_failed)
                 xbuf_printf(out, "had failed with the new version %s, and %s",
                             name_new(step, policy).text,
@@ -353,14 +362,43 @@ static void describe_global_failure(const Step *step, MachineNames *names, Buf *
         append_other_machines(step, out);
 }
 
+static void describe_left_down(const Step *step, MachineNames *names, Buf *out) {
+        const StrList *machines = &step->left_down->machines;
+
+        xbuf_append_string(out, "it does not start on ");
+        for (size_t i = 0; i < machines->n_items && i < MACHINES_SHOWN_MAX; i++) {
+                xbuf_append_string(out, i > 0 ? ", " : "");
+                machine_names_append(names, machines->items[i], out);
+        }
+        if (machines->n_items > MACHINES_SHOWN_MAX)
+                xbuf_printf(out, " and %zu more", machines->n_items - MACHINES_SHOWN_MAX);
+        xbuf_append_string(out, ", where an update has stopped it");
+        if (step->left_down->n_needed > 0 && !step->global.is_way_back)
+                xbuf_printf(
+                        out,
+                        ". So its running copies are left alone. Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, restart or secret set",
+                        step->left_down->n_needed);
+}
+
+static bool has_global_failure(const Step *step) {
+        return step->global.phase > GLOBAL_NEW && !step->service->had_failed &&
+               (step->state == STEP_FAILED || step->state == STEP_REVERTED ||
+                step->state == STEP_EXCUSED);
+}
+
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
         FOREACH_STEP (step, rollout) {
-                if (step->global.phase <= GLOBAL_NEW || step->service->had_failed ||
-                    (step->state != STEP_FAILED && step->state != STEP_REVERTED &&
-                     step->state != STEP_EXCUSED))
+                /* Only one of the steps that share a list. */
+                const bool is_left_down = ends_for_left_down(step) &&
+                                          step->left_down == &rollout->lists[step - rollout->steps];
+
+                if (!is_left_down && !has_global_failure(step))
                         continue;
                 xbuf_printf(out, "%s %s: ", prefix, step->change->name);
-                describe_global_failure(step, names, out);
+                if (is_left_down)
+                        describe_left_down(step, names, out);
+                else
+                        describe_global_failure(step, names, out);
                 xbuf_append_string(out, "\n");
         }
 }

@@ -4,8 +4,10 @@
  * changed ones. Only systemd knows their dependencies, so this file goes by their states. Pure. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 
 static bool looks_after_others(const Rollout *rollout) {
         const RolloutPolicy *policy = rollout->policy;
@@ -60,6 +62,37 @@ void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *re
                         xstrlist_add(ret_names, change->name);
                         last = change->name;
                 }
+        }
+}
+
+/* An instance that `scale` has added belongs to the set of its template. */
+static bool is_in_set(const Snapshot *snapshot, const char *name, const char *set) {
+        const Unit *unit = snapshot_unit(snapshot, service_name(name).text)
+                                   ?: snapshot_unit(snapshot, name);
+
+        return unit && streq_optional(unit->set, set);
+}
+
+void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names) {
+        _cleanup_(graph_done) Graph graph = { 0 };
+        const RolloutPolicy *policy = rollout->policy;
+
+        if (!policy->is_deployment || !may_bring_back(rollout))
+                return;
+        graph_make(&snapshot->states, &graph);
+        FOREACH_IN_ARRAY (const UnitState, state, snapshot->states.states,
+                          snapshot->states.n_states) {
+                _cleanup_(strlist_done) StrList needed = { 0 };
+
+                if (!state->name || !state->machine_id || !state->relations.needs ||
+                    !health_is_up(unit_state_health(state, EXPECT_START).health) ||
+                    rollout_find_step(rollout, state->name) ||
+                    !is_in_set(snapshot, state->name, policy->update->set))
+                        continue;
+                graph_list_earlier(&graph, state->machine_id, state->name, GRAPH_NEEDS, &needed);
+                FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items)
+                        if (rollout_find_step(rollout, *name))
+                                xstrlist_add_once(ret_names, state->name);
         }
 }
 

@@ -21,7 +21,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/deployment.h"
-#include "fleetctl/rollout/step.h"
+#include "fleetctl/rollout/left-down.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -79,6 +79,8 @@ static Round judge(const Update *update, const Changes *changes) {
 }
 
 static bool is_failing_service(const Change *change) {
+        if (change_has_left_down(change))
+                return true;
         /* Each connection starts it again, so being up does not outweigh its verdict. */
         if (change->workload == WORKLOAD_ON_DEMAND)
                 return change->has_failed || (change->is_marked && change->health != HEALTH_IDLE);
@@ -162,10 +164,8 @@ static Round roll_forward(Update *update, Round last) {
                 return ROUND_COMPLETE;
         }
 
-        if (update->record.is_rollback) {
+        if (update->record.is_rollback)
                 take_back_spare_jobs(&intent->changes);
-                take_back_note_down(update, &intent->changes);
-        }
         update_adapt_changes(update, &intent->changes);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);

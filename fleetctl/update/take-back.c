@@ -8,8 +8,8 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/release/deployment.h"
 #include "fleetctl/release/rollback.h"
+#include "fleetctl/rollout/left-down.h"
 #include "fleetctl/rollout/passed.h"
-#include "fleetctl/rollout/step.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -35,15 +35,6 @@ void take_back_spare_jobs(const Changes *changes) {
                 change->repeated_job = NULL;
 }
 
-void take_back_note_down(const Update *update, const Changes *changes) {
-        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                const ServiceName service = service_name(change->name);
-
-                change->was_left_down = strlist_has(&update->result.down, service.text) ||
-                                        strlist_has(&update->record.progress.pending, service.text);
-        }
-}
-
 static bool has_failed_in(const Update *update, const char *unit) {
         return strlist_has(&update->record.progress.failed, service_name(unit).text);
 }
@@ -53,6 +44,8 @@ static bool has_failed_in(const Update *update, const char *unit) {
 static bool is_left_down(const Update *update, const Change *change) {
         const bool was_left = strlist_has(&update->result.down, service_name(change->name).text);
 
+        if (change_has_left_down(change))
+                return true;
         /* Each connection starts it again, so it may look up or idle for a moment. */
         if (change->workload == WORKLOAD_ON_DEMAND)
                 return was_left || (change->is_marked && change->health != HEALTH_IDLE);
@@ -113,6 +106,8 @@ static void adapt(const Update *update, Changes *changes) {
                         change->kind = CHANGE_NONE;
                 else if (change->kind < CHANGE_STATE && is_down)
                         change->kind = CHANGE_STATE;
+                change->is_by_machine |= change->kind == CHANGE_STATE &&
+                                         change_has_left_down(change);
                 change->seen_generation = change->current->generation;
                 change->is_tried = is_down || has_run_newer(update, changes->states, change);
                 change->has_run = change->workload == WORKLOAD_JOB;
@@ -144,7 +139,6 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         if (r < 0)
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
-        take_back_note_down(update, &intent->changes);
         strlist_done(&update->result.down);
         if (changes_are_none(&intent->changes))
                 return 0;

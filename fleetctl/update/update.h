@@ -176,9 +176,6 @@ void take_back_rest(Update *update, const Intent *intent);
 /* Must a deployment's way back see that this unit runs? A retry takes only the pending services. */
 bool take_back_concerns(const Update *update, const Change *change);
 
-/* Set Change.was_left_down in the plan of a way back. */
-void take_back_note_down(const Update *update, const Changes *changes);
-
 /* Correct the plan of a way back, whose starts repeat no job (Unit.skips_jobs). */
 void take_back_spare_jobs(const Changes *changes);
 

@@ -19,7 +19,7 @@
  *   adopt_isolation()         the units that it loaded lack a drop-in
  *   check_sets()              in fleetctl: its API has no sets
  *   fleetctl/client/lists.c   its API ignores the prefixes of a query
- *   fleetctl/rollout/global.c its API gives new content to all machines at once
+ *   fleetctl/rollout/global/  its API gives new content to all machines at once
  * For 2.0.0:
  *   "quadlet"                 in a machine's record: it neither reads nor writes "level"
  *   fleetctl/units/wait.c     its API reads one healthy period for a whole request

@@ -152,3 +152,26 @@ class ReplaceGlobal(ClusterTest):
         started = [int(machine.show(self.UNIT, "ActiveEnterTimestampMonotonic")) for machine in self.by_id]
         self.assertGreaterEqual(started[2] - started[1], 2e6)
         self.assertNotIn("former", self.cluster.units()[self.UNIT])
+
+    def test_commands_leave_a_copy_running_while_no_version_starts(self):
+        def put(seconds):
+            self.put(f"/bin/sleep {seconds}", "ExecStartPre=/bin/test ! -e /var/tmp/down")
+
+        put(4000)
+        self.cluster.fleetctl("start", self.UNIT).ok()
+        self.by_id = sorted(self.machines, key=lambda machine: machine.id)
+        last = self.pids()[2]
+        marks = [machine.root / "var/tmp/down" for machine in self.by_id]
+        for mark in marks:
+            mark.touch()
+            self.addCleanup(mark.unlink, missing_ok=True)
+        for i, command in enumerate([("start", "--replace"), ("restart",)] * 2):
+            put(4001 + i)
+            rc, _, err = self.cluster.fleetctl(*command, self.UNIT)
+            self.assertEqual((rc, "--parallel=3" in err, self.pids()[2]), (1, i >= 2, last), err)
+
+        # The cause remains on the first two machines only.
+        marks[2].unlink()
+        self.cluster.fleetctl("restart", f"--machine={self.by_id[2].name}", self.UNIT).ok()
+        self.assertIn("all machines have the new version", self.cluster.fleetctl("start", "--replace", self.UNIT).err)
+        self.assertIn("4004", self.by_id[2].exec("cat", f"/proc/{self.pids()[2]}/cmdline").ok())

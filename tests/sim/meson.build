@@ -84,6 +84,10 @@ foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
     suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: timeout)
 endforeach
 
+test('sim outage stories',
+  executable('simulate-outages', 'simulate-outages.c', dependencies: sim_ctl, include_directories: root),
+  args: ['--seeds', (200 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
+
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)

@@ -340,12 +340,12 @@ bool site_await_updates(Site *site) {
         return false;
 }
 
-void site_init(Site *site, uint64_t seed, bool is_traced) {
+void site_init_some(Site *site, size_t n_machines, uint64_t seed, bool is_traced) {
         *site = (Site){ .is_traced = is_traced };
         sim_init(&site->sim, seed, 0, false);
         site->sim.on_takeover = on_takeover;
         site->sim.on_stop = on_stop;
-        for (size_t i = 0; i < SITE_MACHINES; i++) {
+        for (size_t i = 0; i < n_machines; i++) {
                 SimMachine *machine = &site->sim.machines[sim_add_machine(&site->sim)];
 
                 machine->metadata = i == 0 ? "role=control,podman=5.4.2"
@@ -354,12 +354,16 @@ void site_init(Site *site, uint64_t seed, bool is_traced) {
                 fake_machine_set_process_observer(machine->fake, on_process, machine);
         }
         /* The first to start leads. */
-        for (size_t i = 0; i < SITE_MACHINES; i++)
-                sim_start(&site->sim, (seed + i) % SITE_MACHINES);
+        for (size_t i = 0; i < n_machines; i++)
+                sim_start(&site->sim, (seed + i) % n_machines);
         rig_run_ms(&site->sim.rig, JOIN_MS);
 
         (void)snprintf(site->folder, sizeof(site->folder), "%s/folder", site->sim.directory);
         ck_assert_int_eq(mkdir(site->folder, 0700), 0);
+}
+
+void site_init(Site *site, uint64_t seed, bool is_traced) {
+        site_init_some(site, SITE_MACHINES, seed, is_traced);
 }
 
 void site_done(Site *site) {

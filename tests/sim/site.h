@@ -82,6 +82,9 @@ struct Site {
 /* Make the cluster, with all machines joined, and an empty folder. */
 void site_init(Site *site, uint64_t seed, bool is_traced);
 
+/* The same with only the first machines, for a test that writes its own files. */
+void site_init_some(Site *site, size_t n_machines, uint64_t seed, bool is_traced);
+
 /* Free everything; no fleetctl may be running. */
 void site_done(Site *site);
 

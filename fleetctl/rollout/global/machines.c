@@ -8,7 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/global/private.h"
 
-int global_init(Step *step) {
+int global_init(Step *step, const RolloutPolicy *policy) {
         const Change *change = step->change;
         const Unit *current = change->current;
         Global *global = &step->global;
@@ -18,6 +18,8 @@ int global_init(Step *step) {
         if (current->former && !unit_hash_is_valid(current->former))
                 return -EBADMSG;
         global->phase = GLOBAL_NEW;
+        global->is_way_back = policy->is_deployment &&
+                              (policy->is_take_back || policy->update->is_rollback);
         memcpy(global->former, current->former ? current->former : change->replaces,
                UNIT_HASH_BYTES);
         memcpy(global->content, change->replaces, UNIT_HASH_BYTES);
@@ -58,7 +60,12 @@ static void add_machine(Step *step, const char *machine, const Page *states, con
 
         copy = step_copy(step, step_count_machines(step) - 1);
         copy->was_seen = known ? known->was_seen : state != NULL;
-        copy->was_deferred = known ? known->was_deferred : health_is_failing(health) && !is_reached;
+        copy->was_deferred = known ? known->was_deferred
+                                   : health_is_failing(health) &&
+                                             (!is_reached || global->is_way_back);
+        /* A copy that hangs in its start is not failing yet. */
+        copy->was_deferred |= global->is_way_back && health == HEALTH_STARTING &&
+                              left_down_has(step, machine);
         global->n_reached += is_reached;
 }
 
@@ -78,6 +85,15 @@ static void add_joined(Step *step, const RolloutPolicy *policy, const char *mach
         global->i_turn += i < global->i_turn;
         global->n_kept += i < global->n_kept;
         step_await(step, policy, i, i + 1);
+}
+
+static void forget_gone(const Step *step) {
+        for (size_t i = step->left_down ? step->left_down->machines.n_items : 0; i-- > 0;) {
+                const char *machine = step->left_down->machines.items[i];
+
+                if (!find_copy(&step->copies, machine))
+                        left_down_set(step, machine, LEFT_NONE);
+        }
 }
 
 void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
@@ -101,6 +117,7 @@ void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList
                 else if (!find_copy(&step->copies, machine))
                         add_joined(step, policy, machine, states);
         }
+        forget_gone(step);
 
         /* The unit is on no machine, so there is nothing to replace one by one. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
@@ -135,7 +152,7 @@ void global_observe(Step *step, const Page *states) {
                 global_set_health(copy, health);
                 /* Where the content being taken back has failed, do await the old content. */
                 copy->was_deferred &= step->global.phase != GLOBAL_TAKING_BACK ||
-                                      i >= step->global.n_reached;
+                                      i >= step->global.n_reached || step->global.is_way_back;
         }
 }
 

@@ -3,7 +3,7 @@
 
 /* What the files of this folder share. advance.c has the overview. Machines are given by index. */
 
-#include "fleetctl/rollout/step.h"
+#include "fleetctl/rollout/left-down.h"
 
 /* --- machines.c */
 
@@ -37,7 +37,34 @@ void global_request_end(Step *step, const char *set, Requests *requests);
 void global_restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machine,
                          Requests *requests);
 
+/* --- turns.c */
+
+/* Is the copy up, and not one that an update has left down? */
+bool global_is_running(const Step *step, size_t i_machine);
+
+/* The least `n_parallel` with which the copies from `begin` up to `end` may be replaced together; and
+ * whether the step may do that. */
+size_t global_least_parallel(const Step *step, size_t begin, size_t end);
+bool global_may_replace(const Step *step, size_t begin, size_t end);
+
+/* The end of the turn that advances from `begin`, at most `limit`; the first machine of the turn that
+ * goes back, at least `n_kept`. The turn is empty if it would take too many copies down. */
+size_t global_turn_end(const Step *step, size_t begin, size_t limit);
+size_t global_turn_begin(const Step *step, size_t n_kept);
+
+/* Tries one of the copies that earlier commands have left down, with the content that it has. Returns
+ * false if all have been tried. */
+bool global_retry_left_down(Step *step, const RolloutPolicy *policy, Requests *requests);
+
 /* --- revert.c */
+
+/* The copies from `begin` up to `end` are next, but may not be replaced. Tries a copy that was left
+ * down, and fails once all have been tried. */
+void global_spare(Step *step, const RolloutPolicy *policy, size_t begin, size_t end,
+                  Requests *requests);
+
+/* Ends the step as failed if a copy was excused, and no start has passed. */
+void global_require_pass(Step *step);
 
 /* Ends the step as failed, or begins its revert. */
 void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests);
@@ -46,9 +73,6 @@ void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests);
 void global_advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests);
 
 /* --- unfinished.c */
-
-/* Gives the last of the updated machines the former content. */
-void global_take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests);
 
 /* An unfinished update has left two contents in the record, which has no room for a third. First try to
  * take that update back. If its old content fails, our content directly replaces its new content; but

@@ -21,6 +21,7 @@ static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reac
         if (i_machine < step_count_machines(step)) {
                 const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
+                left_down_note_request(step, step_copy(step, i_machine));
                 unit.starts_once = whole.starts_once;
                 unit.has_run = whole.has_run;
                 unit.healthy_ms = n_reached > global->n_reached ||
@@ -75,6 +76,8 @@ void global_begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         unit.replaces_upto = global->stored_upto ?: "none";
         global->stored_upto = global->upto;
 
+        for (size_t i = 0; i < n_reached; i++)
+                left_down_note_request(step, step_copy(step, i));
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
         global->phase = GLOBAL_BEGUN;
         global->n_reached = n_reached;
@@ -115,6 +118,8 @@ void global_restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machi
                          Requests *requests) {
         const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
+        left_down_note_request(step, step_copy(step, i_machine));
+        step_note_requested(step);
         requests_add(requests, step, REQUEST_OTHER,
                      &(Unit){ .name = step->change->name,
                               .machine_id = global_machine_id(step, i_machine),

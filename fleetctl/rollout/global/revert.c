@@ -9,16 +9,27 @@
 
 static void give_back_turn(Step *step, const RolloutPolicy *policy, size_t first,
                            Requests *requests) {
-        step_await_former(step, first, step->global.n_reached,
-                          step->change->desired == JOB_STATE_LAUNCHED ? step->healthy_ms : 0);
+        step_await_former(step, first, step->global.n_reached, step->healthy_ms);
         global_move_back(step, policy, first, requests);
+}
+
+/* While copies are left down, the first turn has all those next to the limit, and no running one. */
+static size_t first_to_give_back(const Step *step) {
+        const Global *global = &step->global;
+        size_t first = global->n_reached;
+
+        if (left_down_count(step) == 0)
+                return global->i_turn;
+        while (first > MIN(global->n_kept, global->i_turn) && !global_is_running(step, first - 1))
+                first--;
+        return first;
 }
 
 static void give_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         step->global.phase = GLOBAL_GIVING_BACK;
         step->state = STEP_REVERTING;
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
-        give_back_turn(step, policy, step->global.i_turn, requests);
+        give_back_turn(step, policy, first_to_give_back(step), requests);
 }
 
 void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -90,6 +101,39 @@ void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
         give_back(step, policy, requests);
 }
 
+void global_spare(Step *step, const RolloutPolicy *policy, size_t begin, size_t end,
+                  Requests *requests) {
+        Global *global = &step->global;
+
+        if (global_retry_left_down(step, policy, requests))
+                return;
+        if (left_down_count(step) > 0)
+                step->left_down->n_needed = global_least_parallel(step, begin, end);
+        for (size_t i = 0; i < step_count_machines(step); i++)
+                if (left_down_has(step, global_machine_id(step, i))) {
+                        step_copy(step, i)->stage = STAGE_FAILED;
+                        step_copy(step, i)->wait.end = WAIT_END_FAILED;
+                }
+        /* No machine has the new content, so that gets no verdict. */
+        if (global->phase != GLOBAL_ADVANCING)
+                global->phase = GLOBAL_TAKING_BACK;
+        global->i_turn = global->n_reached;
+        global_fail(step, policy, requests);
+}
+
+void global_require_pass(Step *step) {
+        Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
+        Global *global = &step->global;
+
+        if (!excused || !excused->was_deferred ||
+            (copies_find(&step->copies, STAGE_PASSED) && left_down_count(step) == 0))
+                return;
+        excused->stage = STAGE_FAILED;
+        note_failure(step);
+        global->i_failed = 0;
+        global->n_failed = global->n_touched = step_count_machines(step);
+}
+
 void global_advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Copy *failed;
 
@@ -98,11 +142,16 @@ void global_advance_giving_back(Step *step, const RolloutPolicy *policy, Request
                (failed->wait.end == WAIT_END_UNPLACED || failed->wait.end == WAIT_END_SILENT))
                 failed->stage = STAGE_EXCUSED;
         if (!failed && step->global.n_reached > step->global.n_kept) {
-                give_back_turn(step, policy, global_last_turn(step, step->global.n_kept), requests);
+                const size_t first = global_turn_begin(step, step->global.n_kept);
+
+                if (first < step->global.n_reached)
+                        give_back_turn(step, policy, first, requests);
+                else if (!global_retry_left_down(step, policy, requests))
+                        step->state = STEP_FAILED;
                 return;
         }
 
-        step->state = failed ? STEP_FAILED : STEP_REVERTED;
+        step->state = failed || left_down_count(step) > 0 ? STEP_FAILED : STEP_REVERTED;
         FOREACH_IN_ARRAY (const Copy, copy, step->copies.items, step->copies.n_items)
                 if (copy->stage == STAGE_EXCUSED && !copy->was_deferred)
                         step->state = STEP_FAILED;

@@ -6,13 +6,16 @@
 
 #include "fleetctl/rollout/global/private.h"
 
-void global_take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+/* Returns false if the turn would take too many copies down. */
+static bool take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
 
-        global->phase = GLOBAL_TAKING_BACK;
-        global->i_turn = global_last_turn(step, 0);
+        global->i_turn = global_turn_begin(step, 0);
+        if (global->n_reached > 0 && global->i_turn == global->n_reached)
+                return false;
         step_await(step, policy, global->i_turn, global->n_reached);
         global_move_back(step, policy, global->i_turn, requests);
+        return true;
 }
 
 bool global_is_making_way(const Step *step) {
@@ -35,29 +38,62 @@ static void forget_turn(Step *step) {
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
 }
 
-static void complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+/* Returns as take_back_turn(). */
+static bool complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const size_t first = global->n_reached;
-        const size_t end = MIN(first + step->n_parallel, step_count_machines(step));
+        const size_t end = global_turn_end(step, first, step_count_machines(step));
 
         if (first < end) {
                 global->phase = GLOBAL_COMPLETING;
                 step_await(step, policy, first, end);
                 global_move_to(step, policy, end, requests);
-                return;
+                return true;
         }
+        if (first < step_count_machines(step) || !global_may_replace(step, 0, 1))
+                return false;
 
         /* The earlier update is complete, so its content becomes the former content. */
         global->phase = GLOBAL_TAKING_BACK;
         global->n_reached = 0;
         memcpy(global->former, global->content, UNIT_HASH_BYTES);
         global_request_end(step, NULL, requests);
+        return true;
+}
+
+/* Takes a turn back, or one that completes the update. Returns false if none is possible. */
+static bool clear_turn(Step *step, const RolloutPolicy *policy, bool has_failed,
+                       Requests *requests) {
+        if (!step->global.stored_upto)
+                return false;
+        if (step->global.phase == GLOBAL_COMPLETING)
+                return !has_failed && complete_turn(step, policy, requests);
+        if (!has_failed && (take_back_turn(step, policy, requests) ||
+                            global_retry_left_down(step, policy, requests)))
+                return true;
+        return policy->n_canaries == 0 && complete_turn(step, policy, requests);
+}
+
+/* If one more running copy must be risked, our content is the most likely to start. */
+static bool is_at_risk(const Step *step, const RolloutPolicy *policy) {
+        const Global *global = &step->global;
+
+        return global->phase == GLOBAL_TAKING_BACK && policy->n_canaries == 0 &&
+               left_down_count(step) > 0 && global->n_reached > 0 &&
+               global_is_running(step, global->n_reached - 1);
+}
+
+/* A copy that fails with the content of the earlier update says nothing about ours. */
+static void begin_third(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        for (size_t i = 0; i < step->global.n_reached; i++)
+                global_set_health(step_copy(step, i), step_copy(step, i)->health);
+        global_begin(step, policy, requests);
 }
 
 void global_make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
         const Global *global = &step->global;
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
-        size_t n_up = 0;
+        const size_t n_first = MAX(global->n_reached, 1);
 
         /* Give up: a silent machine does not show which content is bad, and an update of canaries would
          * not reach the failed copy. */
@@ -67,39 +103,31 @@ void global_make_way(Step *step, const RolloutPolicy *policy, bool has_failed, R
                 return;
         }
         forget_turn(step);
-        if (global->phase == GLOBAL_COMPLETING) {
-                if (has_failed)
-                        global_begin(step, policy, requests);
-                else
-                        complete_turn(step, policy, requests);
-                return;
-        }
-        if (global->n_reached > 0 && !has_failed) {
-                global_take_back_turn(step, policy, requests);
-                return;
-        }
-
-        for (size_t i = 0; i < global->n_reached; i++)
-                n_up += !health_is_failing(step_copy(step, i)->health);
-        if (n_up > step->n_parallel)
-                complete_turn(step, policy, requests);
-        else
-                global_begin(step, policy, requests);
+        if ((has_failed || !global->stored_upto || is_at_risk(step, policy)) &&
+            global_may_replace(step, 0, n_first))
+                begin_third(step, policy, requests);
+        else if (!clear_turn(step, policy, has_failed, requests))
+                global_spare(step, policy, 0, n_first, requests);
 }
 
 void global_advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
+        const size_t n_reached = step->global.n_reached;
 
-        if (step->global.n_reached > 0) {
-                global_take_back_turn(step, policy, requests);
+        if (step->global.stored_upto) {
+                if (!take_back_turn(step, policy, requests))
+                        global_spare(step, policy, n_reached - 1, n_reached, requests);
                 return;
         }
+        if (global_retry_left_down(step, policy, requests))
+                return;
 
         step->global.phase = GLOBAL_ENDED;
         for (size_t i = 0; i < step_count_machines(step); i++) {
                 Copy *copy = step_copy(step, i);
 
-                if (!copy->was_deferred || copy->goal != JOB_STATE_LAUNCHED)
+                if (!copy->was_deferred || copy->goal != JOB_STATE_LAUNCHED ||
+                    left_down_has(step, global_machine_id(step, i)))
                         continue;
                 step_await(step, policy, i, i + 1);
                 copy_await(copy, copy->healthy_ms, false);

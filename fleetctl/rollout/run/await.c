@@ -219,6 +219,19 @@ int run_observe(Run *run, Diag *diag) {
         return r < 0 ? r : 0;
 }
 
+void run_find_unsteady(Run *run) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+
+        rollout_list_troubled(&run->rollout, &prefixes);
+        if (prefixes.n_items == 0)
+                return;
+        client_want_facts(run->cli->client);
+        if (client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &prefixes }, &states,
+                        &(Diag){ 0 }) == 0)
+                rollout_find_unsteady(&run->rollout, &states, env_system_wall_s());
+}
+
 /* --- one wait --- */
 
 /* A copy in a wait. */

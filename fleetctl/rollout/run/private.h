@@ -48,6 +48,9 @@ int run_await(Run *run, Diag *diag);
 /* Read the states that matter to the rollout. Returns as run_send(). */
 int run_observe(Run *run, Diag *diag);
 
+/* Find the instances that may be in a crash loop. After an error, the usual order applies. */
+void run_find_unsteady(Run *run);
+
 /* Ask which machines are to run the step's global unit. Returns as run_send(). */
 int run_locate(Run *run, Step *step, Diag *diag);
 

@@ -327,6 +327,7 @@ static bool bring_back(const Run *first, bool has_pruned) {
         int r;
 
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
+        rollout_list_users(&first->rollout, first->snapshot, &names);
         if (!has_pruned)
                 rollout_list_activators(&first->rollout, &activators);
         for (size_t i = 0; i < activators.n_items; i++)
@@ -427,7 +428,11 @@ static void print_failure(const Run *run) {
         const RolloutWords *words = rollout->policy->words;
         Diag diag = { 0 };
 
-        summary_of_globals(rollout, &names, "Error replacing unit", &text);
+        summary_of_globals(rollout, &names,
+                           rollout->policy->order == ROLLOUT_BY_COMMAND_LINE
+                                   ? "Error restarting unit"
+                                   : "Error replacing unit",
+                           &text);
         if (text.n_bytes > 0)
                 (void)fwrite(text.data, 1, text.n_bytes, stderr);
         else if (!rollout->is_stopped &&
@@ -491,6 +496,7 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         if (r == 0) {
                 run_check_ties(&run);
                 run_mark_bad_versions(&run);
+                run_find_unsteady(&run);
                 roll_out(&run);
                 code = cli->client->owner.is_lost ? EXIT_FAILED : conclude(&run);
         } else

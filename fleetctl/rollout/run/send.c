@@ -168,8 +168,10 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
         _cleanup_(freep) Unit *units = xcalloc(n_requests, sizeof(*units));
         int r = -E2BIG;
 
-        for (size_t i = 0; i < n_requests; i++)
+        for (size_t i = 0; i < n_requests; i++) {
                 units[i] = requests[i].unit;
+                units[i].left_down = left_down_to_store(requests[i].step);
+        }
         if (!may_split || n_requests <= SEND_MAX_UNITS)
                 r = set_units(run, requests, units, n_requests, diag);
         if (r == -E2BIG && may_split && n_requests > 1) {
@@ -264,6 +266,7 @@ void run_send_verdicts(Run *run, bool is_final) {
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->becomes, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = verdict == VERDICT_FAILED;
+                verdicts[names.n_items].has_started = left_down_is_over(step);
                 xstrlist_add(&names, step->change->name);
         }
         put_verdicts(run, &names, verdicts);

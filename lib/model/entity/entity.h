@@ -66,6 +66,9 @@ typedef struct Unit {
         uint64_t seen_generation;
         const char *home; /* in requests that create it: the machine with its local data, or NULL */
         StrList data_of;  /* in requests: the units whose local data it takes over */
+        /* "leftDown": the machines on which updates have stopped a global unit since its last start
+         * that passed. */
+        StrList left_down;
 } Unit;
 DECLARE_ENTITY(Unit, unit)
 

@@ -33,5 +33,6 @@ DECLARE_ENTITY(UnitVersions, unit_versions)
 typedef struct VersionVerdict {
         char hash[UNIT_HASH_BYTES];
         bool has_failed;
+        bool has_started; /* the last start of a global unit has passed; see Unit.left_down */
 } VersionVerdict;
 DECLARE_ENTITY(VersionVerdict, version_verdict)

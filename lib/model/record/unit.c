@@ -334,6 +334,7 @@ static const Field unit_fields[] = {
         { "home", MEMBER(UnitRecord, home) },
         { "judged", MEMBER(UnitRecord, is_judged) },
         { "keeps", MEMBER(UnitRecord, keeps) },
+        { "leftDown", MEMBER(UnitRecord, left_down) },
         { "proven", MEMBER(UnitRecord, is_proven) },
         { "rejected", MEMBER(UnitRecord, is_rejected) },
         { "restart", MEMBER(UnitRecord, restart) },

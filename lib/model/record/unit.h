@@ -75,6 +75,8 @@ uint64_t restarts_get(const Restarts *restarts, const char *machine);
 /* Make a deep copy of the list. Returns 0 or -ENOMEM. */
 int restarts_copy(const Restarts *restarts, Restarts *ret_copy);
 
+enum { LEFT_DOWN_MAX = 16 }; /* most machines in UnitRecord.left_down */
+
 /* The record unit/<name>. A verdict is a client's report on whether the last request succeeded. */
 typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
@@ -108,6 +110,7 @@ typedef struct UnitRecord {
         const char *home; /* owned: machine with the local data, used if the leader knows of none */
         const char *by;   /* owned: who made the last request; NULL = not known */
         StrList data_of;  /* after a rename: the units whose local data this one takes over */
+        StrList left_down; /* as in Unit; only clients use it */
 } UnitRecord;
 DECLARE_RECORD(UnitRecord, unit_record)
 

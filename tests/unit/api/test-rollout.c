@@ -24,7 +24,10 @@
 #define TWO(former_generation, generation, rest)                                     \
         RECORD(NEW, "\"former\":\"" OLD "\",\"formerGeneration\":" former_generation \
                     ",\"generation\":" generation ",\"global\":true" rest)
-#define FORMER(file) "\"former\":\"" file "\""
+#define FORMER(file)   "\"former\":\"" file "\""
+
+#define DOWN(machines) "\"leftDown\":[" machines "]"
+#define FOUR           "\"a\",\"b\",\"c\",\"d\","
 
 /* A request, with the unit's record before and after it. */
 typedef struct Row {
@@ -84,6 +87,19 @@ static const Row rows[] = {
           TWO("5", "6", ",\"restart\":5,\"upto\":\"m1\""), NULL },
         { TWO("3", "4", ",\"upto\":\"m1\""), "{\"machineID\":\"m3\",\"restart\":true}", 204,
           TWO("3", "4", ",\"restarts\":{\"m3\":5},\"upto\":\"m1\""), NULL },
+
+        /* Requests for single machines replace the list of copies that are down. Others keep it. */
+        { TWO("3", "4", "," DOWN("\"m1\"") ",\"upto\":\"m1\""),
+          "{" FORMER(OLD) "," DOWN("\"m2\"") ",\"upto\":\"m2\"}", 204,
+          TWO("3", "4", "," DOWN("\"m2\"") ",\"upto\":\"m2\""), NULL },
+        { ONE(OLD, "3", "," DOWN("\"m1\"")), "{\"machineID\":\"m3\",\"restart\":true}", 204,
+          ONE(OLD, "3", ",\"restarts\":{\"m3\":4}"), NULL },
+        { ONE(OLD, "3", "," DOWN("\"m1\"")), "{\"desiredState\":\"launched\"}", 204,
+          ONE(OLD, "4", "," DOWN("\"m1\"")), NULL },
+        { ONE(OLD, "3", ""), "{" FORMER(OLD) "," DOWN(FOUR FOUR FOUR FOUR "\"e\"") "}", 400, NULL,
+          "\\\"leftDown\\\" must be at most 16 IDs of machines" },
+        { ONE(OLD, "3", ""), "{" FORMER(OLD) "," DOWN("\"m/1\"") "}", 400, NULL,
+          "\\\"leftDown\\\" must be at most 16 IDs of machines" },
 
         { NULL, "{" FORMER(OLD) "," OPTIONS("true") ",\"upto\":\"m1\"}", 409, NULL,
           "the unit has no former content" },

@@ -8,6 +8,7 @@
 
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/rollout/step.h"
+#include "lib/model/record/unit.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/world.h"
 
@@ -352,8 +353,27 @@ START_TEST(test_stories_are_printed) {
 }
 END_TEST
 
+/* More copies are down than the record can list. */
+START_TEST(test_a_full_list_of_copies_left_down) {
+        _cleanup_(left_down_done) LeftDown first = { 0 }, next = { 0 };
+        const LeftStop stop = { .n_stopped = 1, .n_running = 10, .n_copies = 11 + LEFT_DOWN_MAX };
+        Change change = { 0 };
+        Step step = { .change = &change, .left_down = &first };
+
+        for (int i = 0; i <= LEFT_DOWN_MAX; i++)
+                left_down_set(&step, (char[]){ (char)('a' + i), '\0' }, LEFT_TRIED);
+        change.left_down = left_down_to_store(&step);
+        ck_assert_uint_eq(change.left_down.n_items, LEFT_DOWN_MAX);
+
+        left_down_init(&next, &change);
+        step.left_down = &next;
+        ck_assert_uint_eq(left_down_least_parallel(&step, stop), LEFT_DOWN_MAX + 1);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_turns, test_stories_are_printed };
+        const TTest *const tests[] = { test_turns, test_stories_are_printed,
+                                       test_a_full_list_of_copies_left_down };
 
         return tests_run("rollout", tests, ELEMENTSOF(tests));
 }

@@ -41,7 +41,7 @@ SCENES = [
 
 
 def describe_unit(unit):
-    members = dict(unit, options=unit.get("options") and stub_api.digest(unit["options"]), name=None, by=None)
+    members = dict(unit, options=unit.get("options") and stub_api.digest(unit["options"]), name=None, by=None, leftDown="".join(unit.get("leftDown", [])))
     return " ".join([unit["name"], *("%s=%.4s" % member for member in sorted(members.items()) if member[1])])
 
 
