@@ -245,6 +245,15 @@ static bool is_handed_over(const AgentUnit *unit) {
         return unit->assignment_state == AGENT_ASSIGNMENT_NONE && agent_wait(unit);
 }
 
+/* Has systemd stopped the unit, or has it failed? */
+static bool has_gone_down(const AgentUnit *unit, bool or_failed) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        if (!host_unit || is_up(unit) || unit->op || !agent_unit_is_done(unit))
+                return false;
+        return unit->why || streq(host_unit->active, "failed") ? or_failed : host_unit->was_stopped;
+}
+
 static void needs_read_all(Agent *agent) {
         if (dependencies_of(agent)->knows_needs)
                 return;
@@ -252,7 +261,7 @@ static void needs_read_all(Agent *agent) {
         dependencies_of(agent)->knows_needs = true;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 if (!needs_of(unit) && (agent_unit_is_to_run(unit) || is_handed_over(unit)) &&
-                    is_up(unit))
+                    (is_up(unit) || has_gone_down(unit, true)))
                         (void)agent_needs_read(unit);
         }
 }
@@ -321,6 +330,37 @@ static void needs_started(const AgentUnit *other, bool may_start) {
         }
 }
 
+/* Then the update's client decides on the unit, whose content may have been rejected. */
+static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
+        return unit->assignment.update == update && unit->assignment.healthy_ms > 0;
+}
+
+/* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
+ * that has started it again. */
+static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
+        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
+                const AgentUnit *unit = needs->unit;
+
+                if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
+                    unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
+                    !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
+                    !unit_needs_stop_with(&needs->names, other->name))
+                        continue;
+                needs->is_to_return = true;
+                needs_mark_gone(unit, request);
+        }
+}
+
+/* An update knows only the units that it changes, so it would leave those that need them down. */
+static void return_after_update(const AgentUnit *other) {
+        if (!agent_assignment(other) || other->assignment.update == 0 || other->why ||
+            !is_up(other))
+                return;
+        needs_read_all(other->agent);
+        needs_mark_gone(other, &other->assignment);
+        needs_started(other, true);
+}
+
 /* The request of `other` has ended: the units that are still up have not stopped with it. */
 static void dependencies_request_done(AgentUnit *other) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
@@ -333,6 +373,7 @@ static void dependencies_request_done(AgentUnit *other) {
                  * failure: their start would pull in the failed unit again. */
                 needs_started(needs->unit, !other->why);
         }
+        return_after_update(other);
 }
 
 /* Pods. podman's generator adds no Wants= for a pod's containers here: it never sees them together. */

@@ -198,6 +198,19 @@ class FormerServices(UpdateTest):
         self.fleetctl("restart", "app@2", "--healthy-for=0")
         self.assert_alive([("app@1", 2), ("app@2", 2), ("proxy", 1), ("worker", 1)])
 
+    def test_those_that_need_it_and_have_no_variable(self):
+        """Version 2 crashes, which stops the units that are bound to it. Version 3 runs, but the proxy does not start with it."""
+        def bound_to(name, *lines):
+            return server(0, unit=[f"BindsTo={name}.service", f"After={name}.service"], service=lines, fleet=["MachineOf=app.service"])
+
+        app = server(0, "test $$VERSION != 2 || { until systemctl -q is-active logs; do sleep 0.1; done; exit 1; }",
+                     service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"], fleet=["HealthyFor=3s"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(app), "logs.service": bound_to("proxy"),
+                    "proxy.service": bound_to("app", f"ExecStartPre=/bin/grep -qv 3 {SCRATCH}/protocol")}, "--var=V=1", "--healthy-for=0")
+        for version in (2, 3):
+            self.fleetctl("deploy", "--set=site", f"V={version}", code=1)
+            self.assert_alive([("app", 1), ("logs", 0), ("proxy", 0)])
+
     def test_one_behind_a_socket(self):
         """The app never accepts a connection, so the socket starts it again and again, until systemd stops both."""
         def connects():
