@@ -211,6 +211,19 @@ static bool is_running(const Snapshot *cluster, const char *job) {
         return false;
 }
 
+/* Has its run succeeded after the deadline? Then the next apply must not repeat it. */
+static bool has_finished(const Rest *rest, const FolderUnit *job) {
+        const Change *change = changes_get(&rest->failed->changes, job->name);
+        size_t n_states;
+        const UnitState *states = states_of_unit(&rest->back.cluster.states, job->name, &n_states);
+
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (unit_state_health(state, EXPECT_FINISH).health != HEALTH_FINISHED ||
+                    state->is_stopped || !streq_optional(state->hash, change->becomes))
+                        return false;
+        return n_states > 0 && job->desired == JOB_STATE_LAUNCHED;
+}
+
 /* Unlike a deployment, an apply has a user who can decide on a run that is late. */
 static int return_job(const Rest *rest, FolderUnit *job, Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = rest->update->cli->client };
@@ -218,7 +231,7 @@ static int return_job(const Rest *rest, FolderUnit *job, Diag *diag) {
         const UnitFile *complete = contents_get_job(&rest->complete, job->name);
 
         if (!complete || secret_equals_unpinned(complete, job->file) ||
-            is_running(&rest->back.cluster, job->name))
+            is_running(&rest->back.cluster, job->name) || has_finished(rest, job))
                 return 0;
         present = TAKE(job->file);
         job->desired = JOB_STATE_LAUNCHED;

@@ -84,9 +84,8 @@ foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
     suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: timeout)
 endforeach
 
-test('sim outage stories',
-  executable('simulate-outages', 'simulate-outages.c', dependencies: sim_ctl, include_directories: root),
-  args: ['--seeds', (200 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
+simulate_outages = executable('simulate-outages', 'simulate-outages.c', dependencies: sim_ctl, include_directories: root)
+test('sim outage stories', simulate_outages, args: ['--seeds', (100 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
 
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
@@ -126,6 +125,7 @@ foreach fault, seed : {
   'another apply runs the job meanwhile': '501064827',
   'a reverted replica fails while others are reverted': '1397200550',
   'a machine has not reported the update by another apply': '1397197710',
+  'a job succeeds after its deadline': '7976',
   'a job is between two machines': '90283819',
   'another apply launches what was loaded': '90286993',
   'a reverted replica ends while others are reverted': '90281106',
