@@ -339,7 +339,7 @@ static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
  * that has started it again. */
 static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                const AgentUnit *unit = needs->unit;
+                AgentUnit *unit = needs->unit;
 
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
@@ -347,6 +347,7 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
                     !unit_needs_stop_with(&needs->names, other->name))
                         continue;
                 needs->is_to_return = true;
+                agent_once_skip_jobs(unit);
                 needs_mark_gone(unit, request);
         }
 }

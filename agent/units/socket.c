@@ -43,12 +43,18 @@ AgentUnit *agent_socket_service(const AgentUnit *unit) {
         return find_service(unit, &service) == 0 ? service : NULL;
 }
 
-/* Was the service stopped for its socket, and must be started again? One that an update has started
- * once would otherwise pass as having ended cleanly. */
+/* Has an update or its revert started the service in order to watch it? After a stop, it would pass
+ * as having ended cleanly. */
+static bool is_tried(const AgentUnit *unit) {
+        const ScheduleRecord *assignment = agent_assignment(unit);
+
+        return assignment && assignment->starts_once &&
+               (assignment->healthy_ms > 0 || assignment->skips_jobs);
+}
+
+/* Was the service stopped for its socket, and must be started again? */
 static bool must_return(const AgentUnit *unit) {
-        return state_of(unit)->awaits_socket &&
-               (agent_unit_is_to_run(unit) ||
-                (agent_assignment(unit) && unit->assignment.starts_once));
+        return state_of(unit)->awaits_socket && (agent_unit_is_to_run(unit) || is_tried(unit));
 }
 
 /* Restarts the stopped services once all sockets have started, since a service may have several. */
