@@ -299,7 +299,7 @@ Health change_pod_health(const Change *change, Health own, const Page *states) {
 
                 health = state ? unit_state_health(state, EXPECT_START).health : own;
                 if (health_is_up(health))
-                        return own;
+                        return health == HEALTH_RECOVERED ? health : own;
         }
         return health;
 }

@@ -158,12 +158,6 @@ static inline bool change_leaves_bad_version(const Change *change) {
                (change->is_marked || change->is_unconfirmed);
 }
 
-/* Is the unit meant to keep running, at least once it is activated? */
-static inline bool change_is_service(const Change *change) {
-        return change->workload == WORKLOAD_ON_DEMAND ||
-               (change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED);
-}
-
 /* The disruption that the new content causes: none, unless the unit is running. */
 static inline UnitChange change_cost(const Change *change) {
         return change->runs ? change->difference : UNIT_CHANGE_NOTHING;

@@ -194,9 +194,11 @@ static bool is_started(const Step *step, const Copy *copy) {
         return step->change->desired == JOB_STATE_LAUNCHED;
 }
 
-/* A copy that an update has left down is awaited in its turn, although its failure is excused. */
+/* A copy that an update has left down is awaited in its turn, although its failure is excused. So is
+ * the service of a socket: only a wait for the last request watches its start. */
 static bool is_checked_last(const Step *step, const Copy *copy) {
-        return copy->was_deferred && !left_down_has(step, copy->wait.unit.machine_id);
+        return copy->was_deferred && step->change->workload != WORKLOAD_ON_DEMAND &&
+               !left_down_has(step, copy->wait.unit.machine_id);
 }
 
 static void queue_containers(const Step *step, Copy *pod, bool must_keep_running) {

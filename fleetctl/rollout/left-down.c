@@ -7,10 +7,18 @@
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/record/unit.h"
+#include "lib/unit/oneshot.h"
+
+bool left_down_applies(const Change *change) {
+        /* Its users run without a oneshot that fails, and a retry might repeat a migration. */
+        if (change->file && unit_is_remaining_oneshot(change->file))
+                return false;
+        return change->workload == WORKLOAD_ON_DEMAND ||
+               (change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED);
+}
 
 bool change_has_left_down(const Change *change) {
-        return change->left_down.n_items > 0 && change->is_global && change_is_service(change) &&
-               !change_is_skipped_oneshot(change);
+        return change->left_down.n_items > 0 && change->is_global && left_down_applies(change);
 }
 
 static void append(LeftDown *list, const char *machine, LeftState state) {

@@ -26,6 +26,9 @@ struct LeftDown {
         size_t n_needed; /* if the update has ended for these copies, the --parallel that it lacked */
 };
 
+/* Is the unit a service that keeps running, at least once it is activated? Only those have a list. */
+bool left_down_applies(const Change *change);
+
 /* Is the unit a global service of which updates have left copies down? */
 bool change_has_left_down(const Change *change);
 

@@ -97,7 +97,7 @@ static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
 static bool restarts_by_machine(const Step *step) {
         const Change *change = step->change;
 
-        if (!change_is_service(change))
+        if (!left_down_applies(change))
                 return false;
         return change->machine || (step->global.phase != GLOBAL_NONE &&
                                    (change->difference == UNIT_CHANGE_RESTART ||
@@ -106,7 +106,7 @@ static bool restarts_by_machine(const Step *step) {
 
 /* Restarts of a global unit's copies are adjacent steps, which share one list. */
 static void find_left_down(const Rollout *rollout, Step *step) {
-        if (!restarts_by_machine(step) || rollout->policy->no_block)
+        if (!restarts_by_machine(step) || rollout->policy->no_block || !rollout->policy->is_update)
                 return;
         if (step > rollout->steps && streq(step[-1].change->name, step->change->name)) {
                 step->left_down = step[-1].left_down;

@@ -24,7 +24,7 @@ static Rank rank_of(const Step *step, const RolloutPolicy *policy) {
                 return RANK_TEMPLATE;
         if (!step_is_at_stake(step, policy))
                 return RANK_FIRST;
-        return is_unsteady(step) ? RANK_UNSTEADY : RANK_AT_STAKE;
+        return step->is_unsteady ? RANK_UNSTEADY : RANK_AT_STAKE;
 }
 
 static bool is_under_way(const Step *step) {
@@ -67,7 +67,27 @@ static void share_failures(const Step *step) {
         }
 }
 
+/* Units that are replaced together keep the same place in the orders of their services. */
+static void mark_unsteady(Rollout *rollout) {
+        FOREACH_STEP (step, rollout)
+                step->is_unsteady = is_unsteady(step) && step_is_at_stake(step, rollout->policy);
+        for (bool any = true; any;) {
+                any = false;
+                FOREACH_STEP (step, rollout)
+                        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies,
+                                          step->n_dependencies) {
+                                Step *other = dependency->step;
+
+                                if (step->is_unsteady != other->is_unsteady &&
+                                    (dependency->is_tied ||
+                                     other->service->group == step->service->group))
+                                        any = step->is_unsteady = other->is_unsteady = true;
+                        }
+        }
+}
+
 static void count(Rollout *rollout) {
+        mark_unsteady(rollout);
         FOREACH_STEP (step, rollout)
                 share_failures(step);
         FOREACH_IN_ARRAY (Service, service, rollout->services, rollout->n_services) {
@@ -482,6 +502,8 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                                (rollout->policy->is_rollback ||
                                 (rollout->policy->runs == RUNS_GATE && change->is_begun));
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items) {
+                if (request->unit.starts_once)
+                        request->unit.skips_jobs = is_way_back(rollout->policy, request);
                 if (request->step->change->desired != JOB_STATE_LAUNCHED)
                         continue;
                 request->unit.follows_job = has_run_job;
@@ -604,7 +626,9 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
                         return VERDICT_FAILED;
                 return VERDICT_PASSED;
         }
-        return is_awaited || change->is_marked ? VERDICT_PASSED : VERDICT_NONE;
+        /* The verdict also empties the stored list of copies that are left down. */
+        return is_awaited || change->is_marked || left_down_is_over(step) ? VERDICT_PASSED
+                                                                          : VERDICT_NONE;
 }
 
 bool rollout_is_over(const Rollout *rollout) {

@@ -124,8 +124,9 @@ void rollout_list_activators(const Rollout *rollout, StrList *ret_names);
 
 /* For each service in `names` that is not up in this later snapshot, make a change that starts it
  * or waits for it. Those among `activators` are started in any case, since a state that has kept
- * changing is reported late. The changes borrow from `names` and `snapshot`. */
-void unwatched_find_changes(const StrList *names, const StrList *activators,
+ * changing is reported late. `before` has the states from before the rollout. The changes borrow from
+ * it, `names` and `snapshot`. */
+void unwatched_find_changes(const StrList *names, const StrList *activators, const Page *before,
                             const Snapshot *snapshot, Changes *ret_changes);
 
 /* --- summary.c: describes which version runs where after a rollout. These append to `out`. */

@@ -168,6 +168,7 @@ struct Step {
         size_t n_parallel;
         bool has_state;     /* a machine reported the unit when `health` was last read */
         bool is_down;       /* it was down when the states were last read, with whatever content */
+        bool is_unsteady;   /* it has RANK_UNSTEADY if it is at stake */
         bool keeps_running; /* change_keeps_running(), if the policy allows */
         bool is_staged;     /* the unit is new, and is only loaded until the step begins */
         bool is_beginning;  /* its change goes into the request that is being built */

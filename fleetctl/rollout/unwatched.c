@@ -6,6 +6,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/rollout.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 
@@ -111,11 +112,14 @@ void rollout_list_activators(const Rollout *rollout, StrList *ret_names) {
         }
 }
 
+/* `machine` selects one copy of a global unit, and is otherwise NULL. */
 static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *name,
-                        bool is_suspect) {
+                        const char *machine, bool is_suspect) {
         const Unit *unit = snapshot_unit(snapshot, name);
-        const UnitState *state = states_find(&snapshot->states, name, NULL);
-        Change change = { .name = name, .current = unit, .desired = JOB_STATE_LAUNCHED };
+        const UnitState *state = states_find(&snapshot->states, name, machine);
+        Change change = {
+                .name = name, .machine = machine, .current = unit, .desired = JOB_STATE_LAUNCHED
+        };
         Health health;
 
         if (!state || unit_desired(unit) != JOB_STATE_LAUNCHED || !unit->options)
@@ -124,7 +128,7 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
         health = unit_state_health(state, EXPECT_START).health;
         /* Do not restart a failed unit in its healthy period: that failure belongs to the update. */
         if (is_suspect || state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
-                change.kind = CHANGE_STATE;
+                change.kind = machine ? CHANGE_RESTART : CHANGE_STATE;
         else if (health == HEALTH_STARTING)
                 change.kind = CHANGE_AWAIT;
         else
@@ -132,10 +136,29 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
         changes_add(changes, &change);
 }
 
-void unwatched_find_changes(const StrList *names, const StrList *activators,
+/* The copies of a global unit that were up before, although it still runs elsewhere. */
+static void add_copies_if_down(Changes *changes, const Snapshot *snapshot, const Page *before,
+                               const char *name) {
+        const Unit *unit = snapshot_unit(snapshot, name);
+        size_t n_states;
+        const UnitState *states = states_of_unit(before, name, &n_states);
+
+        if (!unit || !found_is_global(unit))
+                return;
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (unit_state_health(state, EXPECT_START).health == HEALTH_UP)
+                        add_if_down(changes, snapshot, name, state->machine_id, false);
+}
+
+void unwatched_find_changes(const StrList *names, const StrList *activators, const Page *before,
                             const Snapshot *snapshot, Changes *ret_changes) {
-        for (size_t i = 0; i < names->n_items; i++)
-                add_if_down(ret_changes, snapshot, names->items[i],
-                            strlist_has(activators, names->items[i]));
+        for (size_t i = 0; i < names->n_items; i++) {
+                const char *name = names->items[i];
+                const size_t n_changes = ret_changes->n_items;
+
+                add_if_down(ret_changes, snapshot, name, NULL, strlist_has(activators, name));
+                if (ret_changes->n_items == n_changes)
+                        add_copies_if_down(ret_changes, snapshot, before, name);
+        }
         changes_examine(ret_changes, snapshot);
 }

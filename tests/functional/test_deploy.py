@@ -166,6 +166,36 @@ class ReturnedMigration(UpdateTest):
         self.assertEqual((apply.wait(), self.runs_of("migrate")), (1, [1]))
 
 
+class GlobalServices(UpdateTest):
+    n_machines = 2
+
+    def test_a_unit_that_needs_one_fails_on_one_machine(self):
+        app = server(0, service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION %m >{SCRATCH}/protocol'"], fleet=["Global=true", "HealthyFor=1s"])
+        proxy = server(0, unit=["BindsTo=app.service", "After=app.service"], fleet=["Global=true"],
+                       service=[f"ExecStartPre=/bin/grep -qv '^2 {self.desk.id}' {SCRATCH}/protocol"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(app), "proxy.service": proxy}, "--var=V=1", "--healthy-for=0")
+        self.fleetctl("deploy", "--set=site", "V=2", code=1)
+        self.assert_alive([("app", 1)] * 2 + [("proxy", 0)] * 2)
+
+    def test_a_copy_behind_a_socket_that_was_left_down_and_is_idle(self):
+        def folder(version):
+            app = server(version, service=[f"ExecStartPre=/bin/test ! -e {SCRATCH}/down"], fleet=["Global=true", "HealthyFor=1s"])
+            return {"app.service": app, "app.socket": "[Socket]\nListenStream=127.0.0.1:8001\n[X-Fleet]\nGlobal=true\n"}
+
+        second = max(self.machines, key=lambda machine: machine.id)
+        self.apply(folder(1))
+        for machine in self.machines:
+            machine.exec("systemctl", "start", "app").ok()
+        wait_for(lambda: self.fleetctl("list-units", "--fields=sub", "app.service").count("running") == 2, 10)
+        second.exec("touch", f"{SCRATCH}/down").ok()
+        for version in (2, 3):
+            self.apply(folder(version), code=1)
+            self.assert_alive([("app", 2)])
+        second.exec("sh", "-c", f"rm {SCRATCH}/down; systemctl reset-failed app").ok()
+        self.apply(folder(4))
+        self.assert_alive([("app", 4)] * 2)
+
+
 class FormerServices(UpdateTest):
     def test_one_that_has_upgraded_its_data_keeps_running(self):
         """The app refuses data of a later version. Versions 2 and 3 of the worker fail."""
@@ -201,15 +231,20 @@ class FormerServices(UpdateTest):
     def test_those_that_need_it_and_have_no_variable(self):
         """Version 2 crashes, which stops the units that are bound to it. Version 3 runs, but the proxy does not start with it."""
         def bound_to(name, *lines):
-            return server(0, unit=[f"BindsTo={name}.service", f"After={name}.service"], service=lines, fleet=["MachineOf=app.service"])
+            return server(0, unit=[f"BindsTo={name}.service", "Requires=prepare.service", f"After={name}.service prepare.service"],
+                          service=lines, fleet=["MachineOf=app.service"])
 
         app = server(0, "test $$VERSION != 2 || { until systemctl -q is-active logs; do sleep 0.1; done; exit 1; }",
                      service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"], fleet=["HealthyFor=3s"])
         self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(app), "logs.service": bound_to("proxy"),
+                    "prepare.service": job(0, f"cat {SCRATCH}/protocol >>{SCRATCH}/prepared", unit=["After=app.service"], fleet=["MachineOf=app.service"]),
                     "proxy.service": bound_to("app", f"ExecStartPre=/bin/grep -qv 3 {SCRATCH}/protocol")}, "--var=V=1", "--healthy-for=0")
+        prepared = self.desk.root / SCRATCH[1:] / "prepared"
+        prepared.write_text("")
         for version in (2, 3):
             self.fleetctl("deploy", "--set=site", f"V={version}", code=1)
             self.assert_alive([("app", 1), ("logs", 0), ("proxy", 0)])
+            self.assertNotIn("1", prepared.read_text(), "the way back has repeated a job")
 
     def test_one_behind_a_socket(self):
         """The app never accepts a connection, so the socket starts it again and again, until systemd stops both."""

@@ -172,6 +172,6 @@ class ReplaceGlobal(ClusterTest):
 
         # The cause remains on the first two machines only.
         marks[2].unlink()
-        self.cluster.fleetctl("restart", f"--machine={self.by_id[2].name}", self.UNIT).ok()
+        self.cluster.fleetctl("restart", "--healthy-for=0", f"--machine={self.by_id[2].name}", self.UNIT).ok()
         self.assertIn("all machines have the new version", self.cluster.fleetctl("start", "--replace", self.UNIT).err)
         self.assertIn("4004", self.by_id[2].exec("cat", f"/proc/{self.pids()[2]}/cmdline").ok())

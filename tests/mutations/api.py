@@ -195,7 +195,7 @@ MUTATIONS = [
      "registry_write_if_absent(txn, (RecordKey){ .kind = RECORD_SET_INDEX });", "",
      "tests/sim/test-large-plans", "every daemon writes the index of sets while there is one"),
     ("verdict-ends-any-watch", "api/units/versions.c",
-     "!streq(stored->file, verdict->verdict.hash) ||", "",
+     "streq(stored->file, verdict->verdict.hash)", "true",
      "tests/unit/api/test-verdict", "a verdict on another content leaves the request watched"),
     ("verdict-overwrites-a-request", "api/units/versions.c",
      "registry_write_if_modified_at(txn, key_of(verdict, RECORD_UNIT), unit->mod_revision);", "",

@@ -328,6 +328,23 @@ START_TEST(test_a_retry_loses_its_owner_after_each_write) {
 }
 END_TEST
 
+START_TEST(test_the_leader_gives_up_retries_that_never_end) {
+        fail_with_both(1);
+        site->on_child = count_writes;
+        for (unsigned ms = 0; has_retries(); ms++) {
+                ck_assert_uint_lt(ms, RETRIES_MS);
+                n_writes_left = 1;
+                rig_run_ms(&site->sim.rig, 1);
+                if (victim)
+                        ctl_kill(TAKE(victim));
+        }
+        n_writes_left = 0;
+        EXPECT(0, "deploy --set=shop TAG=5");
+        EXPECT_TAGS("55 55 5");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_a_restore_of_the_store_ends_the_retries) {
         _cleanup_(update_record_done) UpdateRecord record = { .kind = UPDATE_DEPLOY,
                                                               .state = UPDATE_FAILED,
@@ -417,6 +434,18 @@ START_TEST(test_an_apply_during_the_outage_of_a_global_unit) {
 }
 END_TEST
 
+START_TEST(test_a_global_unit_that_fails_everywhere_fails_the_deployment) {
+        set_up_global((FakeProgram){ FAKE_RUNS, 100 });
+        *shop_program(&shop, SHOP_REPORT, 3) = crashes;
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                fake_machine_unit_exit(site->sim.machines[i].fake, "agent.service", false);
+        rig_run_ms(&site->sim.rig, 2000);
+        EXPECT(1, "deploy --set=shop TAG=3");
+        ck_assert_msg(count_global(1) == SITE_MACHINES, "%.3000s", shop.output);
+        site_done(site);
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_service_that_cannot_go_back_keeps_its_version,
@@ -433,9 +462,11 @@ int main(int argc, char **argv) {
                 test_a_version_that_has_failed_by_itself_is_not_retried,
                 test_it_keeps_the_version_of_a_deployment_that_was_replaced_on_its_way_back,
                 test_a_retry_loses_its_owner_after_each_write,
+                test_the_leader_gives_up_retries_that_never_end,
                 test_a_restore_of_the_store_ends_the_retries,
                 test_retries_take_no_further_copy_of_a_global_unit_down,
                 test_an_apply_during_the_outage_of_a_global_unit,
+                test_a_global_unit_that_fails_everywhere_fails_the_deployment,
         };
 
         is_traced = argc > 1 && streq(argv[1], "trace");

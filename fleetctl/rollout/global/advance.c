@@ -78,6 +78,7 @@ static void restart_excused(Step *step, const RolloutPolicy *policy, Requests *r
                 if (!copy->was_deferred ||
                     (copy->stage != STAGE_EXCUSED && copy->stage != STAGE_UNTOUCHED))
                         continue;
+                step_copy(step, i)->health = HEALTH_FAILED;
                 step_await(step, policy, i, i + 1);
                 global_restart_copy(step, policy, i, requests);
         }
@@ -97,6 +98,8 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 global_spare(step, policy, global->n_reached, global->n_reached, requests);
                 return;
         }
+        if (global->phase != GLOBAL_ENDING)
+                restart_excused(step, policy, requests);
         /* List the machines again, or the last request would restart a newly joined one unwatched. */
         if (!is_paused && global->phase != GLOBAL_ENDING && global->stored_upto) {
                 global->phase = GLOBAL_ENDING;
@@ -104,7 +107,6 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 return;
         }
 
-        restart_excused(step, policy, requests);
         while ((copy = copies_find(&step->copies, STAGE_DEFERRED)))
                 copy_await(copy, copy->healthy_ms, false);
         global->phase = is_paused ? GLOBAL_PAUSED : GLOBAL_ENDED;

@@ -90,6 +90,9 @@ static void retry(Step *step, const RolloutPolicy *policy, size_t i_machine, Req
         const char *machine = global_machine_id(step, i_machine);
         Copy *copy = step_copy(step, i_machine);
 
+        /* A socket's service is started even if it is idle by now. */
+        if (!health_is_up(copy->health))
+                copy->health = HEALTH_FAILED;
         copy->was_deferred = true;
         step_await(step, policy, i_machine, i_machine + 1);
         if (is_in_doubt(step, i_machine))

@@ -340,7 +340,7 @@ static bool bring_back(const Run *first, bool has_pruned) {
                 return false;
         }
 
-        unwatched_find_changes(&names, &activators, &snapshot, &changes);
+        unwatched_find_changes(&names, &activators, &first->snapshot->states, &snapshot, &changes);
         if (rollout_make(&changes, &policy, &run.rollout) == 0) {
                 run_check_ties(&run);
                 FOREACH_STEP (step, &run.rollout)
