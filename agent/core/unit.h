@@ -141,6 +141,7 @@ struct AgentUnit {
         bool seems_healthy : 1; /* it is up although its start failed; checked again soon */
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool may_start : 1;     /* we gave up waiting for a start that may still happen */
+        bool skips_jobs : 1;    /* its next start repeats no job, whatever its request says */
         bool may_run_old : 1;   /* a socket may have started it just before its file changed */
 
         /* About its endpoint */

@@ -347,7 +347,7 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
                     !unit_needs_stop_with(&needs->names, other->name))
                         continue;
                 needs->is_to_return = true;
-                agent_once_skip_jobs(unit);
+                unit->skips_jobs = true;
                 needs_mark_gone(unit, request);
         }
 }

@@ -91,7 +91,6 @@ typedef struct Once {
         bool is_followed : 1; /* for a job: a unit of its update is starting */
         bool is_new : 1;      /* it was not on this machine before its request */
         bool is_taken_along : 1;  /* scratch of list_pulled() */
-        bool skips_jobs : 1;      /* see agent_once_skip_jobs() */
         bool is_skipped : 1;      /* for a job: systemd skips its starts */
         bool was_left_active : 1; /* it is active from a skipped start for an earlier request */
         bool is_retried : 1;      /* its request has restarted it from that state */
@@ -272,14 +271,10 @@ static void skip_pulled_jobs(const AgentUnit *unit) {
                         skip_for_start(job);
 }
 
-void agent_once_skip_jobs(AgentUnit *unit) {
-        once_of(unit)->skips_jobs = true;
-}
-
 static void end_start(AgentUnit *unit) {
         if (!once_of(unit)->is_starting)
                 return;
-        once_of(unit)->is_starting = once_of(unit)->skips_jobs = false;
+        once_of(unit)->is_starting = unit->skips_jobs = false;
         once_of(unit)->requested = skipping_of(unit->agent)->n_runs;
         if (--skipping_of(unit->agent)->n_starting == 0)
                 decide_on_jobs(unit->agent);
@@ -315,7 +310,7 @@ static int once_begin(AgentOp *op) {
         if (unit->assignment.follows_job && unit->assignment.update > 0 &&
             once->since != UINT32_MAX)
                 skip_jobs_of_update(unit);
-        if (once->skips_jobs ||
+        if (unit->skips_jobs ||
             (unit->assignment.skips_jobs && !once->is_new && once->since != UINT32_MAX))
                 skip_pulled_jobs(unit);
         if (skipping->n_returned > 0)

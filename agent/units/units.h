@@ -68,9 +68,6 @@ void agent_exclusive_close(Agent *agent);
 /* Is it a job whose run is being prepared, is in progress, or is being recorded? */
 bool agent_has_job(const AgentUnit *unit);
 
-/* Let the unit's next start repeat no job, as if its request had ScheduleRecord.skips_jobs. */
-void agent_once_skip_jobs(AgentUnit *unit);
-
 /* request-note.c */
 
 enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };

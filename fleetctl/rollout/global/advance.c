@@ -92,7 +92,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
 
         if (!is_paused && global_retry_left_down(step, policy, requests))
                 return;
-        /* The record keeps both contents, so that the way back can try each on the copies that are down. */
+        /* The record keeps both contents, so that the way back can try each on these copies. */
         if (policy->is_deployment && left_down_count(step) > 0) {
                 global->phase = GLOBAL_ADVANCING;
                 global_spare(step, policy, global->n_reached, global->n_reached, requests);
