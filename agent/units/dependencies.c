@@ -25,6 +25,7 @@
 #include "agent/moves/wait.h"
 #include "agent/units/units.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/oneshot.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
@@ -335,6 +336,25 @@ static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
         return unit->assignment.update == update && unit->assignment.healthy_ms > 0;
 }
 
+static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile *file)) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return agent_unit_read(unit, &file) == 0 && is_of_kind(file);
+}
+
+/* Would its start pull in a unit that is down, such as one that an admin has stopped? */
+static bool lacks_another(const AgentNeeds *needs) {
+        for (size_t i = 0; i < needs->names.to_start.n_items; i++) {
+                const AgentUnit *other = agent_find_meant(needs->unit->agent,
+                                                          needs->names.to_start.items[i]);
+
+                if (other && !is_up(other) && !(needs_of(other) && needs_of(other)->is_to_return) &&
+                    !(agent_unit_is_to_run(other) && is_oneshot(other, unit_runs_once)))
+                        return true;
+        }
+        return false;
+}
+
 /* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
  * that has started it again. */
 static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
@@ -345,6 +365,9 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
                     !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
                     !unit_needs_stop_with(&needs->names, other->name))
+                        continue;
+                /* A oneshot may be a migration. */
+                if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))
                         continue;
                 needs->is_to_return = true;
                 unit->skips_jobs = true;

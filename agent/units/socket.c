@@ -3,7 +3,7 @@
 /* The agent: sockets. systemd refuses to start a socket while its service runs, unless each connection
  * gets an instance of its own (Accept=yes).
  *
- *   stop the socket --> stop the service --> start the socket --> start the service, if fleet had
+ *   stop the socket --> stop the service --> start the socket --> start the service, if it is to run
  *
  * In this order no connection can start the service in between, and the agent does not either. The
  * service is stopped once: if something else starts it at once, systemd's refusal is reported.

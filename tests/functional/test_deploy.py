@@ -246,6 +246,14 @@ class FormerServices(UpdateTest):
             self.assert_alive([("app", 1), ("logs", 0), ("proxy", 0)])
             self.assertNotIn("1", prepared.read_text(), "the way back has repeated a job")
 
+    def test_one_that_needs_it_and_a_stopped_service_stays_down(self):
+        proxy = server(0, unit=["Requires=app.service cache.service", "After=app.service cache.service"], fleet=["MachineOf=app.service"])
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(server(0)), "proxy.service": proxy,
+                    "cache.service": server(0, fleet=["MachineOf=app.service"])}, "--var=V=1", "--healthy-for=0")
+        self.fleetctl("stop", "cache")
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assert_alive([("app", 2)])
+
     def test_one_behind_a_socket(self):
         """The app never accepts a connection, so the socket starts it again and again, until systemd stops both."""
         def connects():
