@@ -49,7 +49,7 @@ const char *unit_write_beyond_operate(const UnitWrite *change, const Record *mod
 /* Logging */
 
 const char *unit_write_action(const UnitWrite *change) {
-        if (*change->former || unit_rollout_is_asked(&change->asked))
+        if (change->former || unit_rollout_is_asked(&change->asked))
                 return "replace";
         if (change->is_no_request && !change->asked.desired_state)
                 return "set";

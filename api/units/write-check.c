@@ -311,7 +311,7 @@ static int check_later(const Unit *asked, const UnitRecord *stored, Diag *diag) 
                         unit_edit_to_string(stored->edit));
 }
 
-/* Change a unit that has a valid record. Returns 0 or an HTTP status. */
+/* Change a unit that has a valid record. Returns 0, an HTTP status or -ENOMEM. */
 static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag) {
         bool has_content = change->text.n_bytes > 0;
         bool is_only_set = change->asked.set && !change->asked.desired_state &&
@@ -321,7 +321,8 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
                                      : stored->desired;
 
         if (has_content && !streq(change->hash, stored->file)) {
-                memcpy(change->former, stored->file, sizeof(change->former));
+                if (text_copy(stored->file, &change->former) < 0)
+                        return -ENOMEM;
                 free_text(TAKE(change->record.home));
                 /* An update changes a unit's content a second time only to revert it. */
                 change->record.is_taken_back = !stored->is_taken_back && change->asked.update > 0 &&
@@ -368,7 +369,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
         change->create_revision = record ? record->create_revision : 0;
         change->puts_file = change->is_no_request = false;
         change->was_launched = stored && stored->desired == JOB_STATE_LAUNCHED;
-        *change->former = '\0';
+        free_text(TAKE(change->former));
         unit_record_done(&change->record);
         r = check_origin(&change->asked, diag);
         if (r == 0)

@@ -95,10 +95,10 @@ static int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_c
         if (!read->changes || !read->formers)
                 return -ENOMEM;
         FOREACH_IN_ARRAY (UnitWrite, change, changes, n_changes) {
-                if (change->mod_revision == 0 || (!*change->former && !change->asked.set))
+                if (change->mod_revision == 0 || (!change->former && !change->asked.set))
                         continue;
                 read->changes[read->n_changes++] = change;
-                if (*change->former)
+                if (change->former)
                         read->formers[read->n_formers++].hash = change->former;
         }
         formers_unite(read);
@@ -219,10 +219,10 @@ static int decide_versions(UnitWrite *change, uint64_t now_s) {
                 change->puts_versions = true;
                 r = change_set(change);
         }
-        if (r == 0 && *change->former)
+        if (r == 0 && change->former)
                 r = versions_record_correct(versions, change->former);
         /* A later request, such as a start, has accepted the replaced content without a verdict. */
-        if (r == 0 && *change->former && !change->was_unconfirmed)
+        if (r == 0 && change->former && !change->was_unconfirmed)
                 versions->versions->is_untried = false;
         /* Returning to the previous content is a revert, unless it had failed: that is a retry. */
         if (change->record.edit == UNIT_EDIT_UPDATED && versions->n_versions > 1 &&

@@ -36,6 +36,7 @@ static void unit_write_done(UnitWrite *change) {
         free(change->outline);
         free_text(change->fault);
         free(change->template);
+        free_text(change->former);
         free_text(change->former_set);
 }
 

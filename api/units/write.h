@@ -28,20 +28,20 @@ typedef struct UnitWrite {
         int status;              /* the answer on success: 201 or 204 */
         UnitScope scope;         /* as the options say */
         int sent_status;         /* `status` of the last transaction */
-        bool puts_file;          /* the text must be written */
+        bool puts_file : 1;      /* the text must be written */
         /* Of the changes in the request that have this text, this is the first, which writes it. */
-        bool carries_file;
-        bool changes_content; /* the unit is new, or its record gets another `file` */
-        bool was_unconfirmed; /* the stored request still waits for its verdict */
-        bool is_no_request;   /* at most its set changes; the unit's record is not written */
-        char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
-        char hash[UNIT_HASH_BYTES];   /* of the text */
-        bool puts_versions;
-        bool changes_set;        /* the request puts it into another set, or into none */
-        bool was_launched;       /* the stored desired state was launched */
+        bool carries_file : 1;
+        bool changes_content : 1;   /* the unit is new, or its record gets another `file` */
+        bool was_unconfirmed : 1;   /* the stored request still waits for its verdict */
+        bool is_no_request : 1;     /* at most its set changes; the unit's record is not written */
+        char hash[UNIT_HASH_BYTES]; /* of the text */
+        bool puts_versions : 1;
+        bool changes_set : 1;    /* the request puts it into another set, or into none */
+        bool was_launched : 1;   /* the stored desired state was launched */
         VersionsRecord versions; /* owned: the unit's versions */
         DomainClaims domains;    /* owned: the Domain= values of its new content */
         StrList data_names;      /* owned: of its data, if it may be a renamed unit */
+        const char *former;      /* owned: hash of the content that is replaced, or NULL */
         const char *former_set;  /* owned: with `changes_set`, the set it leaves, or NULL */
         char *template;          /* owned: see unit_write_find_template() */
         char *origin;            /* owned: a new instance's template, for domain-check.c */
