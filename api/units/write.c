@@ -82,9 +82,9 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
         change->changes_content = !record || !streq(record->unit.file, change->record.file);
         change->record.at_s = write->at_s;
         change->record.is_claimed = !write->is_signed;
-        change->record.by = strdup(!write->is_signed && change->asked.by ? change->asked.by
-                                                                         : write->author);
-        if (!change->record.by)
+        if (refusal == 0 &&
+            text_copy(!write->is_signed && change->asked.by ? change->asked.by : write->author,
+                      &change->record.by) < 0)
                 return -ENOMEM;
         if (!write->is_admin && unit_write_find_template(change) < 0)
                 return -ENOMEM;
