@@ -48,7 +48,7 @@ void systemd_relations_renew(HostSystemd *host, const char *name) {
                 host->reading = calloc(1, sizeof(*host->reading));
         if (!host->reading || strlist_add(&host->reading->waiting, name) < 0)
                 return;
-        entry->unit.awaits_relations = true;
+        entry->unit.awaits_relations = entry->unit.knows_relations = true;
         loop_defer(host->base.loop, &host->flush);
 }
 

@@ -105,6 +105,10 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
             entry->unit.hash[0] == '\0')
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
 
+        /* A socket or another unit has started it. */
+        if (streq_optional(sub, "running") && !entry->unit.knows_relations)
+                systemd_relations_renew(host, name);
+
         note_job(host, &entry->unit, active, signal);
         before = systemd_before(&entry->unit);
         systemd_set_states(host, entry, NULL, active, sub);

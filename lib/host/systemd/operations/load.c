@@ -78,8 +78,10 @@ static bool reload_may_help(const SystemdOp *op, const HostUnit *unit) {
 }
 
 static void load_done(SystemdOp *op) {
-        const SystemdUnit *unit = systemd_op_unit(op);
+        SystemdUnit *unit = systemd_op_unit(op);
 
+        if (unit)
+                unit->base.unit.knows_relations = false;
         if (unit && !systemd_unit_is_down(&unit->base.unit))
                 systemd_relations_renew(systemd_of_op(op), unit->base.unit.name);
         if (unit && streq(unit->base.unit.active, "active"))
