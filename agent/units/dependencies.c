@@ -315,6 +315,13 @@ static bool is_returning(const AgentUnit *unit) {
         return is_up(unit) || (agent_host_unit(unit) && agent_host_unit(unit)->has_job);
 }
 
+/* Has the update of `other` settled the jobs that the unit requires, or has systemd just run them for
+ * a start that has failed? */
+static bool has_had_its_jobs(const AgentUnit *unit, const AgentUnit *other) {
+        return other->assignment.follows_job || other->assignment.skips_jobs ||
+               streq(agent_unit_active(unit), "failed");
+}
+
 /* `other` was started: starts the units that stopped with it again, or with `may_start` false, gives up
  * on them. */
 static void needs_started(const AgentUnit *other, bool may_start) {
@@ -323,9 +330,10 @@ static void needs_started(const AgentUnit *other, bool may_start) {
                         continue;
                 needs->is_to_return = false;
                 if (may_start && agent_unit_is_to_run(needs->unit) &&
-                    (!is_returning(needs->unit) || needs->unit->why))
+                    (!is_returning(needs->unit) || needs->unit->why)) {
+                        needs->unit->skips_jobs |= has_had_its_jobs(needs->unit, other);
                         needs_begin_again(needs);
-                else
+                } else
                         needs_started(needs->unit, may_start);
                 agent_mark_state(needs->unit);
         }
