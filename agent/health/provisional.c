@@ -133,7 +133,9 @@ static void on_timer(LoopTimer *timer) {
 static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
-        (void)former;
+        /* A crash loop has used up its reports, but the client must see the next crash. */
+        if (former->generation != unit->assignment.generation)
+                unit->pace.due_us = 0;
         unit->is_unsteady = host_unit && host_unit->n_auto_restarts != unit->n_auto_restarts &&
                             (unit->why || state_of(unit)->owes_period);
 }

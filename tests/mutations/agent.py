@@ -376,7 +376,7 @@ MUTATIONS = [
      " && host_silence_us(agent->host) == 0", "",
      "tests/unit/agent/test-provisional", "a machine whose systemd hangs confirms nothing"),
     ("agent-confirms-at-its-pace", "agent/health/provisional.c",
-     "        unit->pace.due_us = 0;\n", "",
+     "false;\n        unit->pace.due_us = 0;\n", "false;\n",
      "tests/unit/agent/test-provisional", "the end of the healthy period is reported at once"),
     ("agent-forgets-the-healthy-period", "agent/health/provisional.c",
      "owes_period = state->is_provisional;", "owes_period = state->is_provisional && false;",
