@@ -89,7 +89,8 @@ static void drop_hidden(const ApiCall *call, StrList *entries) {
 static int hide_in_update(const ApiCall *call, UpdateRecord *update) {
         StrList *lists[] = { &update->services,           &update->taken,
                              &update->failures,           &update->progress.failed,
-                             &update->progress.blameless, &update->progress.placed };
+                             &update->progress.blameless, &update->progress.placed,
+                             &update->progress.pending };
         int r = hide_in_text(call, &update->error);
 
         FOREACH_IN_ARRAY (StrList *, list, lists, ELEMENTSOF(lists))

@@ -37,16 +37,22 @@ static bool is_overtaken(const Unit *asked, const UnitRollout *rollout, bool is_
                (is_new || !streq_optional(asked->upto, rollout->upto));
 }
 
+int unit_left_down_check(const StrList *machines, Diag *diag) {
+        for (size_t i = 0; i < machines->n_items; i++)
+                if (i == LEFT_DOWN_MAX || !record_machine_id_is_valid(machines->items[i]))
+                        return diag_set(diag, 400,
+                                        "\"leftDown\" must be at most %d IDs of machines",
+                                        LEFT_DOWN_MAX);
+        return 0;
+}
+
 int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *diag) {
         const Unit *asked = &change->asked;
         const char *desired = stored ? job_state_to_string(stored->desired) : NULL;
         bool is_new;
 
-        for (size_t i = 0; i < asked->left_down.n_items; i++)
-                if (i == LEFT_DOWN_MAX || !record_machine_id_is_valid(asked->left_down.items[i]))
-                        return diag_set(diag, 400,
-                                        "\"leftDown\" must be at most %d IDs of machines",
-                                        LEFT_DOWN_MAX);
+        if (unit_left_down_check(&asked->left_down, diag) != 0)
+                return 400;
         if (!unit_rollout_is_asked(asked))
                 return 0;
         if (!stored)
@@ -139,7 +145,8 @@ int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored) {
         UnitRecord *record = &change->record;
         const Unit *asked = &change->asked;
 
-        if (unit_rollout_is_asked(asked) || (asked->restart && asked->machine_id)) {
+        if (unit_rollout_is_asked(asked) || (asked->restart && asked->machine_id) ||
+            asked->left_down.n_items > 0 || record->desired < stored->desired) {
                 strlist_done(&record->left_down);
                 if (strlist_copy(&asked->left_down, &record->left_down) < 0)
                         return -ENOMEM;

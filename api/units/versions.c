@@ -9,6 +9,7 @@
 
 #include "lib/model/entity/versions.h"
 #include "api/api-private.h"
+#include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 
 typedef struct VersionsCall {
@@ -149,6 +150,7 @@ static RecordKey key_of(const VerdictCall *verdict, RecordKind kind) {
 
 static void verdict_done(ApiCall *call) {
         versions_record_done(&verdict_of(call)->versions);
+        version_verdict_done(&verdict_of(call)->verdict);
 }
 
 /* Writes the record of versions if the verdict changes a mark, or if end_watch() has already added a
@@ -179,7 +181,7 @@ static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, Regi
         UnitRecord record = *stored; /* a shallow copy */
 
         if (verdict->verdict.has_started)
-                record.left_down = (StrList){ 0 };
+                record.left_down = verdict->verdict.left_down;
         if (streq(stored->file, verdict->verdict.hash)) {
                 /* Agents that wait for a job read its unit, but not its versions. */
                 record.is_rejected |= verdict->is_admin && verdict->verdict.has_failed &&
@@ -228,7 +230,8 @@ static int verdict_on_unit(ApiCall *call, const Record *unit) {
         registry_write_if_modified_at(txn, key_of(verdict, RECORD_VERSIONS),
                                       verdict->versions_revision);
         end_watch(verdict, &unit->unit, txn);
-        mark_version(verdict, txn);
+        if (*verdict->verdict.hash)
+                mark_version(verdict, txn);
         if (unit->unit.has_domains && streq(unit->unit.file, verdict->verdict.hash))
                 return api_call_get(call, key_of(verdict, RECORD_DOMAINS), verdict_on_domains);
         return api_call_commit(call);
@@ -250,9 +253,16 @@ static int verdict_read(ApiCall *call) {
 }
 
 static int verdict_start(ApiCall *call) {
+        VersionVerdict *verdict = &verdict_of(call)->verdict;
+        Diag diag = { 0 };
+
         if (!api_call_check_type(call) || !api_call_check_unit(call) ||
-            !api_call_decode(call, &version_verdict_schema, &verdict_of(call)->verdict))
+            !api_call_decode(call, &version_verdict_schema, verdict))
                 return 0;
+        if (!*verdict->hash && !verdict->has_started)
+                return api_call_error(call, 400, "a verdict needs the \"hash\" of a content");
+        if (unit_left_down_check(&verdict->left_down, &diag) != 0)
+                return api_call_error(call, 400, "%s", diag.message);
         verdict_of(call)->is_admin = api_role(call->api, call->exchange) == ROLE_ADMIN;
         return api_call_attempt(call);
 }

@@ -262,9 +262,11 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->has_returned = !asked->skips_jobs && follows_way_back(change, stored);
         record->is_proven = asked->is_proven;
         record->has_run = asked->has_run;
-        record->update = asked->update;
         record->is_judged = false;
-        record->is_rejected = false;
+        if (!asked->keeps_update || !asked->restart || change->text.n_bytes > 0) {
+                record->update = asked->update;
+                record->is_rejected = false;
+        }
         record->keeps = 0;
         /* If the request raises the desired state, there is no earlier run to keep. */
         if (!asked->keeps_running || !stored || record->desired > stored->desired ||

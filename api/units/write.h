@@ -284,3 +284,6 @@ int write_refuse(WriteCall *write, int status, const char *name, const char *mes
 
 /* The key of the `i`-th of write->conflicts, valid until the next call. */
 RecordKey write_conflict_key(WriteCall *write, size_t i);
+
+/* Check a `leftDown` of a request or a verdict. Returns 0, or 400 with a message. */
+int unit_left_down_check(const StrList *machines, Diag *diag);

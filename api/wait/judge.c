@@ -159,7 +159,8 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state,
                 return WAIT_HELD_UP;
         }
 
-        if (unit->wait->target == JOB_STATE_LOADED && unit->record.starts_once)
+        if (unit->wait->target == JOB_STATE_LOADED &&
+            (unit->record.starts_once || (unit->must_run && unit->healthy_ms > 0)))
                 return judge_started(unit, state, ret_why);
         if (unit->wait->target == JOB_STATE_LOADED) {
                 bool is_beyond = state->state == JOB_STATE_LAUNCHED &&

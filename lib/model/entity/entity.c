@@ -82,6 +82,7 @@ static const Field unit_fields[] = {
         { "healthyMs", MEMBER(Unit, healthy_ms), .max = UPDATE_HEALTHY_MAX_MS },
         { "home", MEMBER(Unit, home) },
         { "keepRunning", MEMBER(Unit, keeps_running) },
+        { "keepUpdate", MEMBER(Unit, keeps_update) },
         { "leftDown", MEMBER(Unit, left_down) },
         { "machineID", MEMBER(Unit, machine_id) },
         { "moving", MEMBER(Unit, is_moving) },
@@ -248,7 +249,8 @@ const Schema unit_versions_schema = { SCHEMA(UnitVersions, versions_fields),
 
 static const Field verdict_fields[] = {
         { "failed", MEMBER(VersionVerdict, has_failed) },
-        { "hash", MEMBER(VersionVerdict, hash), FIELD_REQUIRED },
+        { "hash", MEMBER(VersionVerdict, hash) },
+        { "leftDown", MEMBER(VersionVerdict, left_down) },
         { "started", MEMBER(VersionVerdict, has_started) },
 };
 const Schema version_verdict_schema = { SCHEMA(VersionVerdict, verdict_fields) };

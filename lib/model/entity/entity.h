@@ -49,6 +49,7 @@ typedef struct Unit {
         uint32_t update;    /* in replies, with `generation`: the update that made that request */
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
         bool follows_job;   /* "followsJob", in requests: the start skips jobs that have just run */
+        bool keeps_update;  /* "keepUpdate", in a restart: `update` stays as it is */
         bool skips_jobs;    /* "skipsJobs", in requests: the start repeats no job at all */
         bool is_proven;     /* "proven", in requests: WaitFor= ignores jobs of failed updates */
         bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 #include "lib/unit/unit-file.h"
 
@@ -33,6 +34,7 @@ DECLARE_ENTITY(UnitVersions, unit_versions)
 typedef struct VersionVerdict {
         char hash[UNIT_HASH_BYTES];
         bool has_failed;
-        bool has_started; /* the last start of a global unit has passed; see Unit.left_down */
+        bool has_started;  /* the last start of a global unit has passed; see Unit.left_down */
+        StrList left_down; /* with `has_started`, the new list; then `hash` may be empty */
 } VersionVerdict;
 DECLARE_ENTITY(VersionVerdict, version_verdict)

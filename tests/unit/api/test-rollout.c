@@ -88,7 +88,12 @@ static const Row rows[] = {
         { TWO("3", "4", ",\"upto\":\"m1\""), "{\"machineID\":\"m3\",\"restart\":true}", 204,
           TWO("3", "4", ",\"restarts\":{\"m3\":5},\"upto\":\"m1\""), NULL },
 
-        /* Requests for single machines replace the list of copies that are down. Others keep it. */
+        /* A restart leaves the unit to the update that has changed it, if it says so. */
+        { ONE(OLD, "3", ",\"update\":7"),
+          "{\"keepUpdate\":true,\"machineID\":\"m3\",\"restart\":true}", 204,
+          ONE(OLD, "3", ",\"restarts\":{\"m3\":4},\"update\":7"), NULL },
+
+        /* Requests for single machines replace the list of copies that are down. A start keeps it. */
         { TWO("3", "4", "," DOWN("\"m1\"") ",\"upto\":\"m1\""),
           "{" FORMER(OLD) "," DOWN("\"m2\"") ",\"upto\":\"m2\"}", 204,
           TWO("3", "4", "," DOWN("\"m2\"") ",\"upto\":\"m2\""), NULL },

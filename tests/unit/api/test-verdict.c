@@ -159,6 +159,24 @@ START_TEST(test_verdict_is_no_event) {
 }
 END_TEST
 
+START_TEST(test_list_of_copies_left_down) {
+        Fixture *f = fixture_new(100);
+
+        (void)bring(f, 1, LAUNCHED WATCHED, 201);
+        expect(f, "PUT", VERSIONS, "{\"leftDown\":[\"m/1\"],\"started\":true}", 400, NULL);
+        expect(f, "PUT", VERSIONS, "{\"leftDown\":[\"m1\"]}", 400, NULL);
+        expect(f, "PUT", VERSIONS, "{\"leftDown\":[\"m1\"],\"started\":true}", 204, "");
+        ck_assert_int_eq(count(f, UNIT "?sets=true", "\"leftDown\":[\"m1\"]"), 1);
+        ck_assert_int_eq(count(f, UNIT "?sets=true", "\"healthyMs\":500"), 1);
+        ck_assert_int_eq(count(f, "/fleet/v1/events?back=100", "requested"), 1);
+
+        /* Otherwise a rollout would start what an admin has stopped. */
+        expect(f, "PUT", UNIT, "{\"desiredState\":\"loaded\"}", 204, "");
+        ck_assert_int_eq(count(f, UNIT "?sets=true", "leftDown"), 0);
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_marks) {
         Fixture *f = fixture_new(100);
         UnitRecord bad = bring(f, 1, LAUNCHED, 201);
@@ -281,6 +299,7 @@ int main(void) {
                                        test_keeps_names_the_last_full_request,
                                        test_verdict_ends_the_watch,
                                        test_verdict_is_no_event,
+                                       test_list_of_copies_left_down,
                                        test_marks,
                                        test_verdict_among_older_daemons,
                                        test_verdict_overwrites_nothing,
