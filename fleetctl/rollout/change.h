@@ -53,6 +53,7 @@ typedef struct Change {
         UnitChange difference;    /* what the new content requires, such as a restart */
         bool may_move;            /* the new content may not fit its machine */
         bool has_state;           /* a machine reports it */
+        bool has_needs;           /* systemd restarts it with another unit of fleet */
         bool has_failed;          /* a copy has failed on some machine */
         bool is_stopped;          /* systemd has stopped a launched copy on some machine */
         bool is_skipped;          /* a copy is a oneshot whose former content has failed */

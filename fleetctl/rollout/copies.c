@@ -30,6 +30,16 @@ Copy *copies_find(const Copies *copies, CopyStage stage) {
         return NULL;
 }
 
+const Copies *step_awaited(const Step *step) {
+        const bool awaits_users = step->users.n_items > 0 && step->others.n_items > 0 &&
+                                  !copies_find(&step->copies, STAGE_AWAITED) &&
+                                  !copies_find(&step->copies, STAGE_FAILED);
+
+        return step->state == STEP_PREPARING || step->state == STEP_RESTORING || awaits_users
+                       ? &step->others
+                       : &step->copies;
+}
+
 /* --- outcomes --- */
 
 void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet) {
@@ -59,17 +69,32 @@ void copy_conclude(Copy *copy) {
 /* A wait names each unit once, so the copies of a global unit are awaited one after the other. They
  * came up together, so only the first has to wait out the whole healthy period. */
 static bool await_periods(Copies *copies) {
-        bool is_first = true;
+        const char *last = NULL;
         Copy *copy;
 
         while ((copy = copies_find(copies, STAGE_ARRIVED))) {
-                copy_await(copy, is_first ? copy->healthy_ms : 1, true);
-                is_first = false;
+                copy_await(copy, copy->wait.unit.name != last ? copy->healthy_ms : 1, true);
+                last = copy->wait.unit.name;
         }
-        return !is_first;
+        return last;
+}
+
+/* If that first copy has failed, its period has ended early. */
+static void restore_periods(const Copies *copies) {
+        const char *failed = NULL;
+
+        for (Copy *copy = copies->items; copy && copy < copies->items + copies->n_items; copy++)
+                if (copy->stage == STAGE_EXCUSED || copy->stage == STAGE_PASSED)
+                        failed = copy->stage == STAGE_EXCUSED ? copy->wait.unit.name : NULL;
+                else if (copy->stage == STAGE_AWAITED && copy->wait.unit.name == failed) {
+                        if (copy->wait.unit.healthy_ms == 1)
+                                copy->wait.unit.healthy_ms = copy->healthy_ms;
+                        failed = NULL;
+                }
 }
 
 CopiesOutcome copies_advance(Copies *copies) {
+        restore_periods(copies);
         if (copies_find(copies, STAGE_AWAITED) || copies_find(copies, STAGE_POLLED))
                 return COPIES_OPEN;
         if (copies_find(copies, STAGE_FAILED))
@@ -80,6 +105,12 @@ CopiesOutcome copies_advance(Copies *copies) {
         for (Copy *container; (container = copies_find(copies, STAGE_QUEUED));)
                 copy_await(container, container->healthy_ms, true);
         return copies_find(copies, STAGE_AWAITED) ? COPIES_OPEN : COPIES_PASSED;
+}
+
+CopiesOutcome copies_excuse(Copies *copies) {
+        for (Copy *copy; (copy = copies_find(copies, STAGE_FAILED));)
+                copy->stage = STAGE_EXCUSED;
+        return copies_advance(copies);
 }
 
 /* --- machines --- */

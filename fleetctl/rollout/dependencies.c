@@ -53,6 +53,19 @@ bool rollout_is_in_cycle(const Rollout *rollout, const Step *step) {
         return false;
 }
 
+void rollout_mark_awaiting_jobs(const Rollout *rollout) {
+        FOREACH_STEP (step, rollout)
+                step->awaits_job = step_is_gate(step, rollout->policy) && step->state != STEP_DONE;
+        for (bool any = true; any;) {
+                any = false;
+                FOREACH_STEP (step, rollout)
+                        for (size_t i = 0; i < step->n_dependencies; i++)
+                                if (step->state == STEP_WAITING && !step->awaits_job &&
+                                    step->dependencies[i].step->awaits_job)
+                                        any = step->awaits_job = true;
+        }
+}
+
 /* --- order --- */
 
 static void add_dependencies(const Rollout *rollout, Step *step, const StrList *names,

@@ -8,6 +8,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/record/unit.h"
 #include "lib/unit/oneshot.h"
+#include "lib/unit/unit-name.h"
 
 bool left_down_applies(const Change *change) {
         /* Its users run without a oneshot that fails, and a retry might repeat a migration. */
@@ -35,9 +36,8 @@ static LeftState *find(const LeftDown *list, const char *machine) {
         return NULL;
 }
 
-void left_down_init(LeftDown *list, const Change *change) {
-        FOREACH_IN_ARRAY (char *, machine, change->left_down.items, change->left_down.n_items)
-
+void left_down_init(LeftDown *list, const StrList *stored) {
+        FOREACH_IN_ARRAY (char *, machine, stored->items, stored->n_items)
                 append(list, *machine, LEFT_UNTRIED);
 }
 
@@ -47,8 +47,8 @@ void left_down_done(LeftDown *list) {
         *list = (LeftDown){ 0 };
 }
 
-LeftState left_down_get(const Step *step, const char *machine) {
-        const LeftState *state = find(step->left_down, machine);
+LeftState left_down_list_get(const LeftDown *list, const char *machine) {
+        const LeftState *state = find(list, machine);
 
         return state ? *state : LEFT_NONE;
 }
@@ -61,8 +61,7 @@ static void remove_at(LeftDown *list, size_t i) {
         ARRAY_REMOVE(list->states, n_states, i);
 }
 
-void left_down_set(const Step *step, const char *machine, LeftState state) {
-        LeftDown *list = step->left_down;
+void left_down_list_set(LeftDown *list, const char *machine, LeftState state) {
         LeftState *known = find(list, machine);
 
         if (known && state == LEFT_NONE)
@@ -71,6 +70,14 @@ void left_down_set(const Step *step, const char *machine, LeftState state) {
                 *known = state;
         else if (list && machine && state != LEFT_NONE)
                 append(list, machine, state);
+}
+
+LeftState left_down_get(const Step *step, const char *machine) {
+        return left_down_list_get(step->left_down, machine);
+}
+
+void left_down_set(const Step *step, const char *machine, LeftState state) {
+        left_down_list_set(step->left_down, machine, state);
 }
 
 bool left_down_has(const Step *step, const char *machine) {
@@ -139,8 +146,10 @@ void left_down_note_outcomes(const Step *step) {
 }
 
 size_t left_down_least_parallel(const Step *step, LeftStop stop) {
-        size_t n_down = left_down_count(step);
+        return left_down_least_for(left_down_count(step), stop);
+}
 
+size_t left_down_least_for(size_t n_down, LeftStop stop) {
         if (n_down == 0 || stop.n_stopped == 0)
                 return stop.n_stopped;
         /* A full list may have left some out. */
@@ -149,15 +158,26 @@ size_t left_down_least_parallel(const Step *step, LeftStop stop) {
         return n_down + stop.n_stopped - (stop.n_stopped < stop.n_running);
 }
 
-StrList left_down_to_store(const Step *step) {
-        StrList machines = step->left_down ? step->left_down->machines : step->change->left_down;
+StrList left_down_list_to_store(const LeftDown *list) {
+        return (StrList){ list->machines.items, MIN(list->machines.n_items, LEFT_DOWN_MAX) };
+}
 
-        machines.n_items = MIN(machines.n_items, LEFT_DOWN_MAX);
-        return machines;
+StrList left_down_to_store(const Step *step) {
+        const Change *change = step->change;
+
+        if (step->left_down)
+                return left_down_list_to_store(step->left_down);
+        /* An instance is listed for the updates of the units that it needs. */
+        if (change->has_needs && unit_name_is_instance(change->name) && !change->is_global &&
+            change->current->machine_id && step_restarts(step) && health_is_up(change->health) &&
+            step->healthy_ms > 0)
+                return (StrList){ (char **)&change->current->machine_id, 1 };
+        return left_down_list_to_store(&(LeftDown){ change->left_down });
 }
 
 bool left_down_is_over(const Step *step) {
         if (step->left_down)
                 return step->left_down->machines.n_items == 0;
-        return step->change->left_down.n_items > 0 && step->state == STEP_DONE;
+        return step->state == STEP_DONE && !step->is_unlisted &&
+               left_down_to_store(step).n_items > 0;
 }

@@ -33,12 +33,14 @@ bool left_down_applies(const Change *change);
 bool change_has_left_down(const Change *change);
 
 /* Fill an empty list with the stored machines. */
-void left_down_init(LeftDown *list, const Change *change);
+void left_down_init(LeftDown *list, const StrList *stored);
 
 /* Free everything and zero the struct. */
 void left_down_done(LeftDown *list);
 
 /* Get or set the state of a machine's copy. `machine` is copied. */
+LeftState left_down_list_get(const LeftDown *list, const char *machine);
+void left_down_list_set(LeftDown *list, const char *machine, LeftState state);
 LeftState left_down_get(const Step *step, const char *machine);
 void left_down_set(const Step *step, const char *machine, LeftState state);
 
@@ -63,9 +65,11 @@ typedef struct LeftStop {
 /* The least `n_parallel` with which the step may do that. One copy more than `n_parallel` may be down,
  * so that a broken machine blocks no update, unless that is the last one that runs. */
 size_t left_down_least_parallel(const Step *step, LeftStop stop);
+size_t left_down_least_for(size_t n_down, LeftStop stop);
 
 /* The list for the step's next request. Borrowed. */
 StrList left_down_to_store(const Step *step);
+StrList left_down_list_to_store(const LeftDown *list);
 
 /* May the verdict on the step empty the stored list? */
 bool left_down_is_over(const Step *step);

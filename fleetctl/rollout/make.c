@@ -16,6 +16,7 @@ void rollout_done(Rollout *rollout) {
         }
         for (size_t i = 0; i < rollout->n_services; i++)
                 free(rollout->services[i].name);
+        users_done(&rollout->users);
         hash_map_done(&rollout->steps_by_name);
         hash_map_done(&rollout->services_by_name);
         free(rollout->steps);
@@ -74,46 +75,45 @@ static bool raises_stakes(const Change *change) {
                 (change->has_failed && change_expectation(change) != EXPECT_NOTHING));
 }
 
-static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
-        const UpdateOptions *options = &step->change->options;
+UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options,
+                        bool has_stakes) {
         const uint64_t healthy_s = policy->healthy_for.value;
+        UpdatePace pace = { 0 };
 
         if (policy->healthy_for.is_given)
-                step->healthy_ms = healthy_s < UPDATE_HEALTHY_MAX_MS / MS_PER_S
-                                           ? (uint32_t)healthy_s * MS_PER_S
-                                           : UPDATE_HEALTHY_MAX_MS;
+                pace.healthy_ms = healthy_s < UPDATE_HEALTHY_MAX_MS / MS_PER_S
+                                          ? (uint32_t)healthy_s * MS_PER_S
+                                          : UPDATE_HEALTHY_MAX_MS;
         else if (options->has_healthy || has_stakes)
-                step->healthy_ms = options->healthy_ms;
-        if (step->change->workload == WORKLOAD_JOB)
-                step->healthy_ms = 0;
+                pace.healthy_ms = options->healthy_ms;
 
         if (policy->block_attempts.is_given)
-                step->timeout_ms = policy->block_attempts.value * WAIT_ATTEMPT_MS;
+                pace.timeout_ms = policy->block_attempts.value * WAIT_ATTEMPT_MS;
         else if (policy->is_update)
-                step->timeout_ms = options->timeout_ms;
-        step->n_parallel = policy->parallel.is_given ? policy->parallel.value : options->n_parallel;
+                pace.timeout_ms = options->timeout_ms;
+        pace.n_parallel = policy->parallel.is_given ? policy->parallel.value : options->n_parallel;
+        return pace;
 }
 
-static bool restarts_by_machine(const Step *step) {
-        const Change *change = step->change;
+static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
+        const UpdatePace pace = rollout_pace(policy, &step->change->options, has_stakes);
 
-        if (!left_down_applies(change))
-                return false;
-        return change->machine || (step->global.phase != GLOBAL_NONE &&
-                                   (change->difference == UNIT_CHANGE_RESTART ||
-                                    change->current->former || change->kind == CHANGE_STATE));
+        step->healthy_ms = step->change->workload == WORKLOAD_JOB ? 0 : pace.healthy_ms;
+        step->timeout_ms = pace.timeout_ms;
+        step->n_parallel = pace.n_parallel;
 }
 
 /* Restarts of a global unit's copies are adjacent steps, which share one list. */
 static void find_left_down(const Rollout *rollout, Step *step) {
-        if (!restarts_by_machine(step) || rollout->policy->no_block || !rollout->policy->is_update)
+        if (!left_down_applies(step->change) || !step_restarts_by_machine(step) ||
+            rollout->policy->no_block || !rollout->policy->is_update)
                 return;
         if (step > rollout->steps && streq(step[-1].change->name, step->change->name)) {
                 step->left_down = step[-1].left_down;
                 return;
         }
         step->left_down = &rollout->lists[step - rollout->steps];
-        left_down_init(step->left_down, step->change);
+        left_down_init(step->left_down, &step->change->left_down);
 }
 
 static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {

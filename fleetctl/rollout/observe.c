@@ -3,6 +3,7 @@
 #include "fleetctl/rollout/rollout.h"
 
 #include "fleetctl/units/expand.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* One poll of the states. */
@@ -57,6 +58,8 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
 }
 
 void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes) {
+        FOREACH_IN_MAP (const UserService, service, &rollout->users.services, node)
+                name_add_family(service->node.key, ret_prefixes);
         FOREACH_STEP (step, rollout) {
                 const StrList *containers = &step->change->containers;
 

@@ -13,6 +13,8 @@
 static bool is_unsteady(const Step *step) {
         const Health before = step->change->health;
 
+        if (step->global.phase == GLOBAL_NONE && users_are_left_down(step))
+                return true;
         if (step->change->is_global)
                 return left_down_has(step, step->change->machine);
         return step == step->service->unsteady || !health_is_up(before) ||
@@ -25,10 +27,6 @@ static Rank rank_of(const Step *step, const RolloutPolicy *policy) {
         if (!step_is_at_stake(step, policy))
                 return RANK_FIRST;
         return step->is_unsteady ? RANK_UNSTEADY : RANK_AT_STAKE;
-}
-
-static bool is_under_way(const Step *step) {
-        return step->state != STEP_WAITING && !step_has_ended(step);
 }
 
 /* Has the step ended and left a replica down on its machine? */
@@ -57,10 +55,16 @@ static void count_down(Service *group, const Change *change) {
 /* A unit that was sent in one request with a unit that it needs shares that unit's failure, and is
  * reverted too. If both have failed, the dependent unit is not blamed even for an optional dependency:
  * it may need the other unit in a way that only systemd knows. */
-static void share_failures(const Step *step) {
+static void share_failures(const Step *step, const RolloutPolicy *policy) {
+        if (step->global.phase == GLOBAL_NONE && policy->on_failure == FAILURE_REVERTS &&
+            !step->service->has_failed && step->state != STEP_WAITING &&
+            step_follows(step, step_goes_back))
+                step->service->has_failed = step->service->is_blameless = true;
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies) {
                 const Service *needed = dependency->step->service;
 
+                if (needed->has_lost_user && step->service->has_failed)
+                        continue;
                 if (step->went_along && dependency->is_tied && needed != step->service &&
                     needed->has_failed && (dependency->must_succeed || step->service->has_failed))
                         step->service->has_failed = step->service->is_blameless = true;
@@ -87,9 +91,10 @@ static void mark_unsteady(Rollout *rollout) {
 }
 
 static void count(Rollout *rollout) {
+        users_settle(&rollout->users);
         mark_unsteady(rollout);
         FOREACH_STEP (step, rollout)
-                share_failures(step);
+                share_failures(step, rollout->policy);
         FOREACH_IN_ARRAY (Service, service, rollout->services, rollout->n_services) {
                 memset(service->n_open, 0, sizeof(service->n_open));
                 service->n_up = service->n_busy = service->n_down = 0;
@@ -103,7 +108,7 @@ static void count(Rollout *rollout) {
                 if (step_has_ended(step) && step->is_down)
                         count_down(service->group, step->change);
                 else
-                        service->group->n_busy += is_under_way(step) || has_left_down(step);
+                        service->group->n_busy += step_is_under_way(step) || has_left_down(step);
         }
         for (size_t i = 0; i < rollout->n_later; i++)
                 if (rollout->later[i].is_down)
@@ -195,6 +200,13 @@ static void share_failures_of_heirs(Rollout *rollout) {
         }
 }
 
+/* May a step that has one copy stop it now, as far as users are concerned? */
+static UsersRoom find_room(Step *step, const RolloutPolicy *policy) {
+        if (step->global.phase != GLOBAL_NONE || policy->names_machines)
+                return USERS_FIT;
+        return users_find_room(step, (MachineRange){ 0 });
+}
+
 /* Reverts the remaining instances of failed services. Running instances are reverted `n_parallel` at a
  * time, after the failed ones. */
 static void revert_others(Rollout *rollout) {
@@ -210,8 +222,11 @@ static void revert_others(Rollout *rollout) {
 
                 if (!step->service->has_failed || step->revert != REVERT_NONE ||
                     (!has_succeeded(step) && step->state != STEP_DEFERRED) ||
-                    !step_can_revert(step, rollout->policy) ||
-                    (is_at_stake && group->n_busy >= step->n_parallel))
+                    !step_can_revert(step, rollout->policy))
+                        continue;
+                if (!users_ask_for(step, rollout->policy) &&
+                    ((is_at_stake && group->n_busy >= step->n_parallel) ||
+                     step_is_following(step) || find_room(step, rollout->policy) != USERS_FIT))
                         continue;
                 step_revert(step);
                 group->n_busy++;
@@ -266,12 +281,15 @@ static bool has_turn(const Step *step, const RolloutPolicy *policy) {
                service->group->n_busy < (left_down_count(step) > 0 ? 1 : step->n_parallel);
 }
 
-static bool is_due(const Step *step, const RolloutPolicy *policy) {
+static bool is_due(Step *step, const RolloutPolicy *policy) {
+        if (step->global.phase != GLOBAL_NONE && step_is_following(step))
+                return false;
         if (policy->no_block || step->change->is_begun ||
             (step->change->kind == CHANGE_CREATE && !step->is_staged &&
              step->change->predecessors.n_items == 0))
                 return true;
-        return !waits_for(step, policy, false) && has_turn(step, policy);
+        return !waits_for(step, policy, false) && has_turn(step, policy) &&
+               find_room(step, policy) == USERS_FIT;
 }
 
 static LeftStop count_copies(const Rollout *rollout, const LeftDown *list) {
@@ -304,6 +322,30 @@ static void spare_running_copies(Rollout *rollout) {
         }
 }
 
+/* Leaves a step alone if it would stop a user of which too many copies are down. Those may yet pass
+ * while another step is under way. */
+static void spare_users(Rollout *rollout) {
+        const RolloutPolicy *policy = rollout->policy;
+        Step *spared = NULL;
+
+        if (rollout->users.copies.n_items == 0 || any_step(rollout, step_is_under_way))
+                return;
+        FOREACH_STEP (step, rollout) {
+                if (step->state != STEP_WAITING || waits_for(step, policy, false) ||
+                    !has_turn(step, policy))
+                        continue;
+                if (step->change->is_begun || find_room(step, policy) == USERS_FIT)
+                        return;
+                spared = spared ?: step;
+        }
+        if (!spared)
+                return;
+        spared->service->group->is_broken = true;
+        /* The users that are down may need the former content of the copies that have passed. */
+        if (policy->on_failure == FAILURE_REVERTS)
+                spared->service->has_failed = spared->service->has_lost_user = true;
+}
+
 /* One pass over the steps that wait. */
 typedef struct Turn {
         Rollout *rollout;
@@ -313,10 +355,11 @@ typedef struct Turn {
 } Turn;
 
 static void begin_step(Turn *turn, Step *step) {
-        const Rollout *rollout = turn->rollout;
+        Rollout *rollout = turn->rollout;
 
+        step->order = ++rollout->n_begun;
         step_begin(step, rollout->policy, rollout->changes, turn->requests);
-        step->service->group->n_busy += is_under_way(step);
+        step->service->group->n_busy += step_is_under_way(step);
         step->is_beginning = step->state == STEP_UNDER_WAY;
         turn->first = turn->first ? turn->first : step;
         turn->n_begun++;
@@ -383,6 +426,13 @@ static bool turn_has_room(const Turn *turn, const Step *step) {
                (policy->parallel.is_given || turn->first->service == step->service);
 }
 
+/* Begins the steps of users that are down in their present version. */
+static void begin_early(Turn *turn) {
+        FOREACH_STEP (step, turn->rollout)
+                if (step->state == STEP_WAITING && users_ask_for(step, turn->rollout->policy))
+                        begin_step(turn, step);
+}
+
 static void begin_plain(Turn *turn) {
         FOREACH_STEP (step, turn->rollout) {
                 if (step->state != STEP_WAITING || step->global.phase != GLOBAL_NONE ||
@@ -437,16 +487,20 @@ static void break_cycle(Turn *turn) {
                         best_score = score;
                 }
         }
-        if (best)
+        if (best && find_room(best, policy) != USERS_FIT) {
+                best->state = STEP_LEFT;
+                turn->n_begun++;
+        } else if (best)
                 turn_begin(turn, best);
 }
 
 static void begin_turn(Rollout *rollout, Requests *requests) {
         static void (*const when_idle[])(Turn * turn) = { begin_global, begin_swaps,
                                                           resume_deferred, break_cycle };
-        const bool is_idle = !any_step(rollout, is_under_way);
+        const bool is_idle = !any_step(rollout, step_is_under_way);
         Turn turn = { .rollout = rollout, .requests = requests };
 
+        begin_early(&turn);
         if (is_idle || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
                 begin_plain(&turn);
         for (size_t i = 0; is_idle && turn.n_begun == 0 && i < ELEMENTSOF(when_idle); i++)
@@ -463,7 +517,7 @@ static void advance_stopped(Rollout *rollout, Step *step) {
         RolloutPolicy policy = *rollout->policy;
         Requests dropped = { 0 };
 
-        if (!is_under_way(step) || step->question != QUESTION_NONE ||
+        if (!step_is_under_way(step) || step->question != QUESTION_NONE ||
             copies_find(step_awaited(step), STAGE_AWAITED))
                 return;
         if (step->global.phase != GLOBAL_NONE || step->state == STEP_PREPARING) {
@@ -502,6 +556,8 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                                (rollout->policy->is_rollback ||
                                 (rollout->policy->runs == RUNS_GATE && change->is_begun));
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items) {
+                if (request->kind == REQUEST_USER)
+                        continue;
                 if (request->unit.starts_once)
                         request->unit.skips_jobs = is_way_back(rollout->policy, request);
                 if (request->step->change->desired != JOB_STATE_LAUNCHED)
@@ -525,10 +581,12 @@ static bool is_reverted_already(const Step *step) {
                change->kind >= CHANGE_STATE && !(change->current && change->current->former);
 }
 
-void rollout_decide(Rollout *rollout, Requests *requests) {
+static void advance_steps(Rollout *rollout, Requests *requests) {
         const RolloutPolicy *policy = rollout->policy;
 
         count(rollout);
+        if (rollout->users.copies.n_items > 0)
+                rollout_mark_awaiting_jobs(rollout);
         FOREACH_STEP (step, rollout) {
                 if (rollout->is_stopped)
                         advance_stopped(rollout, step);
@@ -539,11 +597,21 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
                 else
                         step_advance(step, policy, rollout->changes, requests);
         }
+}
+
+void rollout_decide(Rollout *rollout, Requests *requests) {
+        advance_steps(rollout, requests);
+        /* Steps and those of their users wait for each other, whatever their order in the list. */
+        for (uint64_t clock = 0; requests->n_items == 0 && clock != rollout->users.clock;) {
+                clock = rollout->users.clock;
+                advance_steps(rollout, requests);
+        }
         if (rollout->is_stopped)
                 return;
 
         count(rollout);
         spare_running_copies(rollout);
+        spare_users(rollout);
         skip_blocked(rollout);
         share_failures_of_heirs(rollout);
         count(rollout);
@@ -585,7 +653,8 @@ static bool is_settled(const Step *step) {
         /* A dependency from the same request may still turn out to have caused the failure. */
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
                 if (step->went_along && dependency->is_tied &&
-                    dependency->step->state == STEP_UNDER_WAY)
+                    dependency->step->state == STEP_UNDER_WAY &&
+                    copies_find(&dependency->step->copies, STAGE_AWAITED))
                         return false;
         if (step->state == STEP_REVERTING)
                 return step->global.phase == GLOBAL_NONE;
@@ -619,7 +688,8 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
         /* The rollout has learned nothing new about the content. */
         if (!has_succeeded(step) || rollout->is_stopped) {
                 if (!is_awaited ||
-                    (step->global.phase == GLOBAL_TAKING_BACK && left_down_count(step) > 0) ||
+                    (step->global.phase == GLOBAL_TAKING_BACK &&
+                     (left_down_count(step) > 0 || step->spared.service)) ||
                     (rollout->is_stopped && !step->service->has_failed))
                         return VERDICT_NONE;
                 if (change->is_marked && !change_brings_content(change))

@@ -13,7 +13,7 @@
  * shows whether the new content works. Repeating a failed rollout thus breaks no further replica. */
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/rollout/left-down.h"
+#include "fleetctl/rollout/users/users.h"
 #include "lib/base/buf.h"
 
 /* A launched instance that is not a canary, and so keeps its content for now. It has no step, but while
@@ -36,6 +36,8 @@ typedef struct Rollout {
         size_t n_later;
         LeftDown *lists; /* owned array of `n_steps`, for Step.left_down */
         HashMap steps_by_name, services_by_name;
+        Users users;
+        size_t n_begun;         /* number of steps that have begun */
         size_t n_turns;         /* number of decisions in which any step began */
         bool has_further_turns; /* steps were still waiting when the rollout stopped */
         bool is_stopped;        /* nothing more is requested */
@@ -50,8 +52,19 @@ typedef struct Rollout {
  * global_init(). The caller calls rollout_done(), even after an error. */
 int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout);
 
+/* The pace of a unit with these options. `has_stakes`: does the rollout put a running unit at risk? */
+UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options, bool has_stakes);
+
+/* users/find.c: append the units that may be users of the steps; then fill Rollout.users, given their
+ * services. `states` has all units of the steps' machines. Nothing is borrowed from either. */
+void rollout_list_needing(Rollout *rollout, const Page *states, StrList *ret_names);
+void rollout_find_users(Rollout *rollout, const Page *states, const Snapshot *services);
+
 /* dependencies.c: find the steps that each step waits for, and set Step.is_staged. */
 void rollout_find_dependencies(Rollout *rollout);
+
+/* Set Step.awaits_job. */
+void rollout_mark_awaiting_jobs(const Rollout *rollout);
 
 /* Does the step wait for itself, through others? */
 bool rollout_is_in_cycle(const Rollout *rollout, const Step *step);
@@ -117,6 +130,9 @@ void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *re
  * that need one of its steps. */
 void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names);
 
+/* A service of the deployment's set that updates have left down with no copy running, or NULL. */
+const char *rollout_find_missing_user(const Rollout *rollout, const Snapshot *snapshot);
+
 /* Append the unchanged sockets and paths of services that had failed and are repaired; systemd may have
  * stopped them. They must wait for the end of the rollout: starting a socket stops its service, which
  * would cut the healthy period short. */
@@ -134,7 +150,8 @@ void unwatched_find_changes(const StrList *names, const StrList *activators, con
 /* Lines for the units that did not end as they should, and a count of the units that did. */
 void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out);
 
-/* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine. */
+/* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine, and
+ * for each service that its users have stopped. */
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out);
 
 /* The names of the units that were left alone, without a newline; nothing if there are none. */

@@ -17,13 +17,15 @@ typedef struct RolloutResult {
         int error;          /* the first client error that stopped the rollout, or 0 */
         Diag why;           /* the message for `error` */
         StrList unfinished; /* owned: the services that are not as they should be */
-        StrList down; /* owned: those with a copy that has failed by itself, and was left so */
+        StrList down;  /* owned: those with a copy that has failed by itself, and was left so */
+        StrList users; /* owned: services that were restarted with others, and have stayed down */
 } RolloutResult;
 
 /* Free the lists. */
 static inline void rollout_result_done(RolloutResult *result) {
         strlist_done(&result->unfinished);
         strlist_done(&result->down);
+        strlist_done(&result->users);
 }
 
 /* Carry out the changes with cli->client. `snapshot` is the one given to changes_examine(). A unit is
@@ -31,6 +33,10 @@ static inline void rollout_result_done(RolloutResult *result) {
  * `ret_result` may be NULL; else the caller calls rollout_result_done(). Returns the exit code. */
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);
+
+/* Is a service of RolloutResult.users still down, or is that not known? With `may_restart`, its failed
+ * copies are started again, and not awaited. */
+bool rollout_retry_user(Client *client, const char *service, bool may_restart);
 
 /* --- resume.c: continues a stored update that another process has begun. Pure. */
 

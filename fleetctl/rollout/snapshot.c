@@ -15,6 +15,7 @@ int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapsho
         if (r < 0)
                 return r;
 
+        ret_snapshot->is_whole = !prefixes;
         return units->n_units > 0 && !units->units[0].name
                        ? diag_set(diag, -EBADMSG, "fleet listed a unit without a name")
                        : 0;

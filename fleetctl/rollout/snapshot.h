@@ -8,9 +8,10 @@
 
 /* Units and their states. A zeroed snapshot is empty. */
 typedef struct Snapshot {
-        Page units;   /* sorted (sort_units()) */
-        Page states;  /* sorted (sort_states()) */
-        bool is_part; /* has only the units that a folder depends on (scope_read()) */
+        Page units;    /* sorted (sort_units()) */
+        Page states;   /* sorted (sort_states()) */
+        bool is_part;  /* has only the units that a folder depends on (scope_read()) */
+        bool is_whole; /* has all units of the cluster */
 } Snapshot;
 
 /* Read at least the units whose names begin with one of `prefixes`, or all if it is NULL. Returns 0, or

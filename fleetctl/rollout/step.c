@@ -7,7 +7,7 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/left-down.h"
+#include "fleetctl/rollout/users/users.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
@@ -17,6 +17,7 @@ void step_done(Step *step) {
         unit_versions_done(&step->versions);
         free(step->dependencies);
         free(step->heirs);
+        free(step->users.items);
         free(step->global.upto);
 }
 
@@ -212,6 +213,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
         /* A copy of a global unit that had failed before must not block the other copies. */
         step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
         left_down_note_request(step, step_copy(step, 0));
+        users_note_request(step, change->machine);
 }
 
 static void carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -354,14 +356,15 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
             unit_desired(change->current) == JOB_STATE_LAUNCHED && !change->is_marked &&
             !change->is_unconfirmed)
                 return is_wanted;
-        return is_wanted &&
-               (step->service->is_replaced || change->runs || change->desired == JOB_STATE_LOADED);
+        return is_wanted && (step->service->is_replaced || step->is_early || change->runs ||
+                             change->desired == JOB_STATE_LOADED);
 }
 
 void step_revert(Step *step) {
         step->state = STEP_TO_REVERT;
         step->revert = REVERT_ALL;
         step->question = QUESTION_FORMER;
+        users_note_request(step, NULL);
 }
 
 static void fail(Step *step, const RolloutPolicy *policy, WaitEnd end) {
@@ -486,12 +489,15 @@ static StepState passed_state(Step *step) {
         return copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED : STEP_DONE;
 }
 
-static void advance_under_way(Step *step, const RolloutPolicy *policy) {
-        const CopiesOutcome outcome = copies_advance(&step->copies);
-        Copy *failed = copies_find(&step->copies, STAGE_FAILED);
+static void advance_under_way(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        CopiesOutcome outcome = copies_advance(&step->copies);
+        Copy *failed;
 
-        if (outcome != COPIES_OPEN)
+        if (outcome != COPIES_OPEN && step->state != STEP_DONE)
                 left_down_note_outcomes(step);
+        if (outcome == COPIES_PASSED && step->state == STEP_UNDER_WAY)
+                outcome = users_advance(step, policy, requests);
+        failed = copies_find(&step->copies, STAGE_FAILED);
         if (outcome == COPIES_OPEN)
                 step->state = STEP_UNDER_WAY;
         else if (outcome == COPIES_PASSED)
@@ -509,11 +515,13 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
 }
 
 /* Awaits the former content, then restores any pruned units that had made room for the step. */
-static void advance_reverting(Step *step, const Changes *changes, Requests *requests) {
+static void advance_reverting(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                              Requests *requests) {
         const bool is_restoring = step->state == STEP_RESTORING;
         const CopiesOutcome outcome = copies_advance(is_restoring ? &step->others : &step->copies);
 
-        if (outcome == COPIES_OPEN)
+        if (outcome == COPIES_OPEN ||
+            (outcome == COPIES_PASSED && users_advance(step, policy, requests) == COPIES_OPEN))
                 return;
         if (is_swap(step) && !is_restoring)
                 restore(step, changes, requests);
@@ -561,11 +569,11 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
                 request_change(step, policy, requests);
         else if (step->state == STEP_UNDER_WAY || step->state == STEP_DEFERRED ||
                  step->state == STEP_DONE)
-                advance_under_way(step, policy);
+                advance_under_way(step, policy, requests);
         else if (step->state == STEP_TO_REVERT)
                 request_revert(step, policy, requests);
         else if (step->state == STEP_REVERTING || step->state == STEP_RESTORING)
-                advance_reverting(step, changes, requests);
+                advance_reverting(step, policy, changes, requests);
 }
 
 void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,

@@ -13,6 +13,9 @@
 typedef struct LeftDown LeftDown;
 typedef struct Service Service;
 typedef struct Step Step;
+typedef struct User User;
+typedef struct Users Users;
+typedef struct UserUnit UserUnit;
 
 /* The progress of a copy. */
 typedef enum CopyStage {
@@ -41,6 +44,7 @@ typedef struct Copy {
         bool was_deferred;
         bool is_proven;    /* its content passed before, so a lost machine is no failure */
         uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
+        User *user;        /* borrowed, if it is awaited as a user; else NULL */
 } Copy;
 
 /* An owned array. */
@@ -136,7 +140,28 @@ typedef struct Global {
         size_t i_failed, n_failed; /* the range of machines where the update failed */
         size_t n_touched;          /* `n_reached` at the time of the failure */
         bool is_way_back;          /* the step takes a deployment back */
+        bool is_held; /* its next turn waits for the step that it follows (users/users.h) */
 } Global;
+
+/* The update options of a unit, after the flags. The members are as in Step. */
+typedef struct UpdatePace {
+        uint32_t healthy_ms;
+        uint64_t timeout_ms;
+        size_t n_parallel;
+} UpdatePace;
+
+/* Copies of users (users/users.h). */
+typedef struct UserList {
+        User **items; /* owned array of borrowed copies */
+        size_t n_items;
+} UserList;
+
+/* A user whose running copies a step may not stop. */
+typedef struct Spared {
+        const char *service; /* borrowed; NULL if there is none */
+        size_t n_needed;     /* the --parallel that would allow it */
+        bool is_final;       /* the step has failed for this, so its revert does not reset it */
+} Spared;
 
 /* The rollout of one unit's change. */
 struct Step {
@@ -152,7 +177,13 @@ struct Step {
         StepRevert revert;
         StepQuestion question;
         Copies copies; /* for each machine: the unit, then its containers */
-        Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING */
+        Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING, or users */
+        UserList users;
+        Users *all_users;      /* borrowed; set if it has users */
+        UserUnit *as_user;     /* borrowed; set if its unit is a user of another step */
+        const char *lost_user; /* borrowed: the user that has made it fail, or NULL */
+        Spared spared;
+        size_t order; /* 1 for the first step that has begun, and so on */
         Global global;
         LeftDown
                 *left_down; /* borrowed; NULL unless the step restarts copies of a global service */
@@ -175,9 +206,12 @@ struct Step {
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* running units of other steps need this unit */
         bool went_along;        /* it began in one request with a step that it depends on */
-        bool is_visited;        /* scratch of a search */
-        bool is_announced;      /* its start has been printed */
-        bool has_verdict;       /* its result has been recorded in the cluster */
+        bool is_early;     /* it begins before a step that it needs has ended (users/early.c) */
+        bool awaits_job;   /* it is an unfinished job, or waits for one, even indirectly */
+        bool is_visited;   /* scratch of a search */
+        bool is_announced; /* its start has been printed */
+        bool is_unlisted;  /* it has passed, and has left the stored list of left-down.h */
+        bool has_verdict;  /* its result has been recorded in the cluster */
 };
 
 /* The order of the steps within a service: each waits until all of earlier ranks have ended. */
@@ -199,6 +233,7 @@ struct Service {
         bool has_failed;
         bool had_failed;      /* it failed before this process took the update over */
         bool is_blameless;    /* it failed only because systemd stopped it or a dependency failed */
+        bool has_lost_user;   /* it has failed because a user has not come back */
         const Step *unsteady; /* the running instance that is most likely to be failing, or NULL */
 
         /* Recomputed by each rollout_decide(). */
@@ -214,6 +249,7 @@ struct Service {
 typedef enum RequestKind {
         REQUEST_CHANGE, /* the step's own change */
         REQUEST_REVERT,
+        REQUEST_USER, /* the restart of one of its users */
         REQUEST_OTHER,
 } RequestKind;
 
@@ -222,6 +258,7 @@ typedef struct Request {
         Unit unit;
         Step *step;
         RequestKind kind;
+        const User *user; /* for REQUEST_USER */
 } Request;
 
 /* The requests to send, in order. A name may occur more than once. A zeroed list is empty. */
@@ -236,6 +273,33 @@ void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *
 /* Is the step finished? A later failure may still reopen it. */
 static inline bool step_has_ended(const Step *step) {
         return step->state >= STEP_DEFERRED;
+}
+
+/* Has it begun, and not ended? */
+static inline bool step_is_under_way(const Step *step) {
+        return step->state != STEP_WAITING && !step_has_ended(step);
+}
+
+/* Has its service failed, or is it reverted because of another? */
+static inline bool step_goes_back(const Step *step) {
+        return step->service->has_failed || step->revert != REVERT_NONE;
+}
+
+/* Does it restart the copies of a global unit in turns? */
+static inline bool step_restarts_by_machine(const Step *step) {
+        const Change *change = step->change;
+
+        return change->machine || (step->global.phase != GLOBAL_NONE &&
+                                   (change->difference == UNIT_CHANGE_RESTART ||
+                                    change->current->former || change->kind == CHANGE_STATE));
+}
+
+/* Do its requests restart a copy that runs? */
+static inline bool step_restarts(const Step *step) {
+        const Change *change = step->change;
+
+        return step_restarts_by_machine(step) || change->kind == CHANGE_RESTART ||
+               (change->kind == CHANGE_CONTENT && change->difference == UNIT_CHANGE_RESTART);
 }
 
 /* Has the request for the step's change, or to load its unit, been made? */
@@ -255,10 +319,7 @@ void step_note_unsent(Step *step);
 void step_note_accepted(Step *step);
 
 /* The array that holds the copies for which the step waits in its current state. */
-static inline const Copies *step_awaited(const Step *step) {
-        return step->state == STEP_PREPARING || step->state == STEP_RESTORING ? &step->others
-                                                                              : &step->copies;
-}
+const Copies *step_awaited(const Step *step);
 
 /* Is the step a job that must finish before the units that are After= it begin? */
 bool step_is_gate(const Step *step, const RolloutPolicy *policy);
@@ -322,6 +383,9 @@ Copy *copies_find(const Copies *copies, CopyStage stage);
 /* Evaluate the copies, and begin to await those that are next. */
 CopiesOutcome copies_advance(Copies *copies);
 
+/* Likewise, but excuse those that have failed. */
+CopiesOutcome copies_excuse(Copies *copies);
+
 /* Await a copy, which must stay up for `healthy_ms`. With `is_quiet`, success is not printed. */
 void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet);
 
@@ -369,6 +433,14 @@ void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList
 
 /* Is the step clearing away an unfinished update, because it brings a third content? */
 bool global_is_making_way(const Step *step);
+
+/* Does the machine have the content that the step brings? */
+bool global_has_reached(const Step *step, const char *machine);
+
+/* Will the step's next turns change the machine's content? Without `may_advance`, only turns that take
+ * a content back count. */
+bool global_will_change(const Step *step, const RolloutPolicy *policy, const char *machine,
+                        bool may_advance);
 
 /* Check whether the step has copies that are not yet updated; record their current health. */
 bool global_is_observed(const Step *step);

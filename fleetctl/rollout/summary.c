@@ -162,6 +162,14 @@ static bool ends_for_left_down(const Step *step) {
                  (step->global.is_way_back || step->global.phase == GLOBAL_ENDED)));
 }
 
+static size_t count_reached(const Step *step) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < step_count_machines(step); i++)
+                n += global_has_reached(step, step_copy(step, i)->wait.unit.machine_id);
+        return n;
+}
+
 static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *out) {
         const Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
 
@@ -174,6 +182,10 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
                             name_new(step, policy).text);
         else if (ends_for_left_down(step))
                 xbuf_append_string(out, "is down on the machines that are named above");
+        else if (step->spared.service)
+                xbuf_printf(out, "has version %s on %zu of %zu machines",
+                            name_new(step, policy).text, count_reached(step),
+                            step_count_machines(step));
         else if (step->service->had_failed)
                 xbuf_printf(out, "had failed with the new version %s, and %s",
                             name_new(step, policy).text,
@@ -382,11 +394,53 @@ static void describe_left_down(const Step *step, MachineNames *names, Buf *out) 
 
 static bool has_global_failure(const Step *step) {
         return step->global.phase > GLOBAL_NEW && !step->service->had_failed &&
+               !step->spared.service && (!step->lost_user || step->global.n_failed > 0) &&
                (step->state == STEP_FAILED || step->state == STEP_REVERTED ||
                 step->state == STEP_EXCUSED);
 }
 
+static void append_lost_machines(const Rollout *rollout, const char *service, MachineNames *names,
+                                 Buf *out) {
+        size_t n = 0;
+
+        FOREACH_USER (user, &rollout->users.copies) {
+                if (!streq(user->unit->service->node.key, service) || !user_is_left_down(user) ||
+                    n++ >= MACHINES_SHOWN_MAX)
+                        continue;
+                xbuf_append_string(out, n > 1 ? ", " : ", and does not start on ");
+                machine_names_append(names, user->machine, out);
+        }
+        if (n > MACHINES_SHOWN_MAX)
+                xbuf_printf(out, " and %zu more", n - MACHINES_SHOWN_MAX);
+}
+
+static void describe_users(const Rollout *rollout, MachineNames *names, const char *prefix,
+                           Buf *out) {
+        const Service *last = NULL;
+
+        FOREACH_STEP (step, rollout) {
+                if (step->lost_user)
+                        xbuf_printf(out, "%s %s: %s needs it, and has failed after its restart\n",
+                                    prefix, step->change->name, step->lost_user);
+                if (!step->spared.service || step->service == last ||
+                    (step->state == STEP_DONE && !step->service->has_failed))
+                        continue;
+                last = step->service;
+                xbuf_printf(out, "%s %s: %s needs it", prefix, step->service->name,
+                            step->spared.service);
+                append_lost_machines(rollout, step->spared.service, names, out);
+                xbuf_append_string(out, ". So the machines where that runs are left alone");
+                if (!rollout->policy->is_take_back)
+                        xbuf_printf(
+                                out,
+                                ". Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, restart or secret set",
+                                step->spared.n_needed);
+                xbuf_append_string(out, "\n");
+        }
+}
+
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
+        describe_users(rollout, names, prefix, out);
         FOREACH_STEP (step, rollout) {
                 /* Only one of the steps that share a list. */
                 const bool is_left_down = ends_for_left_down(step) &&

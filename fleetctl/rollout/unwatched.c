@@ -97,6 +97,31 @@ void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrLis
         }
 }
 
+static bool is_down_everywhere(const UserService *service) {
+        bool was_left = false;
+
+        FOREACH_USER (user, &service->copies) {
+                if (health_is_up(user->health) && !user_is_left_down(user))
+                        return false;
+                was_left |= user->was_tried && user_is_left_down(user);
+        }
+        return was_left;
+}
+
+const char *rollout_find_missing_user(const Rollout *rollout, const Snapshot *snapshot) {
+        const RolloutPolicy *policy = rollout->policy;
+
+        FOREACH_IN_MAP (const UserService, service, &rollout->users.services, node) {
+                const User *first = service->copies.items[0];
+
+                if (policy->is_deployment && !policy->is_take_back && !first->own &&
+                    is_down_everywhere(service) &&
+                    is_in_set(snapshot, first->unit->node.key, policy->update->set))
+                        return service->node.key;
+        }
+        return NULL;
+}
+
 void rollout_list_activators(const Rollout *rollout, StrList *ret_names) {
         if (!looks_after_others(rollout))
                 return;

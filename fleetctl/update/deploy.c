@@ -124,11 +124,39 @@ static void store_kept(const Update *update, const Deployment *deployment, const
                 release_log_set_kept(update->cli, update->record.set, kept);
 }
 
+/* The users that a rollout has left down are retried with the deployment's own services. */
+static void note_users(Update *update) {
+        const StrList *users = &update->result.users;
+
+        FOREACH_IN_ARRAY (char *, service, users->items, users->n_items)
+                xstrlist_add_once(&update->record.progress.pending, *service);
+}
+
+static bool has_service(const Changes *changes, const char *service) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (streq(service_name(change->name).text, service))
+                        return true;
+        return false;
+}
+
+/* Appends those that are still down, and that no way back starts because they use no variable. */
+static void retry_users(const Update *update, const Changes *changes, bool may_restart,
+                        StrList *ret_down) {
+        const StrList *pending = &update->record.progress.pending;
+
+        FOREACH_IN_ARRAY (char *, service, pending->items, pending->n_items)
+                if (!has_service(changes, *service) &&
+                    !strlist_has(&update->record.taken, *service) &&
+                    rollout_retry_user(update->cli->client, *service, may_restart))
+                        xstrlist_add_once(ret_down, *service);
+}
+
 /* No service keeps a value of the variables that all have got now. */
 static Round complete(const Update *update, const Deployment *deployment) {
         const StrList *before = &deployment->releases.kept;
-        _cleanup_(strlist_done) StrList kept = { 0 };
+        _cleanup_(strlist_done) StrList kept = { 0 }, down = { 0 };
 
+        retry_users(update, &deployment->intent.changes, true, &down);
         FOREACH_IN_ARRAY (char *, entry, before->items, before->n_items)
                 if (strchr(*entry, ' ') &&
                     !variables_find(&update->record.values, strchr(*entry, ' ') + 1))
@@ -195,6 +223,7 @@ static int roll_back(Update *update) {
         for (size_t i = 0; i < ROUNDS_MAX; i++) {
                 const int r = roll_back_once(update, i > 0);
 
+                note_users(update);
                 if (r == 0 || r == n_left || update_is_handed_over(update))
                         return r;
                 n_left = r;
@@ -269,6 +298,9 @@ static bool needs_retry(const Update *update, const Change *change) {
                 return false;
         if (strlist_has(&update->result.down, service.text))
                 return true;
+        /* Its way back would have stopped further users. */
+        if (update->result.users.n_items > 0 && change->kind == CHANGE_CONTENT)
+                return true;
         if (change->workload != WORKLOAD_SERVICE || !take_back_concerns(update, change))
                 return false;
         /* It may lack one of those. */
@@ -287,6 +319,7 @@ static void note_pending(Update *update, const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->file && needs_retry(update, change))
                         xstrlist_add_once(&pending, service_name(change->name).text);
+        retry_users(update, changes, update_is_retried(record), &pending);
         FOREACH_IN_ARRAY (char *, service, record->services.items, record->services.n_items)
                 if (!strlist_has(&pending, *service))
                         deployment_forget_newer(record, *service);
@@ -336,8 +369,10 @@ static int fail(Update *update) {
         const UpdateProgress *progress = &update->record.progress;
         RolloutResult *result = &update->result;
         Diag diag = { 0 };
-        int r = update_tell(update, UPDATE_EVENT_REVERT, &diag);
+        int r;
 
+        note_users(update);
+        r = update_tell(update, UPDATE_EVENT_REVERT, &diag);
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
         r = go_back(update);

@@ -140,6 +140,7 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
                 return fail(update, r, &diag);
         adapt(update, &intent->changes);
         strlist_done(&update->result.down);
+        strlist_done(&update->result.users);
         if (changes_are_none(&intent->changes))
                 return 0;
 
@@ -157,6 +158,7 @@ int take_back(Update *update, Intent *intent, bool is_repeated) {
         policy.on_failure = FAILURE_STOPS_SERVICE;
         (void)rollout_run(update->cli, &intent->changes, &intent->cluster, &policy, &result);
         must(strlist_copy(&result.down, &update->result.down));
+        must(strlist_copy(&result.users, &update->result.users));
         if (!update->cli->client->owner.is_lost)
                 take_back_mark(update, &intent->changes);
         return note_error(update, result.error, &result.why)

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "lib/base/collections/foreach.h"
+#include "lib/host/files/origin.h"
 #include "lib/unit/active-state.h"
 #include "tests/fakes/host-fake-private.h"
 
@@ -38,6 +40,26 @@ static HostCheck unit_check(const FakeUnit *unit) {
         return unit->program.course == FAKE_FAILS_CHECK ? HOST_CHECK_FAILING : HOST_CHECK_PASSING;
 }
 
+/* Of the relations, only those are reported along which a restart is propagated. */
+static void publish_needs(const FakeUnit *unit, Host *host, HostEntry *entry) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        HostRelations relations = { 0 };
+
+        if (unit_needs_nothing(&unit->needs) && !entry->unit.relations)
+                return;
+        FOREACH_IN_MAP (const FakeUnit, other, &unit->machine->units, node) {
+                const HostOrigin *origin = host_origin_of(host, other->name);
+
+                if (unit->habits.period_us == 0 && host_fake_unit_service(unit) != other &&
+                    unit_needs_stop_with(&unit->needs, other->name))
+                        (void)strlist_add(&names, origin ? origin->unit.name : other->name);
+        }
+        strlist_sort(&names);
+        if (names.n_items > 0)
+                relations.names[HOST_NEEDS] = strlist_join(&names, " ");
+        host_entry_set_relations(host, entry, &relations);
+}
+
 void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {
         HostEntry *entry;
 
@@ -57,6 +79,7 @@ void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {
                 entry->unit.check = unit_check(unit);
                 host_entry_changed(&machine->host->base, entry);
         }
+        publish_needs(unit, &machine->host->base, entry);
         entry->unit.is_reload_open = unit->is_reload_open;
         host_entry_set_states(&machine->host->base, entry, unit->load, unit->active, unit->sub);
         entry->unit.has_timed_out = unit->started.times_out && streq(unit->active, "failed");

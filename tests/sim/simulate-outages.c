@@ -8,7 +8,9 @@
  *   2. Exit 0 of a deployment means that its version runs wherever it can, and somewhere.
  *   3. What only deployments have taken down returns by itself, and the rest with the next apply.
  *   4. A broken machine fails at most one deployment of a global unit.
- *   5. A version that works can be rolled out, if need be with the flag that fleetctl names. */
+ *   5. A version that works can be rolled out, if need be with the flag that fleetctl names.
+ *
+ * In half of the stories the service requires a proxy on its machine, and is restarted with that. */
 
 #include <check.h>
 #include <stdarg.h>
@@ -37,6 +39,23 @@ typedef enum Symptom {
         _SYMPTOM_MAX,
 } Symptom;
 
+/* The proxy that the service requires. */
+typedef enum Proxy {
+        PROXY_NONE,
+        PROXY_GLOBAL,
+        PROXY_INSTANCES, /* one for each instance of the service */
+        PROXY_PAIR,      /* two global ones */
+        PROXY_CHAIN,     /* likewise, and the second requires the first */
+} Proxy;
+
+/* How the service's version relates to the proxy's. */
+typedef enum Coupling {
+        COUPLING_LOOSE,  /* both use the variable */
+        COUPLING_STRICT, /* and the service starts only beside a proxy of its own version */
+        COUPLING_NONE,   /* only the proxy uses the variable */
+        _COUPLING_MAX,
+} Coupling;
+
 /* The last process on a machine. */
 typedef struct App {
         UnitName unit;
@@ -52,8 +71,11 @@ typedef struct Outage {
         bool is_global;
         unsigned n_copies, n_parallel;
         Symptom symptom;
-        FakeProgram programs[SITE_MACHINES]
-                            [3 * TAGS]; /* of the service, the worker, the migration */
+        Proxy proxy;
+        Coupling coupling;
+        unsigned proxy_tags[SITE_MACHINES], second_tags[SITE_MACHINES];
+        /* Of the service, the worker, the migration and the proxy. */
+        FakeProgram programs[SITE_MACHINES][4 * TAGS];
         App apps[SITE_MACHINES];
         size_t broken;       /* a machine on which no version starts */
         unsigned least_tag;  /* no lower one starts anywhere; TAGS while the database is down */
@@ -75,35 +97,53 @@ static unsigned pick(unsigned n) {
 static void require(bool holds, const char *promise) {
         if (holds || *outage.fault)
                 return;
-        (void)snprintf(outage.fault, sizeof(outage.fault), "%s (%u %s, parallel %u, symptom %d)",
-                       promise, outage.n_copies, outage.is_global ? "machines" : "instances",
-                       outage.n_parallel, (int)outage.symptom);
+        (void)snprintf(outage.fault, sizeof(outage.fault),
+                       "%s (%u %s, parallel %u, symptom %d, proxy %d, coupling %d)", promise,
+                       outage.n_copies, outage.is_global ? "machines" : "instances",
+                       outage.n_parallel, (int)outage.symptom, (int)outage.proxy,
+                       (int)outage.coupling);
         site_trace(site, "BROKEN: %s", outage.fault);
 }
 
 /* --- processes --- */
 
 static bool can_start(size_t machine, unsigned tag) {
+        if (outage.coupling == COUPLING_NONE)
+                tag = outage.proxy_tags[machine];
+        if (outage.coupling == COUPLING_STRICT &&
+            (tag != outage.proxy_tags[machine] ||
+             (outage.proxy >= PROXY_PAIR && tag != outage.second_tags[machine])))
+                return false;
         return machine != outage.broken && tag >= outage.least_tag && tag != outage.bad_tag;
 }
 
-static void set_least_tag(unsigned least) {
+static void set_programs(void) {
         static const FakeProgram runs = { FAKE_RUNS, TICK_MS };
         const FakeProgram fails[_SYMPTOM_MAX] = {
                 runs, runs, { FAKE_EXITS_1, HANG_MS, 1 }, { FAKE_FAILS_CHECK, TICK_MS }
         };
 
-        outage.least_tag = least;
-        site_trace(site, "versions start from tag %u on", least);
         for (size_t i = 0; i < SITE_MACHINES; i++)
                 for (unsigned tag = 1; tag < TAGS; tag++)
                         outage.programs[i][tag] = can_start(i, tag) ? runs : fails[outage.symptom];
+}
+
+static void set_least_tag(unsigned least) {
+        outage.least_tag = least;
+        site_trace(site, "versions start from tag %u on", least);
+        set_programs();
 }
 
 static void on_process(const char *name, FakeEvent event, unsigned tag, void *userdata) {
         const size_t machine = (size_t)((SimMachine *)userdata - site->sim.machines);
         App *app = &outage.apps[machine];
 
+        if (begins_with(name, "proxy") && event == FAKE_BEGAN) {
+                site_trace(site, "  machine %zu: %s (tag %u) begins", machine, name, tag % TAGS);
+                (begins_with(name, "proxy2") ? outage.second_tags
+                                             : outage.proxy_tags)[machine] = tag % TAGS;
+                set_programs();
+        }
         if (!begins_with(name, "app"))
                 return;
         site_trace(site, "  machine %zu: %s (tag %u) %s", machine, name, tag,
@@ -122,8 +162,13 @@ static void on_process(const char *name, FakeEvent event, unsigned tag, void *us
 static unsigned count_working(unsigned tag) {
         unsigned n = 0;
 
-        for (const App *app = outage.apps; app < outage.apps + outage.n_copies; app++)
-                n += app->event == FAKE_READY && !app->is_doomed && (tag == 0 || app->tag == tag);
+        for (size_t i = 0; i < outage.n_copies; i++) {
+                const App *app = &outage.apps[i];
+                const unsigned own = outage.coupling == COUPLING_NONE ? outage.proxy_tags[i]
+                                                                      : app->tag;
+
+                n += app->event == FAKE_READY && !app->is_doomed && (tag == 0 || own == tag);
+        }
         return n;
 }
 
@@ -243,6 +288,8 @@ static void start_verb(Verb verb) {
                 start("apply %s", site->folder);
         else if (verb >= VERB_APPLY_NEW && verb <= VERB_NO_REVERT)
                 start("%s --var=TAG=%u %s", words[verb], ++outage.last_tag, site->folder);
+        else if (verb == VERB_RESTART && outage.proxy != PROXY_NONE && pick(3) > 0)
+                start("restart proxy*%s", pick(2) ? " app*" : "");
         else if (verb == VERB_SECRET)
                 start_secret_set();
         else
@@ -266,20 +313,46 @@ static void write_migration(void) {
                                                                             pick(3000) };
 }
 
+static void write_proxy(FILE *app, const char *path, const char *name) {
+        const bool is_global = outage.proxy != PROXY_INSTANCES;
+        FILE *file = site_open_file(site, path);
+
+        if (outage.proxy == PROXY_CHAIN && streq(name, "proxy2"))
+                (void)fputs("[Unit]\nRequires=proxy.service\n", file);
+        (void)fprintf(file,
+                      "[Container]\nImage=builds.example/proxy:{{TAG}}\n[X-Fake]\nProgram=%d\n"
+                      "[Unit]\nAfter=migrate.service\n[X-Fleet]\nUpdateParallel=%u\n%s",
+                      3 * TAGS, outage.n_parallel, pick(2) ? "Secret=key\n" : "");
+        if (is_global)
+                (void)fputs("Global=true\n", file);
+        else {
+                (void)fprintf(file, "Instances=%u\nConflicts=proxy@*\n", outage.n_copies);
+                (void)fprintf(app, "MachineOf=%s.container\n", name);
+        }
+        (void)fprintf(app, "[Unit]\nRequires=%s.service\nAfter=%s.service\n", name, name);
+        ck_assert_int_eq(fclose(file), 0);
+}
+
 static void write_folder(void) {
         FILE *file = site_open_file(site, outage.is_global ? "app.container" : "app@.container");
 
         (void)fprintf(file,
-                      "[Container]\nImage=builds.example/app:{{TAG}}\n[X-Fake]\nProgram=0\n"
+                      "[Container]\nImage=builds.example/app:%s\n[X-Fake]\nProgram=0\n"
                       "[Unit]\nAfter=migrate.service\n"
                       "[X-Fleet]\nSecret=key\nUpdateTimeout=20s\nUpdateParallel=%u\n",
-                      outage.n_parallel);
+                      outage.coupling == COUPLING_NONE ? "1" : "{{TAG}}", outage.n_parallel);
         if (outage.symptom == SYMPTOM_FAILS_CHECK)
                 (void)fputs("Port=http:8080\nHealthCheck=http /\n", file);
         if (outage.is_global)
                 (void)fputs("Global=true\n", file);
         else
                 (void)fprintf(file, "Instances=%u\nConflicts=app@*\n", outage.n_copies);
+        if (outage.proxy == PROXY_INSTANCES)
+                write_proxy(file, "proxy@.container", "proxy@%i");
+        else if (outage.proxy != PROXY_NONE)
+                write_proxy(file, "proxy.container", "proxy");
+        if (outage.proxy >= PROXY_PAIR)
+                write_proxy(file, "proxy2.container", "proxy2");
         ck_assert_int_eq(fclose(file), 0);
 
         file = site_open_file(site, "worker.container");
@@ -294,7 +367,13 @@ static void write_folder(void) {
 static void set_up(uint64_t seed, bool is_traced) {
         outage = (Outage){ .broken = NO_MACHINE, .last_tag = 1 };
         virtual_env_init(&outage.dice, ~seed);
-        outage.is_global = pick(4) > 0;
+        outage.is_global = pick(4) > seed % 2;
+        if (seed % 2) {
+                outage.proxy = outage.is_global || pick(2) ? PROXY_GLOBAL : PROXY_INSTANCES;
+                outage.coupling = (Coupling)pick(_COUPLING_MAX);
+                if (seed % 3 == 0 && outage.proxy == PROXY_GLOBAL)
+                        outage.proxy = pick(2) ? PROXY_PAIR : PROXY_CHAIN;
+        }
         outage.n_copies = 1 + pick(SITE_MACHINES);
         outage.n_parallel = pick(4) > 0 ? 1 : 2;
         outage.symptom = (Symptom)pick(_SYMPTOM_MAX);
@@ -302,6 +381,7 @@ static void set_up(uint64_t seed, bool is_traced) {
         for (size_t i = 0; i < outage.n_copies; i++) {
                 SimMachine *machine = &site->sim.machines[i];
 
+                outage.proxy_tags[i] = outage.second_tags[i] = 1;
                 fake_machine_set_programs(machine->fake, outage.programs[i],
                                           ELEMENTSOF(outage.programs[i]));
                 fake_machine_set_process_observer(machine->fake, on_process, machine);
@@ -313,7 +393,10 @@ static void set_up(uint64_t seed, bool is_traced) {
         start_secret_set();
         require(finish() == 0, "the secret cannot be set");
         start_verb(VERB_APPLY);
-        require(finish() == 0 && deploy() == 0, "the first deployment fails");
+        require(finish() == 0, "the first apply fails");
+        outage.n_promised = outage.n_copies - MIN(outage.n_copies, outage.n_parallel);
+        require(deploy() == 0, "the first deployment fails");
+        outage.n_promised = 0;
 }
 
 /* With `ends_copy`, the copy there fails at once; otherwise at its next start. */
@@ -352,6 +435,39 @@ static void play_broken_machine(void) {
         require(deploy() == 0, "a broken machine blocks deployments");
 }
 
+/* A build fails in the middle of its rollout or after it, while the former one can start. */
+static void play_bad_build(void) {
+        const size_t machine = pick(outage.n_copies);
+        const unsigned good_tag = outage.last_tag, fault = pick(3);
+
+        outage.n_promised = outage.n_copies - MIN(outage.n_copies, outage.n_parallel);
+        if (fault == 0)
+                break_next_worker();
+        /* A start that hangs would outlast the proxy's revert. */
+        else if (fault == 1 && outage.symptom != SYMPTOM_HANGS)
+                outage.programs[machine][3 * TAGS + good_tag + 1] = (FakeProgram){ FAKE_EXITS_1, 0,
+                                                                                   500 };
+        else
+                outage.bad_tag = good_tag + 1;
+        set_least_tag(1);
+        /* An apply would not revert the instances that have passed by themselves. */
+        start_verb(fault == 0 ||
+                                   (outage.proxy == PROXY_INSTANCES &&
+                                    outage.coupling == COUPLING_LOOSE) ||
+                                   pick(2)
+                           ? VERB_DEPLOY
+                           : VERB_APPLY_NEW);
+        if (pick(3) == 0) {
+                pass_ms(1000 + pick(10000));
+                if (ctl_is_running(&outage.ctl))
+                        ctl_kill(&outage.ctl);
+                pass_ms(RETRIES_MS);
+        } else
+                require(finish() == 1, "a bad build is rolled out");
+        require(count_working(good_tag) == outage.n_copies, "a bad build is not taken back");
+        require(deploy() == 0, "a deployment fails after a bad build");
+}
+
 /* Lets the command end, or kills it so that the next one meets what the leader continues. */
 static void finish_or_kill(void) {
         if (pick(4) > 0)
@@ -366,7 +482,7 @@ static void apply_as_advised(void) {
 
         start_verb(VERB_APPLY_NEW);
         flag = finish() != 0 ? strstr(outage.ctl.output.data, "--parallel=") : NULL;
-        if (!flag || outage.least_tag == 1)
+        if (!flag || (outage.least_tag == 1 && outage.coupling != COUPLING_STRICT))
                 return;
         start("apply %.*s --var=TAG=%u %s", (int)strcspn(flag, " "), flag, outage.last_tag,
               site->folder);
@@ -402,6 +518,12 @@ static void play_outage(void) {
                 require(count_working(0) == count_possible(), "copies stay down after the outage");
         } else {
                 apply_as_advised();
+                /* Each of them may have an unfinished update to clear away. */
+                if (outage.proxy != PROXY_NONE && outage.ctl.exit_code != 0 &&
+                    outage.least_tag > 1) {
+                        pass_ms(HANG_MS);
+                        apply_as_advised();
+                }
                 require(count_working(outage.last_tag) == count_possible(),
                         "a version that works cannot be applied");
         }
@@ -413,7 +535,9 @@ static const char *play(uint64_t seed, bool is_traced) {
 
         set_up(seed, is_traced);
         may_break = outage.is_global && outage.n_copies > 1 && outage.symptom <= SYMPTOM_LOOPS;
-        if (may_break && pick(3) == 0)
+        if (outage.proxy != PROXY_NONE && pick(3) == 0)
+                play_bad_build();
+        else if (may_break && pick(3) == 0)
                 play_broken_machine();
         else {
                 if (may_break && pick(3) == 0)

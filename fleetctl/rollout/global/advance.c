@@ -98,6 +98,8 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 global_spare(step, policy, global->n_reached, global->n_reached, requests);
                 return;
         }
+        if (policy->is_deployment && !policy->is_take_back && users_require_followers(step))
+                return;
         if (global->phase != GLOBAL_ENDING)
                 restart_excused(step, policy, requests);
         /* List the machines again, or the last request would restart a newly joined one unwatched. */
@@ -119,11 +121,13 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
 static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *requests) {
         for (size_t i = step->global.i_turn; i < step->global.n_reached; i++) {
                 const Copy *copy = step_copy(step, i);
+                const bool is_left = left_down_has(step, global_machine_id(step, i));
 
-                if (step->change->is_marked && copy->goal == JOB_STATE_LAUNCHED &&
+                if ((step->change->is_marked ||
+                     (is_left && !step->change->is_begun && !step->change->is_unconfirmed)) &&
+                    copy->goal == JOB_STATE_LAUNCHED &&
                     (health_is_failing(copy->health) || copy->health == HEALTH_ENDED ||
-                     (copy->health != HEALTH_UP &&
-                      left_down_has(step, global_machine_id(step, i)))))
+                     (copy->health != HEALTH_UP && is_left)))
                         global_restart_copy(step, policy, i, requests);
         }
 }
@@ -203,6 +207,42 @@ static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outco
                 end(step, policy, requests);
 }
 
+bool global_will_change(const Step *step, const RolloutPolicy *policy, const char *machine,
+                        bool may_advance) {
+        const Global *global = &step->global;
+        size_t i = 0;
+
+        while (i < step_count_machines(step) && !streq(global_machine_id(step, i), machine))
+                i++;
+        if (global->phase == GLOBAL_GIVING_BACK)
+                return i >= global->n_kept && i < global->n_reached;
+        if (global->phase == GLOBAL_ADVANCING)
+                return may_advance && i >= global->n_reached && i < count_wanted(step, policy);
+        if (global_is_making_way(step))
+                return may_advance ||
+                       (global->phase == GLOBAL_TAKING_BACK && i < global->n_reached);
+        return global->phase == GLOBAL_TAKING_BACK && may_advance && i < global->n_reached;
+}
+
+static bool is_between_turns(const Global *global) {
+        return global->phase == GLOBAL_ADVANCING || global->phase == GLOBAL_GIVING_BACK ||
+               global->phase == GLOBAL_TAKING_BACK || global->phase == GLOBAL_COMPLETING;
+}
+
+/* Takes one decision for a step that has begun early, and whose last turn has passed. */
+static void follow(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+
+        global->i_turn = global->n_reached;
+        if (step->state == STEP_UNDER_WAY && !policy->is_take_back &&
+            step_follows(step, step_goes_back))
+                global_follow_failure(step, policy, requests);
+        else if (step_is_following(step) && !users_ask_for(step, policy))
+                global->is_held = true;
+        else
+                advance(step, policy, COPIES_PASSED, requests);
+}
+
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const size_t n_requests = requests->n_items;
 
@@ -213,13 +253,25 @@ void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests)
                 step->state = STEP_UNDER_WAY;
 
         /* Requests borrow the step's hashes, so they are sent before the next decision. */
+        step->global.is_held = false;
         while (step->question == QUESTION_NONE && requests->n_items == n_requests &&
+               !step->global.is_held &&
                (step->state == STEP_UNDER_WAY || step->state == STEP_REVERTING)) {
-                const CopiesOutcome outcome = copies_advance(&step->copies);
+                CopiesOutcome outcome = copies_advance(&step->copies);
 
+                if (outcome != COPIES_OPEN)
+                        left_down_note_outcomes(step);
+                /* The third content must wait for that of the step that this one follows. */
+                if (outcome == COPIES_FAILED && global_is_making_way(step) &&
+                    step_follows(step, global_is_making_way))
+                        outcome = copies_excuse(&step->copies);
+                if (outcome == COPIES_PASSED && step->global.phase != GLOBAL_BEGUN)
+                        outcome = users_advance(step, policy, requests);
                 if (outcome == COPIES_OPEN)
                         break;
-                left_down_note_outcomes(step);
-                advance(step, policy, outcome, requests);
+                if (outcome == COPIES_PASSED && step->is_early && is_between_turns(&step->global))
+                        follow(step, policy, requests);
+                else
+                        advance(step, policy, outcome, requests);
         }
 }

@@ -161,3 +161,11 @@ size_t global_last_turn(const Step *step, size_t n_kept) {
 
         return n_reached - MIN(step->n_parallel, n_reached - n_kept);
 }
+
+bool global_has_reached(const Step *step, const char *machine) {
+        const Global *global = &step->global;
+        const bool has_content = global->stored_upto ? strcmp(machine, global->stored_upto) <= 0
+                                                     : global->n_reached > 0;
+
+        return streq(has_content ? global->content : global->former, step->change->becomes);
+}

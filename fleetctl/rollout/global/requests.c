@@ -7,6 +7,11 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/global/private.h"
 
+static void note_request(Step *step, size_t i_machine) {
+        left_down_note_request(step, step_copy(step, i_machine));
+        users_note_request(step, global_machine_id(step, i_machine));
+}
+
 /* Requests the new content for the first `n_reached` machines. `i_machine` is the machine whose content
  * changes as a result. */
 static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reached,
@@ -21,7 +26,7 @@ static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reac
         if (i_machine < step_count_machines(step)) {
                 const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
-                left_down_note_request(step, step_copy(step, i_machine));
+                note_request(step, i_machine);
                 unit.starts_once = whole.starts_once;
                 unit.has_run = whole.has_run;
                 unit.healthy_ms = n_reached > global->n_reached ||
@@ -77,7 +82,7 @@ void global_begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->stored_upto = global->upto;
 
         for (size_t i = 0; i < n_reached; i++)
-                left_down_note_request(step, step_copy(step, i));
+                note_request(step, i);
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
         global->phase = GLOBAL_BEGUN;
         global->n_reached = n_reached;
@@ -118,7 +123,7 @@ void global_restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machi
                          Requests *requests) {
         const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
-        left_down_note_request(step, step_copy(step, i_machine));
+        note_request(step, i_machine);
         step_note_requested(step);
         requests_add(requests, step, REQUEST_OTHER,
                      &(Unit){ .name = step->change->name,

@@ -26,19 +26,16 @@ static size_t first_to_give_back(const Step *step) {
 }
 
 static void give_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const size_t end = step->global.n_reached;
+        size_t first = first_to_give_back(step);
+
+        while (first < end && global_find_room(step, first, end) != USERS_FIT)
+                first++;
+        step->global.is_held = false;
         step->global.phase = GLOBAL_GIVING_BACK;
         step->state = STEP_REVERTING;
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
-        give_back_turn(step, policy, first_to_give_back(step), requests);
-}
-
-void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
-        if (step->global.phase != GLOBAL_ADVANCING || step->change->workload == WORKLOAD_JOB)
-                return;
-        step->revert = REVERT_ALL;
-        step->global.n_kept = 0;
-        step->global.n_touched = step->global.n_reached;
-        give_back(step, policy, requests);
+        give_back_turn(step, policy, first, requests);
 }
 
 static void note_failure(Step *step) {
@@ -49,6 +46,9 @@ static void note_failure(Step *step) {
         while (failed && i + 1 < step_count_machines(step) && step_copy(step, i + 1) <= failed)
                 i++;
         step->failure = failed ? failed->wait.end : WAIT_END_UNPLACED;
+        step->spared.is_final = !failed && step->spared.service;
+        if (step->spared.is_final)
+                step->failure = WAIT_END_FAILED;
         step->service->has_failed = true;
         step->state = STEP_FAILED;
         global->n_touched = global->n_reached;
@@ -59,6 +59,27 @@ static void note_failure(Step *step) {
         }
         global->i_failed = MIN(i, global->i_turn);
         global->n_failed = i < global->i_turn ? 1 : global->n_reached - global->i_turn;
+}
+
+void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        if (step->global.phase != GLOBAL_ADVANCING || step->change->workload == WORKLOAD_JOB)
+                return;
+        if (copies_find(&step->copies, STAGE_FAILED))
+                note_failure(step);
+        step->revert = REVERT_ALL;
+        step->global.n_kept = 0;
+        step->global.n_touched = step->global.n_reached;
+        give_back(step, policy, requests);
+}
+
+void global_follow_failure(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        if (step->global.phase != GLOBAL_ADVANCING || policy->on_failure != FAILURE_REVERTS) {
+                step->state = STEP_INTERRUPTED;
+                return;
+        }
+        step->revert = REVERT_ALL;
+        step->global.n_touched = step->global.n_reached;
+        give_back(step, policy, requests);
 }
 
 /* All machines already have the failed content, so the old content is rolled out like an update. */
@@ -107,6 +128,9 @@ void global_spare(Step *step, const RolloutPolicy *policy, size_t begin, size_t 
 
         if (global_retry_left_down(step, policy, requests))
                 return;
+        /* The advice must be for these machines, not for the last turn that was considered. */
+        if (begin < end)
+                (void)global_find_room(step, begin, end);
         if (left_down_count(step) > 0)
                 step->left_down->n_needed = global_least_parallel(step, begin, end);
         for (size_t i = 0; i < step_count_machines(step); i++)

@@ -57,14 +57,14 @@ static bool has_doubts(const Step *step) {
         return false;
 }
 
-bool global_may_replace(const Step *step, size_t begin, size_t end) {
+static bool may_replace(const Step *step, size_t begin, size_t end) {
         const size_t n_least = global_least_parallel(step, begin, end);
 
         return n_least == 0 ||
                (n_least <= step->n_parallel && !has_other_evidence(step) && !has_doubts(step));
 }
 
-size_t global_turn_end(const Step *step, size_t begin, size_t limit) {
+static size_t own_turn_end(const Step *step, size_t begin, size_t limit) {
         const size_t whole = MIN(begin + step->n_parallel, limit);
         size_t end = begin;
 
@@ -72,10 +72,10 @@ size_t global_turn_end(const Step *step, size_t begin, size_t limit) {
                 return whole;
         while (end < whole && !global_is_running(step, end))
                 end++;
-        return end + (end == begin && end < whole && global_may_replace(step, end, end + 1));
+        return end + (end == begin && end < whole && may_replace(step, end, end + 1));
 }
 
-size_t global_turn_begin(const Step *step, size_t n_kept) {
+static size_t own_turn_begin(const Step *step, size_t n_kept) {
         const size_t whole = global_last_turn(step, n_kept), end = step->global.n_reached;
         size_t begin = end;
 
@@ -83,7 +83,33 @@ size_t global_turn_begin(const Step *step, size_t n_kept) {
                 return whole;
         while (begin > whole && !global_is_running(step, begin - 1))
                 begin--;
-        return begin - (begin == end && end > whole && global_may_replace(step, end - 1, end));
+        return begin - (begin == end && end > whole && may_replace(step, end - 1, end));
+}
+
+UsersRoom global_find_room(Step *step, size_t begin, size_t end) {
+        return users_find_room(step, (MachineRange){ global_machine_id(step, begin),
+                                                     global_machine_id(step, end - 1) });
+}
+
+bool global_may_replace(Step *step, size_t begin, size_t end) {
+        return may_replace(step, begin, end) && global_find_room(step, begin, end) == USERS_FIT;
+}
+
+size_t global_turn_end(Step *step, size_t begin, size_t limit) {
+        size_t end = own_turn_end(step, begin, limit);
+
+        while (end > begin && global_find_room(step, begin, end) != USERS_FIT)
+                end--;
+        return end;
+}
+
+size_t global_turn_begin(Step *step, size_t n_kept) {
+        const size_t end = step->global.n_reached;
+        size_t begin = own_turn_begin(step, n_kept);
+
+        while (begin < end && global_find_room(step, begin, end) != USERS_FIT)
+                begin++;
+        return begin;
 }
 
 static void retry(Step *step, const RolloutPolicy *policy, size_t i_machine, Requests *requests) {
@@ -113,5 +139,5 @@ bool global_retry_left_down(Step *step, const RolloutPolicy *policy, Requests *r
                         return true;
                 }
         }
-        return false;
+        return users_retry(step);
 }

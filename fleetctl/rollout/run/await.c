@@ -42,13 +42,17 @@ static const Copies *awaited_copies(const Step *step) {
         return step_has_ended(step) && step->state != STEP_DONE ? &none : step_awaited(step);
 }
 
+static uint64_t timeout_ms(const Step *step, const Copy *copy) {
+        return copy->user ? copy->user->unit->pace.timeout_ms : step->timeout_ms;
+}
+
 /* Time until the copy's deadline; UINT64_MAX if the step has no timeout. */
 static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         const uint64_t passed_ms = (at_us - copy->since_us) / US_PER_MS;
 
-        if (step->timeout_ms == 0)
+        if (timeout_ms(step, copy) == 0)
                 return UINT64_MAX;
-        return passed_ms < step->timeout_ms ? step->timeout_ms - passed_ms : 0;
+        return passed_ms < timeout_ms(step, copy) ? timeout_ms(step, copy) - passed_ms : 0;
 }
 
 /* Notes a unit whose journal will be shown: one per template, since instances tend to fail alike. */
@@ -86,9 +90,10 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
  * The machine's clock may be off, but the start cannot be older than its request. */
 static uint64_t shown_left_s(const Step *step, const Copy *copy, const UnitState *state) {
         const uint64_t now_us = env_system_us(), now_s = env_system_wall_s();
-        const uint64_t update_s = step->timeout_ms > 0 ? left_ms(step, copy, now_us) / 1000 : 0;
+        const uint64_t update_s = timeout_ms(step, copy) > 0 ? left_ms(step, copy, now_us) / 1000
+                                                             : 0;
         const UnitFile *file = step->former ?: step->change->file;
-        const uint64_t limit_s = file ? unit_start_timeout_ms(file) / 1000 : 0;
+        const uint64_t limit_s = file && !copy->user ? unit_start_timeout_ms(file) / 1000 : 0;
         uint64_t starting_s = (now_us - copy->since_us) / US_PER_S;
 
         if (!state || !streq_optional(state->active, "activating"))
@@ -160,6 +165,8 @@ static int read_states(const Run *run, const StrList *prefixes, Page *ret_states
                 selection.wants_globals |= step->change->is_global ||
                                            (step->change->current && step->change->has_state &&
                                             !step->change->current->current_state);
+        FOREACH_IN_MAP (const UserUnit, unit, &run->rollout.users.units, node)
+                selection.wants_globals |= unit->is_global;
         if (run->snapshot->is_part)
                 r = client_select(run->cli->client, selection, &units, ret_states, diag);
         if (r <= 0)
@@ -193,6 +200,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                 progress_clear(progress);
         if (reports && report(run, &states))
                 run->next_report_us = env_system_us() + REPORT_US;
+        users_observe(&run->rollout.users, &states, env_system_wall_s());
         return rollout_observe(&run->rollout, &states, on_failure, run);
 }
 
@@ -210,13 +218,14 @@ int run_observe(Run *run, Diag *diag) {
 
         /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. */
         if (has_failure_to_handle(&run->rollout)) {
-                (void)poll_states(run, NULL, &(Diag){ 0 });
+                if (poll_states(run, NULL, &(Diag){ 0 }) >= 0)
+                        (void)run_read_users(run, &(Diag){ 0 });
                 return 0;
         }
         do
                 r = poll_states(run, NULL, diag);
         while (deadline_retries(&deadline, r));
-        return r < 0 ? r : 0;
+        return r < 0 ? r : run_read_users(run, diag);
 }
 
 void run_find_unsteady(Run *run) {
@@ -367,7 +376,8 @@ static WaitSpec wait_spec(const Run *run, JobState goal) {
         FOREACH_STEP (step, &run->rollout) {
                 /* These steps must act as soon as one of their copies has an outcome. */
                 if (step->state == STEP_PREPARING || step->state == STEP_REVERTING ||
-                    (step->state == STEP_UNDER_WAY && step->global.phase != GLOBAL_NONE))
+                    (step->state == STEP_UNDER_WAY &&
+                     (step->global.phase != GLOBAL_NONE || step->users.n_items > 0)))
                         spec.until = WAIT_UNTIL_ANY;
                 /* End at the first failure, to revert the unit before the leader moves it. */
                 if (spec.until == WAIT_UNTIL_ALL && step->state == STEP_UNDER_WAY &&

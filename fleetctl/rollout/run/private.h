@@ -71,3 +71,15 @@ void trace_add(const Cli *cli, const Rollout *rollout);
 
 /* data-warnings.c: print the machines' warnings about the data of the units that were brought up. */
 void run_warn_of_data(const Run *run);
+
+/* users.c: find the users of the steps. Read the records of those that may be restarted next, since
+ * somebody may have stopped them. Both return as run_send(). */
+int run_find_users(Run *run, Diag *diag);
+int run_read_users(const Run *run, Diag *diag);
+
+/* Store the users' lists of copies that are left down. A server that keeps none is no error. */
+void run_store_users(const Run *run);
+
+/* Send a REQUEST_USER. If that is not possible or safe, the wait for the user ends, but not the
+ * rollout. */
+void run_restart_user(const Run *run, const Request *request);

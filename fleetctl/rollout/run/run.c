@@ -310,7 +310,7 @@ static bool has_reverted(const Rollout *rollout) {
 
 /* systemd restarts units that need an updated unit, and stops units that need a crashed or pruned one.
  * This awaits the restarted units and starts the stopped ones. Returns whether all of them run. */
-static bool bring_back(const Run *first, bool has_pruned) {
+static bool bring_back(Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,
                                        .is_take_back = first->rollout.policy->is_take_back,
@@ -328,6 +328,11 @@ static bool bring_back(const Run *first, bool has_pruned) {
 
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
         rollout_list_users(&first->rollout, first->snapshot, &names);
+        /* These have had their tries. */
+        FOREACH_USER (user, &first->rollout.users.copies)
+                if (user->was_tried && user_is_left_down(user) &&
+                    !rollout_has_succeeded(&first->rollout, true))
+                        strlist_remove(&names, user->unit->node.key);
         if (!has_pruned)
                 rollout_list_activators(&first->rollout, &activators);
         for (size_t i = 0; i < activators.n_items; i++)
@@ -348,6 +353,9 @@ static bool bring_back(const Run *first, bool has_pruned) {
                                 step->timeout_ms = step->change->options.timeout_ms;
                 roll_out(&run);
         }
+        FOREACH_STEP (step, &run.rollout)
+                if (step->state == STEP_FAILED)
+                        xstrlist_add_once(&first->result.users, step->service->name);
         return rollout_has_succeeded(&run.rollout, false);
 }
 
@@ -413,6 +421,15 @@ static void make_result(Run *run, bool is_pruned) {
                 if (has_failed_for_good(step))
                         xstrlist_add_once(&result->down, step->service->name);
         }
+        FOREACH_USER (user, &run->rollout.users.copies) {
+                if (!user_is_left_down(user))
+                        continue;
+                xstrlist_add_once(&result->users, user->unit->service->node.key);
+                /* Its own step would only have tried the same content. */
+                if (user->was_tried && user->own && user->own->state == STEP_LEFT &&
+                    user->own->change->kind == CHANGE_STATE)
+                        xstrlist_add_once(&result->down, user->own->service->name);
+        }
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items) {
                 result->has_more |= item->kind == CHANGE_LATER;
                 if (item->kind == CHANGE_LATER || (item->kind == CHANGE_PRUNE && !is_pruned))
@@ -461,9 +478,29 @@ static void print_summary(const Run *run, bool is_pruned) {
                      rollout_has_succeeded(rollout, false) ? stdout : stderr);
 }
 
+static bool check_users(const Run *run) {
+        const char *missing = rollout_find_missing_user(&run->rollout, run->snapshot);
+
+        if (missing)
+                (void)cli_fail(
+                        "Unit %s runs nowhere since an update has restarted it; see: fleetctl why %s",
+                        missing, missing);
+        return !missing;
+}
+
+/* Has an unchanged unit of the command failed a try, and is it still down? */
+static bool has_failed_user(const Rollout *rollout) {
+        FOREACH_USER (user, &rollout->users.copies)
+                if (user->was_tried && !user->own && !health_is_up(user->health) &&
+                    (user->is_excused || user_is_left_down(user)) &&
+                    changes_search(rollout->changes, user->unit->node.key))
+                        return true;
+        return false;
+}
+
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
-        bool others_run = bring_back(run, false);
+        bool others_run = bring_back(run, false) && check_users(run);
         const bool prunes = others_run && rollout_has_succeeded(rollout, true);
         const int code = prunes ? prune(run) : EXIT_OK;
         bool is_ok;
@@ -484,7 +521,16 @@ static int conclude(Run *run) {
         else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
                 print_summary(run, prunes);
         data_report_copies(run->cli->client, rollout->changes);
-        return is_ok && others_run ? code : EXIT_FAILED;
+        return is_ok && others_run && !has_failed_user(rollout) ? code : EXIT_FAILED;
+}
+
+static void find_users(Run *run) {
+        const RolloutWords *words = run->rollout.policy->words;
+        Diag diag = { 0 };
+        const int r = run_find_users(run, &diag);
+
+        if (r < 0)
+                stop(run, words ? words->ask_error : "Stopped", r, &diag, NULL, 0);
 }
 
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
@@ -497,6 +543,7 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 run_check_ties(&run);
                 run_mark_bad_versions(&run);
                 run_find_unsteady(&run);
+                find_users(&run);
                 roll_out(&run);
                 code = cli->client->owner.is_lost ? EXIT_FAILED : conclude(&run);
         } else

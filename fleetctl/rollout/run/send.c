@@ -141,7 +141,8 @@ static size_t count_distinct(const Request *requests, size_t n_requests) {
         _cleanup_(hash_map_done) HashMap names = { 0 };
         size_t n = 0;
 
-        while (n < n_requests && xhash_map_add(&names, &nodes[n], requests[n].unit.name))
+        while (n < n_requests && requests[n].kind != REQUEST_USER &&
+               xhash_map_add(&names, &nodes[n], requests[n].unit.name))
                 n++;
         return n;
 }
@@ -170,7 +171,8 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
 
         for (size_t i = 0; i < n_requests; i++) {
                 units[i] = requests[i].unit;
-                units[i].left_down = left_down_to_store(requests[i].step);
+                if (streq(units[i].name, requests[i].step->change->name))
+                        units[i].left_down = left_down_to_store(requests[i].step);
         }
         if (!may_split || n_requests <= SEND_MAX_UNITS)
                 r = set_units(run, requests, units, n_requests, diag);
@@ -200,12 +202,18 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
         *ret_n_sent = 0;
         if (r == 0 && requests->n_items > 0 && run->rollout.policy->is_update)
                 r = check_concurrent(run, requests, diag);
+        if (r == 0)
+                run_store_users(run);
         while (r == 0 && *ret_n_sent < requests->n_items) {
                 const Request *next = requests->items + *ret_n_sent;
                 const size_t n = count_distinct(
                         next, MIN(requests->n_items - *ret_n_sent, PLAN_MAX_UNITS));
 
-                r = send_together(run, next, n, ret_n_sent, diag);
+                if (n == 0) {
+                        run_restart_user(run, next);
+                        ++*ret_n_sent;
+                } else
+                        r = send_together(run, next, n, ret_n_sent, diag);
         }
         if (r == 0 && is_stored && requests->n_items > 0)
                 save_creation(run);

@@ -365,7 +365,7 @@ START_TEST(test_a_full_list_of_copies_left_down) {
         change.left_down = left_down_to_store(&step);
         ck_assert_uint_eq(change.left_down.n_items, LEFT_DOWN_MAX);
 
-        left_down_init(&next, &change);
+        left_down_init(&next, &change.left_down);
         step.left_down = &next;
         ck_assert_uint_eq(left_down_least_parallel(&step, stop), LEFT_DOWN_MAX + 1);
 }

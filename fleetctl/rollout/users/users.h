@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The users of a service with several copies: the services that systemd restarts with each copy, as for
+ * Requires=. They may belong to any set. Pure.
+ *
+ * A rollout that watched only the service itself would take its users down on one machine after the
+ * other. So a step awaits them before its next turn, and those that stay down count as in left-down.h.
+ * The old version of a user may be unable to start, as after a migration. Its own step then begins
+ * early, and follows from machine to machine. */
+
+#include "fleetctl/rollout/left-down.h"
+
+/* What a copy of a user waits for.
+ *
+ *     idle -> stopped -> down -> updating or restarted -> idle */
+typedef enum UserStage {
+        USER_IDLE,
+        USER_STOPPED,   /* systemd is expected to start it again */
+        USER_DOWN,      /* that start has failed, or an update had left it down before */
+        USER_UPDATING,  /* its own step gives it another content */
+        USER_RESTARTED, /* the last try */
+} UserStage;
+
+/* The copies of a template's instances, or of one unit. */
+typedef struct UserService {
+        HashNode node; /* first; by name */
+        UserList copies;
+        uint64_t proven_at; /* `started_at` of the latest copy that has passed, or 0 */
+        bool is_early;      /* one of its steps has begun early */
+} UserService;
+
+/* A unit that is a user. */
+struct UserUnit {
+        HashNode node; /* first; by name */
+        UserService *service;
+        UserList copies;
+        Dependency *needed; /* owned array: the steps that replace what it needs */
+        size_t n_needed;
+        LeftDown *left_down; /* that of its step, or `own_list` */
+        LeftDown own_list;
+        StrList stored; /* owned: that list as the cluster has it */
+        UpdatePace pace;
+        JobState desired;           /* inactive once another command has changed it */
+        uint32_t watched_ms;        /* Unit.healthy_ms of its record, which a restart must keep */
+        char hash[UNIT_HASH_BYTES]; /* of its stored content */
+        bool is_global;
+};
+
+/* A user on one machine. */
+struct User {
+        UserUnit *unit;
+        char *machine; /* owned */
+        Step *own;     /* the step of this copy, or NULL */
+        Step *by;      /* the step that waits for it; NULL in USER_IDLE */
+        UserStage stage;
+        Health health;       /* as last seen while it was idle */
+        uint64_t started_at; /* Users.clock when a request last started it, or 0 */
+        uint64_t lost_at;    /* likewise, when it failed after it had been running */
+        bool is_steady;      /* it is up, and not merely between two crashes */
+        bool must_return;    /* `by` fails if it stays down */
+        bool was_running;    /* when `by` stopped it */
+        bool was_tried;      /* by this rollout */
+        bool is_excused;     /* it was still down when another copy passed */
+};
+
+/* The users of a rollout's steps. A zeroed struct is empty. */
+struct Users {
+        HashMap services, units;
+        UserList copies; /* owns them */
+        uint64_t clock;  /* counts the changes of their stages */
+};
+
+/* Loop over a UserList. */
+#define FOREACH_USER(user, list)                                                                \
+        for (User * user, **user##_at = (list)->items;                                          \
+             user##_at && user##_at < (list)->items + (list)->n_items && ((user) = *user##_at); \
+             user##_at++)
+
+/* Is the copy in its unit's list, and not merely being restarted? */
+static inline bool user_is_left_down(const User *user) {
+        return left_down_list_get(user->unit->left_down, user->machine) > LEFT_REPLACED;
+}
+
+/* --- find.c */
+
+/* Does the rollout look after the step's users? */
+bool users_matter(const Step *step, const RolloutPolicy *policy);
+
+/* Is it a service that is launched, or that a socket starts? Not a oneshot, which may be a migration.
+ * `unit` may be NULL; `state` is that of any of its copies. */
+bool unit_keeps_running(const Unit *unit, const UnitState *state);
+
+/* Make the copy a user of the step, unless it is one. */
+void users_link(Users *users, User *user, Step *step);
+
+/* Free everything. */
+void users_done(Users *users);
+
+/* Has the copy been up for so long that its start counts as passed? The state must have facts. */
+bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
+
+/* Note the users' states, which have facts; note the records of those in a list. */
+void users_observe(const Users *users, const Page *states, uint64_t now_s);
+void users_take_records(const Users *users, const StrList *names, const Page *units);
+
+/* --- limit.c */
+
+/* Whether a step may stop the running users on some machines. */
+typedef enum UsersRoom {
+        USERS_FIT,
+        USERS_BUSY, /* not while other copies are being replaced, or not so many at once */
+        USERS_DOWN, /* updates have left too many down; sets Step.spared */
+} UsersRoom;
+
+/* A range of machine IDs, with both ends. Zeroed, it has all. */
+typedef struct MachineRange {
+        const char *first, *last;
+} MachineRange;
+
+/* Decide for the step's copies in the range. For an instance, this also considers the other instances
+ * that are being restarted as users. */
+UsersRoom users_find_room(Step *step, MachineRange range);
+
+/* Does a user of the step run on this machine? */
+bool users_run_on(const Step *step, const char *machine);
+
+/* Has an update left down a user of the step, or its unit as a user? */
+bool users_are_left_down(const Step *step);
+
+/* --- return.c */
+
+/* Note a request for the step's copy on `machine` (NULL = its only one). */
+void users_note_request(Step *step, const char *machine);
+
+/* Bring the users back, once the step's own copies have passed. With COPIES_FAILED, it has failed the
+ * step's copy on that machine. */
+CopiesOutcome users_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
+
+/* Let users_advance() try the users that earlier commands have left down. Returns false if all have
+ * been tried. */
+bool users_retry(Step *step);
+
+/* The request that restarts a user and runs no job. `machine` is NULL unless it is global. */
+Unit user_restart_request(const char *name, const char *machine, JobState desired);
+
+/* Fail the step's copies beside which a user that follows it is down. Returns true if any. */
+bool users_require_followers(Step *step);
+
+/* List the users of steps that have ended without them. */
+void users_settle(Users *users);
+
+/* --- early.c */
+
+/* Can the copy's own step give it another content now? */
+bool user_can_be_updated(const User *user, const RolloutPolicy *policy);
+
+/* Is the copy's own step at work, so that `waiter` has to wait for it? */
+bool user_is_being_updated(const User *user, const Step *waiter);
+
+/* Does another step wait for this one to update a copy that is down? */
+bool users_ask_for(const Step *step, const RolloutPolicy *policy);
+
+/* For a step that has begun early: is a step that it follows unfinished? Does `is` hold for one? */
+bool step_is_following(const Step *step);
+bool step_follows(const Step *step, bool (*is)(const Step *other));
