@@ -170,7 +170,7 @@ StrList left_down_to_store(const Step *step) {
         /* An instance is listed for the updates of the units that it needs. */
         if (change->has_needs && unit_name_is_instance(change->name) && !change->is_global &&
             change->current->machine_id && step_restarts(step) && health_is_up(change->health) &&
-            step->healthy_ms > 0)
+            step->healthy_ms > 0 && step->copies.n_items > 0)
                 return (StrList){ (char **)&change->current->machine_id, 1 };
         return left_down_list_to_store(&(LeftDown){ change->left_down });
 }
@@ -178,6 +178,7 @@ StrList left_down_to_store(const Step *step) {
 bool left_down_is_over(const Step *step) {
         if (step->left_down)
                 return step->left_down->machines.n_items == 0;
-        return step->state == STEP_DONE && !step->is_unlisted &&
-               left_down_to_store(step).n_items > 0;
+        return (step->state == STEP_DONE ||
+                (step->state == STEP_REVERTED && !step->change->is_global)) &&
+               !step->is_unlisted && left_down_to_store(step).n_items > 0;
 }

@@ -204,7 +204,8 @@ static void share_failures_of_heirs(Rollout *rollout) {
 static UsersRoom find_room(Step *step, const RolloutPolicy *policy) {
         if (step->global.phase != GLOBAL_NONE || policy->names_machines)
                 return USERS_FIT;
-        return users_find_room(step, (MachineRange){ 0 });
+        return users_find_room(step,
+                               (MachineRange){ step->change->machine, step->change->machine });
 }
 
 /* Reverts the remaining instances of failed services. Running instances are reverted `n_parallel` at a

@@ -60,6 +60,9 @@ UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *option
 void rollout_list_needing(Rollout *rollout, const Page *states, StrList *ret_names);
 void rollout_find_users(Rollout *rollout, const Page *states, const Snapshot *services);
 
+/* Note the users' states, which have facts. */
+void rollout_observe_users(Rollout *rollout, const Page *states, uint64_t now_s);
+
 /* dependencies.c: find the steps that each step waits for, and set Step.is_staged. */
 void rollout_find_dependencies(Rollout *rollout);
 

@@ -454,6 +454,7 @@ void step_continue_revert(Step *step) {
         step->state = STEP_REVERTING;
         step->revert = REVERT_ALL;
         step->global.phase = GLOBAL_NONE;
+        (void)users_retry(step);
         if (change->kind != CHANGE_CONTENT)
                 return;
         step->former = change->current->options;

@@ -294,12 +294,13 @@ static inline bool step_restarts_by_machine(const Step *step) {
                                     change->current->former || change->kind == CHANGE_STATE));
 }
 
-/* Do its requests restart a copy that runs? */
+/* May its requests restart or move a copy that runs? */
 static inline bool step_restarts(const Step *step) {
         const Change *change = step->change;
 
         return step_restarts_by_machine(step) || change->kind == CHANGE_RESTART ||
-               (change->kind == CHANGE_CONTENT && change->difference == UNIT_CHANGE_RESTART);
+               (change->kind == CHANGE_CONTENT &&
+                (change->difference == UNIT_CHANGE_RESTART || change->may_move));
 }
 
 /* Has the request for the step's change, or to load its unit, been made? */

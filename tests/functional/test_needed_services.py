@@ -10,6 +10,7 @@ from updates import SCRATCH, UpdateTest, job, server
 GLOBAL = ["Global=true", "HealthyFor=1s"]
 NEEDS_PROXY = ["Requires=proxy.service", "After=proxy.service", "StartLimitIntervalSec=0"]
 NEEDS_DATABASE = f"ExecStartPre=/bin/test ! -e {SCRATCH}/down"
+SLOW = f"ExecStartPre=/bin/sh -c 'while test -e {SCRATCH}/slow; do sleep 0.1; done'"
 PROXY = versioned(server(0, unit=["StartLimitIntervalSec=0"], service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"], fleet=GLOBAL))
 
 
@@ -53,6 +54,19 @@ class NeededServices(UpdateTest):
         self.unmark("down")
         self.fleetctl("deploy", "--set=site", "V=3")
         self.assert_alive([("proxy", 3)] * 2)
+
+    def test_an_app_that_crashes_after_its_healthy_period(self):
+        self.apply({"fleet.set": DEPLOYABLE, "proxy.service": PROXY.replace("ExecStartPre=", SLOW + "\nExecStartPre=")}, "--var=V=1")
+        self.apply({"fleet.set": "other\n", "app.service": server(0, unit=NEEDS_PROXY, fleet=GLOBAL)})
+        first, last = sorted(self.machines, key=lambda machine: machine.id)
+        self.mark("slow", [last])
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", f"--machine={last.id}", "proxy.service"), 30)
+        first.exec("systemctl", "kill", "--signal=KILL", "app").ok()
+        wait_for(lambda: "failed" in self.fleetctl("list-units", "--fields=sub", "app.service"), 10)
+        self.unmark("slow")
+        self.assertEqual(1, deployment.wait())
+        self.assert_alive([("app", 0)] * 2 + [("proxy", 1)] * 2)
 
     def test_an_app_behind_a_socket(self):
         app = server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=GLOBAL)

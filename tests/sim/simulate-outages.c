@@ -464,6 +464,9 @@ static void play_bad_build(void) {
                 pass_ms(RETRIES_MS);
         } else
                 require(finish() == 1, "a bad build is rolled out");
+        /* The fake machines ignore After=, so the service may have begun before its proxy's revert. */
+        if (outage.symptom == SYMPTOM_HANGS && outage.coupling == COUPLING_STRICT)
+                pass_ms(RETRIES_MS);
         require(count_working(good_tag) == outage.n_copies, "a bad build is not taken back");
         require(deploy() == 0, "a deployment fails after a bad build");
 }

@@ -99,7 +99,7 @@ size_t global_turn_end(Step *step, size_t begin, size_t limit) {
         size_t end = own_turn_end(step, begin, limit);
 
         while (end > begin && global_find_room(step, begin, end) != USERS_FIT)
-                end--;
+                end -= (end - begin + 1) / 2;
         return end;
 }
 
@@ -108,7 +108,7 @@ size_t global_turn_begin(Step *step, size_t n_kept) {
         size_t begin = own_turn_begin(step, n_kept);
 
         while (begin < end && global_find_room(step, begin, end) != USERS_FIT)
-                begin++;
+                begin += (end - begin + 1) / 2;
         return begin;
 }
 

@@ -200,7 +200,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                 progress_clear(progress);
         if (reports && report(run, &states))
                 run->next_report_us = env_system_us() + REPORT_US;
-        users_observe(&run->rollout.users, &states, env_system_wall_s());
+        rollout_observe_users(&run->rollout, &states, env_system_wall_s());
         return rollout_observe(&run->rollout, &states, on_failure, run);
 }
 

@@ -129,8 +129,13 @@ static bool lacks_another(Client *client, const UnitState *state) {
         _cleanup_(strlist_done) StrList needed = { 0 };
         _cleanup_(snapshot_done) Snapshot others = { 0 };
         _cleanup_(graph_done) Graph graph = { 0 };
+        _cleanup_(page_done) Page beside = { 0 };
+        const StrList machines = { (char **)&state->machine_id, 1 };
 
-        graph_make(&(Page){ .states = (UnitState *)state, .n_states = 1 }, &graph);
+        if (list(client, LIST_STATES, (ListScope){ .machines = &machines }, &beside, &(Diag){ 0 }) <
+            0)
+                return true;
+        graph_make(&beside, &graph);
         graph_list_earlier(&graph, state->machine_id, state->name, GRAPH_NEEDS, &needed);
         if (needed.n_items > 0 && snapshot_read(client, &needed, &others, &(Diag){ 0 }) < 0)
                 return true;
@@ -147,17 +152,25 @@ static bool lacks_another(Client *client, const UnitState *state) {
         return false;
 }
 
+/* A copy that is down has failed. Of one that is up, nothing is known. */
+static WaitEnd give_up(const User *user, int error, const Diag *diag) {
+        (void)cli_fail("Cannot restart %s: %s", user->unit->node.key, diag_cause(diag, error));
+        return user->stage == USER_RESTARTED ? WAIT_END_FAILED : WAIT_END_SILENT;
+}
+
 /* Returns how the wait for the copy ends without a restart, or WAIT_END_NONE. */
 static WaitEnd try_restart(Client *client, const User *user, Unit request) {
         const StrList names = { &(char *){ (char *)request.name }, 1 };
         _cleanup_(snapshot_done) Snapshot now = { 0 };
         const UnitState *state;
         const Unit *unit;
+        Diag diag = { 0 };
+        int r = list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names }, &now.units,
+                     &diag);
 
-        if (list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names }, &now.units,
-                 &(Diag){ 0 }) < 0 ||
-            client_get_state_on(client, request.name, user->machine, &now.states, &(Diag){ 0 }) < 0)
-                return WAIT_END_SILENT;
+        r = r ?: client_get_state_on(client, request.name, user->machine, &now.states, &diag);
+        if (r < 0)
+                return give_up(user, r, &diag);
         unit = snapshot_unit(&now, request.name);
         state = states_find(&now.states, request.name, user->machine);
         if (!unit || unit_desired(unit) != user->unit->desired)
@@ -169,8 +182,8 @@ static WaitEnd try_restart(Client *client, const User *user, Unit request) {
 
         request.left_down = left_down_list_to_store(user->unit->left_down);
         request.replaces_generation = unit->generation;
-        return client_set_units(client, &request, 1, &(Diag){ 0 }) < 0 ? WAIT_END_SILENT
-                                                                       : WAIT_END_NONE;
+        r = client_set_units(client, &request, 1, &diag);
+        return r < 0 ? give_up(user, r, &diag) : WAIT_END_NONE;
 }
 
 void run_restart_user(const Run *run, const Request *request) {

@@ -179,7 +179,8 @@ static UserUnit *add_unit(Rollout *rollout, const Unit *record, const Step *own)
                           ?: must_have(hash_map_put_new(&users->services, name.text,
                                                         sizeof(UserService)));
         unit->service = container_of(service, UserService, node);
-        unit->desired = unit_desired(record);
+        unit->desired = unit->found_desired = unit_desired(record);
+        unit->has_condition = file_has_other_condition(record->options, NULL);
         take_record(unit, record);
         unit->is_global = found_is_global(record);
         (void)update_options_read(record->options, &options, NULL);
@@ -209,26 +210,33 @@ static bool is_in_the_middle(const Step *step) {
         return step && step->change->is_begun && step->global.phase != GLOBAL_NONE;
 }
 
-void users_link(Users *users, User *user, Step *step) {
+static bool is_linked(const User *user, const Step *step) {
+        FOREACH_USER (known, &step->users)
+                if (known == user)
+                        return true;
+        return false;
+}
+
+bool users_link(Users *users, User *user, Step *step) {
         UserUnit *unit = user->unit;
 
         /* The update of a socket stops its service until the next connection. */
         if (unit->desired == JOB_STATE_LOADED && has_type(step->change->name, ".socket"))
-                return;
-        FOREACH_USER (known, &step->users)
-                if (known == user)
-                        return;
+                return false;
+        if (is_linked(user, step))
+                return true;
         append(&step->users, user);
         step->all_users = users;
         if (step->change->machine)
-                return;
+                return true;
         FOREACH_IN_ARRAY (const Dependency, needed, unit->needed, unit->n_needed)
                 if (needed->step == step)
-                        return;
+                        return true;
         *XARRAY_APPEND(unit->needed, unit->n_needed) = (Dependency){ step };
         /* The former owner of the update had begun both. */
         if (is_in_the_middle(step) && user->own && user->own->change->is_begun)
                 user->own->is_early = unit->service->is_early = true;
+        return true;
 }
 
 static bool is_known(const Users *users, const UnitState *state) {
@@ -308,33 +316,64 @@ bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s
                state->facts.since_s > 0 && state->facts.since_s + period_s <= now_s;
 }
 
-static void observe(User *user, const UnitState *state, uint64_t now_s) {
+/* The restart of a global unit has another step for the user's new machine. */
+static void move(Rollout *rollout, User *user, const char *machine) {
         LeftDown *list = user->unit->left_down;
-        const bool has_moved = state && state->machine_id &&
-                               !streq(state->machine_id, user->machine);
+        const LeftState left = left_down_list_get(list, user->machine);
+
+        FOREACH_STEP (old, rollout) {
+                if (!streq_optional(old->change->machine, user->machine) || !is_linked(user, old))
+                        continue;
+                FOREACH_STEP (step, rollout)
+                        if (streq_optional(step->change->machine, machine) &&
+                            streq(step->change->name, old->change->name))
+                                users_link(&rollout->users, user, step);
+        }
+        left_down_list_set(list, user->machine, LEFT_NONE);
+        free(user->machine);
+        user->machine = xstrdup(machine);
+        user->passed_for = NULL;
+        left_down_list_set(list, machine, left);
+}
+
+/* Follows what other commands have done to the copy. */
+static void observe_changes(Rollout *rollout, User *user, const UnitState *state) {
+        if (state->machine_id && !streq(state->machine_id, user->machine))
+                move(rollout, user, state->machine_id);
+        if (health_is_up(user->health))
+                user->unit->desired = user->unit->found_desired;
+        if (!state->hash || !unit_hash_is_valid(state->hash) || streq(state->hash, user->hash))
+                return;
+        if (*user->hash)
+                memcpy(user->unit->hash, state->hash, UNIT_HASH_BYTES);
+        memcpy(user->hash, state->hash, UNIT_HASH_BYTES);
+        user->passed_for = NULL;
+}
+
+static void observe(Rollout *rollout, User *user, const UnitState *state, uint64_t now_s) {
+        LeftDown *list = user->unit->left_down;
         const bool has_lasted = state && user_has_lasted(state, user->unit->pace.healthy_ms, now_s);
 
         user->health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_IDLE;
         user->is_excused &= !has_lasted;
-        user->is_steady = has_lasted || (user->health == HEALTH_UP && !user->is_excused);
-        if (has_moved) {
-                const LeftState left = left_down_list_get(list, user->machine);
-
-                left_down_list_set(list, user->machine, LEFT_NONE);
-                free(user->machine);
-                user->machine = xstrdup(state->machine_id);
-                left_down_list_set(list, user->machine, left);
-        }
-        /* It has recovered by itself, or its machine is lost. */
+        user->has_failed = health_is_failing(user->health) || (user->has_failed && !has_lasted);
+        user->is_steady = has_lasted ||
+                          (user->health == HEALTH_UP && !user->has_failed && !user->is_excused);
+        if (state)
+                observe_changes(rollout, user, state);
+        /* In a long rollout, some user is bound to crash for a reason of its own. */
+        if (has_lasted && state->facts.since_s + STEADY_S <= now_s)
+                user->passed_for = NULL;
+        /* Its machine is lost, or it has recovered by itself. */
         if ((!state && user_is_left_down(user)) ||
             (has_lasted && left_down_list_get(list, user->machine) == LEFT_UNTRIED))
                 left_down_list_set(list, user->machine, LEFT_NONE);
 }
 
-void users_observe(const Users *users, const Page *states, uint64_t now_s) {
-        FOREACH_USER (user, &users->copies)
+void rollout_observe_users(Rollout *rollout, const Page *states, uint64_t now_s) {
+        FOREACH_USER (user, &rollout->users.copies)
                 if (user->stage == USER_IDLE)
-                        observe(user,
+                        observe(rollout, user,
                                 states_find(states, user->unit->node.key,
                                             user->unit->is_global ? user->machine : NULL),
                                 now_s);

@@ -53,7 +53,7 @@ static void count(const Step *step, const UserService *service, Tally *tally) {
                 else if (is_busy(user))
                         xstrlist_add_once(&tally->busy, user->machine);
                 else
-                        tally->n_others += is_running(user);
+                        tally->n_others += is_running(user) && user->is_steady;
         }
 }
 

@@ -39,6 +39,7 @@ static void attach(Step *step, User *user, bool is_restarted) {
                 set_listed(user, user->was_running ? LEFT_REPLACED : LEFT_AWAITED);
         }
         user->by = step;
+        user->passed_for = NULL;
         user->was_tried = true;
         set_stage(user, user->was_running || user->is_steady ? USER_STOPPED : USER_DOWN);
         user->started_at = is_restarted ? step->all_users->clock : 0;
@@ -48,7 +49,8 @@ static void attach(Step *step, User *user, bool is_restarted) {
 }
 
 void users_note_request(Step *step, const char *machine) {
-        const bool restarts = step_restarts(step) || step->state == STEP_TO_REVERT;
+        const bool restarts = step_restarts(step) || (step->state == STEP_TO_REVERT &&
+                                                      step->change->kind != CHANGE_CONTENT);
 
         if (step->users.n_items > 0)
                 copies_done(&step->others);
@@ -85,18 +87,25 @@ static void forget(User *user) {
         set_stage(user, USER_IDLE);
 }
 
-static void pass(User *user) {
+/* Does the user's failure count against the step that waits for it? A way back has no other content. */
+static bool is_required(const User *user, const RolloutPolicy *policy) {
+        return user->must_return && user->by->state == STEP_UNDER_WAY && !policy->is_take_back;
+}
+
+static void pass(User *user, const RolloutPolicy *policy) {
         UserService *service = user->unit->service;
         Step *own = user->own;
 
         /* Its former content has only lacked that of the unit that it needs. */
         if (own && own->state == STEP_FAILED && own->former && own->global.phase == GLOBAL_NONE)
                 own->state = STEP_REVERTED;
+        if (is_required(user, policy) && !global_is_making_way(user->by))
+                user->passed_for = user->by;
         service->proven_at = MAX(service->proven_at, user->started_at);
         forget(user);
         user->health = HEALTH_UP;
         user->is_steady = true;
-        user->is_excused = false;
+        user->has_failed = user->is_excused = false;
 }
 
 static void leave_down(User *user, const Users *users) {
@@ -115,7 +124,8 @@ static void fail_copy(Copy *copy) {
 static void blame(Step *step, const User *user) {
         Copy *copy = find_copy(step, user->machine);
 
-        if (!copy || step->state != STEP_UNDER_WAY)
+        if (!copy || (step->state != STEP_UNDER_WAY &&
+                      (step->state != STEP_DONE || step != user->passed_for)))
                 return;
         fail_copy(copy);
         /* Its own content is yet to come. */
@@ -125,12 +135,11 @@ static void blame(Step *step, const User *user) {
         step->service->has_lost_user = true;
 }
 
-/* A new content may be the cause. A way back has no other, so it only counts the loss. */
 static void lose(User *user, const RolloutPolicy *policy) {
         const UserUnit *unit = user->unit;
         Step *step = user->by;
 
-        if (user->must_return && step->state == STEP_UNDER_WAY && !policy->is_take_back) {
+        if (is_required(user, policy)) {
                 Copy *own = user->stage == USER_UPDATING ? find_copy(user->own, user->machine)
                                                          : NULL;
 
@@ -150,11 +159,12 @@ static void lose(User *user, const RolloutPolicy *policy) {
 
 static void take_end(User *user, const RolloutPolicy *policy, WaitEnd end) {
         /* These say nothing about the step. A copy leaves the list once its machine counts as lost. */
-        user->must_return &= end != WAIT_END_SILENT && end != WAIT_END_WAITING;
+        user->must_return &= end != WAIT_END_SILENT &&
+                             (end != WAIT_END_WAITING || user->stage == USER_RESTARTED);
         if (user->unit->desired == JOB_STATE_INACTIVE || end == WAIT_END_UNPLACED)
                 forget(user);
         else if (end == WAIT_END_REACHED)
-                pass(user);
+                pass(user, policy);
         /* A restart would only join the start that hangs. */
         else if (user->stage == USER_STOPPED &&
                  (end == WAIT_END_FAILED ||
@@ -238,9 +248,9 @@ static bool ask_for_needed(Step *step, const User *user, const RolloutPolicy *po
                         trial.by = step;
                         if ((other->by && other->by != step) ||
                             !streq(other->machine, user->machine) ||
-                            !user_can_be_updated(&trial, policy))
+                            !user_can_be_updated(&trial, policy) ||
+                            !users_link(step->all_users, other, step))
                                 continue;
-                        users_link(step->all_users, other, step);
                         attach(step, other, true);
                         ask(other);
                         return true;
@@ -307,7 +317,7 @@ static void await_user(Step *step, User *user, Requests *requests) {
                 set_stage(user, USER_RESTARTED);
         copy->user = user;
         copy->healthy_ms = unit->pace.healthy_ms;
-        copy->wait.unit.must_run = true;
+        copy->wait.unit.must_run = !unit->has_condition || unit->desired == JOB_STATE_LOADED;
 }
 
 /* Returns false if no user is left to wait for. */
@@ -364,6 +374,12 @@ bool users_require_followers(Step *step) {
         return copies_find(&step->copies, STAGE_FAILED);
 }
 
+/* Once its own step has begun, that one watches it. */
+static bool has_failed_late(const User *user) {
+        return user->passed_for && (!user->own || user->own->state == STEP_WAITING) &&
+               (health_is_failing(user->health) || user->health == HEALTH_RECOVERED);
+}
+
 void users_settle(Users *users) {
         FOREACH_USER (user, &users->copies) {
                 const Step *own = user->own;
@@ -372,6 +388,11 @@ void users_settle(Users *users) {
                         copies_done(&user->by->others);
                         leave_down(user, users);
                         set_stage(user, USER_IDLE);
+                } else if (has_failed_late(user)) {
+                        blame(user->passed_for, user);
+                        user->passed_for = NULL;
+                        users->clock++;
+                        leave_down(user, users);
                 } else if (!user->by && !user->unit->is_global && user->lost_at == 0 && own &&
                            own->state == STEP_FAILED && health_is_up(own->change->health)) {
                         /* An instance has no list of its own in its step. */

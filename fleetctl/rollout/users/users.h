@@ -44,20 +44,25 @@ struct UserUnit {
         JobState desired;           /* inactive once another command has changed it */
         uint32_t watched_ms;        /* Unit.healthy_ms of its record, which a restart must keep */
         char hash[UNIT_HASH_BYTES]; /* of its stored content */
+        JobState found_desired;     /* `desired` at the beginning */
+        bool has_condition;         /* systemd may skip its start */
         bool is_global;
 };
 
 /* A user on one machine. */
 struct User {
         UserUnit *unit;
-        char *machine; /* owned */
-        Step *own;     /* the step of this copy, or NULL */
-        Step *by;      /* the step that waits for it; NULL in USER_IDLE */
+        char *machine;    /* owned */
+        Step *own;        /* the step of this copy, or NULL */
+        Step *by;         /* the step that waits for it; NULL in USER_IDLE */
+        Step *passed_for; /* the step whose restart it has passed a short while ago, or NULL */
+        char hash[UNIT_HASH_BYTES]; /* of its content, as last seen while it was idle */
         UserStage stage;
         Health health;       /* as last seen while it was idle */
         uint64_t started_at; /* Users.clock when a request last started it, or 0 */
         uint64_t lost_at;    /* likewise, when it failed after it had been running */
         bool is_steady;      /* it is up, and not merely between two crashes */
+        bool has_failed;     /* it was seen failing, and has neither passed nor lasted since */
         bool must_return;    /* `by` fails if it stays down */
         bool was_running;    /* when `by` stopped it */
         bool was_tried;      /* by this rollout */
@@ -91,8 +96,8 @@ bool users_matter(const Step *step, const RolloutPolicy *policy);
  * `unit` may be NULL; `state` is that of any of its copies. */
 bool unit_keeps_running(const Unit *unit, const UnitState *state);
 
-/* Make the copy a user of the step, unless it is one. */
-void users_link(Users *users, User *user, Step *step);
+/* Make the copy a user of the step, unless it is one. Returns false if it cannot be one. */
+bool users_link(Users *users, User *user, Step *step);
 
 /* Free everything. */
 void users_done(Users *users);
@@ -100,8 +105,7 @@ void users_done(Users *users);
 /* Has the copy been up for so long that its start counts as passed? The state must have facts. */
 bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
 
-/* Note the users' states, which have facts; note the records of those in a list. */
-void users_observe(const Users *users, const Page *states, uint64_t now_s);
+/* Note the records of the users in `names`. */
 void users_take_records(const Users *users, const StrList *names, const Page *units);
 
 /* --- limit.c */
@@ -147,7 +151,7 @@ Unit user_restart_request(const char *name, const char *machine, JobState desire
 /* Fail the step's copies beside which a user that follows it is down. Returns true if any. */
 bool users_require_followers(Step *step);
 
-/* List the users of steps that have ended without them. */
+/* List the users that have failed after they had passed, or whose steps have ended without them. */
 void users_settle(Users *users);
 
 /* --- early.c */
