@@ -134,9 +134,14 @@ static void unit_finish(AgentUnit *unit) {
 }
 
 static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep step) {
+        const uint32_t n_restarts = host_unit ? host_unit->n_auto_restarts : 0;
+
         /* A repair of the file is not a request, so it does not reset the count of restarts. */
-        if (step != AGENT_STEP_REPAIR)
-                unit->n_auto_restarts = host_unit ? host_unit->n_auto_restarts : 0;
+        if (step != AGENT_STEP_REPAIR && unit->n_auto_restarts != n_restarts) {
+                unit->n_auto_restarts = n_restarts;
+                /* The unit now looks healthy, so the report of its next crash must not wait. */
+                unit->pace.due_us = 0;
+        }
         if (step == AGENT_STEP_FORGET)
                 unit_forget(unit);
         else if (step == AGENT_STEP_DONE)

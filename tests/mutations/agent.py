@@ -197,7 +197,7 @@ MUTATIONS = [
      "host_unit->n_auto_restarts < unit->n_auto_restarts",
      "tests/unit/agent/test-reports", "a unit that systemd had to start again is reported as such"),
     ("agent-keeps-old-falls", "agent/core/work.c",
-     "        unit->n_auto_restarts = host_unit ? host_unit->n_auto_restarts : 0;\n",
+     "        unit->n_auto_restarts = n_restarts;\n",
      "",
      "tests/unit/agent/test-reports", "a new request forgets earlier falls"),
     ("presence-takes-its-claim-for-another", "agent/member/membership-private.h",
