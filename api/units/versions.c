@@ -252,6 +252,11 @@ static int verdict_read(ApiCall *call) {
         return api_call_get(call, key_of(verdict_of(call), RECORD_VERSIONS), verdict_on_versions);
 }
 
+/* The late verdict of a former owner would empty the `leftDown` of the update that has taken over. */
+static int verdict_attempt(ApiCall *call) {
+        return api_call_check_owner(call, verdict_read);
+}
+
 static int verdict_start(ApiCall *call) {
         VersionVerdict *verdict = &verdict_of(call)->verdict;
         Diag diag = { 0 };
@@ -278,7 +283,8 @@ static void verdict_audit(ApiCall *call) {
                 api_call_log(call, subject, verdict->verdict.hash);
 }
 
-const ApiHandler api_versions_put = { verdict_start,           sizeof(VerdictCall),
-                                      .attempt = verdict_read, .done = verdict_done,
-                                      .audit = verdict_audit,  .fail = api_call_retry_if_compacted,
-                                      .is_consistent = true };
+const ApiHandler api_versions_put = {
+        verdict_start,        sizeof(VerdictCall),    .attempt = verdict_attempt,
+        .done = verdict_done, .audit = verdict_audit, .fail = api_call_retry_if_compacted,
+        .is_consistent = true
+};

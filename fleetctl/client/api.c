@@ -293,11 +293,12 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
 int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
                         Diag *diag) {
         _cleanup_(requests_done) Requests requests = { 0 };
+        _cleanup_(freep) char *owner = owner_query(client, "?");
         int r;
 
         for (size_t i = 0; i < names->n_items; i++) {
                 HttpRequest *request = requests_add(&requests, "PUT", "versions", names->items[i],
-                                                    NULL);
+                                                    owner);
                 Buf body = xbuf_make();
 
                 must(version_verdict_encode(&verdicts[i], &body));
@@ -305,9 +306,11 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
                 request->n_body_bytes = body.n_bytes;
         }
         r = requests_run(client, &requests, diag);
+        /* If the update has another owner now, the next write of its record reports that. */
         FOREACH_IN_ARRAY (const HttpRequest, request, requests.items, requests.n_items)
                 if (r == 0 && request->status != HTTP_STATUS_NOT_FOUND &&
-                    request->status != HTTP_STATUS_BAD_METHOD)
+                    request->status != HTTP_STATUS_BAD_METHOD &&
+                    request->status != HTTP_STATUS_GONE)
                         r = api_reply_check(request, diag);
         return r;
 }

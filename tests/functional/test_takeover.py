@@ -132,6 +132,8 @@ class Owners(TakeoverTest):
             path = f"/fleet/v1/updates/{update['number']}"
             self.assertEqual(self.desk.api("PUT", path, {**{key: update[key] for key in update if key != "owner"}, "state": "paused"}).status, 204)
             self.assert_refused(self.desk.api("PUT", path, update), 410, "paused")
+            verdict = f"/fleet/v1/versions/web.service?update={update['number']}&term={update['term']}"
+            self.assert_refused(self.desk.api("PUT", verdict, {"started": True}), 410, "paused")
 
 
 @needs_etcd("the leader stops, and then a member of etcd")
