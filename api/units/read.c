@@ -61,6 +61,8 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
                 .update = item->update,
                 .has_failed = item->has_failed,
                 .has_run = item->has_run,
+                .is_on_demand = item->is_on_demand,
+                .stopped_s = item->stopped_s,
                 .left_down = item->left_down,
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
@@ -302,6 +304,11 @@ int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
         item->desired = record->unit.desired;
         item->healthy_ms = units->wants_sets ? record->unit.healthy_ms : 0;
         item->has_run = units->wants_sets && record->unit.has_run;
+        item->is_on_demand = units->wants_sets && item->desired == JOB_STATE_LOADED &&
+                             !unit_record_is_stopped(&record->unit);
+        item->stopped_s = units->wants_sets && unit_record_is_stopped(&record->unit)
+                                  ? record->unit.at_s
+                                  : 0;
         item->generation = units->wants_generations ? record->unit.generation : 0;
         item->update = units->wants_generations ? record->unit.update : 0;
         item->create_revision = record->create_revision;

@@ -28,10 +28,12 @@ typedef struct UnitsItem {
         const char *set; /* name of the set that it belongs to, or NULL */
         JobState current;
         uint32_t healthy_ms; /* only with wants_sets, like `set` and `has_failed` */
+        uint32_t stopped_s;  /* likewise */
         uint64_t generation; /* only with wants_generations */
         uint32_t update;     /* only with wants_generations */
         bool has_failed;
         bool has_run;      /* only with wants_sets */
+        bool is_on_demand; /* likewise */
         bool is_moving;    /* likewise */
         StrList left_down; /* likewise */
 } UnitsItem;

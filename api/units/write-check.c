@@ -240,6 +240,17 @@ static UnitEdit edit_of(const UnitRecord *record, const UnitRecord *stored) {
         return record->desired == JOB_STATE_LOADED ? UNIT_EDIT_STOPPED : UNIT_EDIT_UNLOADED;
 }
 
+/* A `stop` of a unit that is only loaded repeats its desired state. */
+static bool leaves_stopped(const UnitWrite *change, const UnitRecord *stored) {
+        const Unit *asked = &change->asked;
+
+        if (change->record.desired != JOB_STATE_LOADED || asked->starts_once)
+                return false;
+        return stored->desired == JOB_STATE_LAUNCHED || unit_record_is_stopped(stored) ||
+               (stored->desired == JOB_STATE_LOADED && asked->desired_state && asked->update == 0 &&
+                !asked->replaces && change->text.n_bytes == 0);
+}
+
 /* Does the request only start what a way back has launched? */
 static bool follows_way_back(const UnitWrite *change, const UnitRecord *stored) {
         return stored && (stored->skips_jobs || stored->has_returned) &&
@@ -263,7 +274,8 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->is_proven = asked->is_proven;
         record->has_run = asked->has_run;
         record->is_judged = false;
-        if (!asked->keeps_update || !asked->restart || change->text.n_bytes > 0) {
+        if (!asked->keeps_update || !stored || record->desired < stored->desired ||
+            change->text.n_bytes > 0) {
                 record->update = asked->update;
                 record->is_rejected = false;
         }
@@ -404,5 +416,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
         if (r == 0)
                 r = unit_rollout_decide(change, stored);
         change->record.edit = edit_of(&change->record, stored);
+        change->record.was_stopped = change->record.edit != UNIT_EDIT_STOPPED &&
+                                     leaves_stopped(change, stored);
         return r;
 }

@@ -49,7 +49,7 @@ typedef struct Unit {
         uint32_t update;    /* in replies, with `generation`: the update that made that request */
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
         bool follows_job;   /* "followsJob", in requests: the start skips jobs that have just run */
-        bool keeps_update;  /* "keepUpdate", in a restart: `update` stays as it is */
+        bool keeps_update;  /* "keepUpdate", in a start or restart: `update` stays as it is */
         bool skips_jobs;    /* "skipsJobs", in requests: the start repeats no job at all */
         bool is_proven;     /* "proven", in requests: WaitFor= ignores jobs of failed updates */
         bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */
@@ -59,6 +59,8 @@ typedef struct Unit {
         bool must_run;      /* "mustRun", in waits: it has failed if it ends */
         bool restart;       /* our addition ("restart"), in requests: restart the unit */
         bool has_run;       /* "hasRun": the job counts as run, and is not started */
+        bool is_on_demand;  /* "onDemand", in replies: it is loaded, but nobody has stopped it */
+        uint32_t stopped_s; /* "stoppedAt": if somebody has, the time of its last request */
         uint64_t generation; /* in replies, if asked for: that of the last request; 0 = not known */
         /* "replacesGeneration", in requests: the generation that must be stored, or 0 for any. */
         uint64_t replaces_generation;

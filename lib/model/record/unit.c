@@ -346,6 +346,7 @@ static const Field unit_fields[] = {
         { "takenBack", MEMBER(UnitRecord, is_taken_back) },
         { "update", MEMBER(UnitRecord, update) },
         { "upto", offsetof(UnitRecord, rollout) },
+        { "wasStopped", MEMBER(UnitRecord, was_stopped) },
 };
 const Schema unit_record_schema = {
         SCHEMA(UnitRecord, unit_fields),
@@ -367,6 +368,7 @@ bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b) {
         other.by = a->by;
         other.at_s = a->at_s;
         other.edit = a->edit;
+        other.was_stopped = a->was_stopped;
         other.is_judged = a->is_judged;
         other.is_rejected = a->is_rejected;
         return unit_record_equals(a, &other);

@@ -95,6 +95,7 @@ typedef struct UnitRecord {
         bool starts_first;   /* the last request starts the new copy before the old one stops */
         bool is_judged;      /* the last write was a verdict, not a request */
         bool is_taken_back;  /* the content is from the revert of a failed update */
+        bool was_stopped;    /* somebody has stopped it, although `edit` does not say so */
         JobState desired;    /* what the user asked for */
         uint32_t healthy_ms; /* time the unit must stay up after the last request; 0 = no wait */
         uint32_t at_s;       /* time of the last request, since the epoch; 0 = not known */
@@ -113,6 +114,11 @@ typedef struct UnitRecord {
         StrList left_down; /* as in Unit; only clients use it */
 } UnitRecord;
 DECLARE_RECORD(UnitRecord, unit_record)
+
+/* Is the unit loaded because somebody has stopped it, and not just for others to start? */
+static inline bool unit_record_is_stopped(const UnitRecord *record) {
+        return record->was_stopped || record->edit == UNIT_EDIT_STOPPED;
+}
 
 /* Returns the hash of the content that the unit has on this machine. Borrowed. */
 const char *unit_record_file_on(const UnitRecord *record, const char *machine);
