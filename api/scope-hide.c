@@ -90,7 +90,8 @@ static int hide_in_update(const ApiCall *call, UpdateRecord *update) {
         StrList *lists[] = { &update->services,           &update->taken,
                              &update->failures,           &update->progress.failed,
                              &update->progress.blameless, &update->progress.placed,
-                             &update->progress.pending };
+                             &update->progress.pending,   &update->progress.dependents,
+                             &update->progress.awaited };
         int r = hide_in_text(call, &update->error);
 
         FOREACH_IN_ARRAY (StrList *, list, lists, ELEMENTSOF(lists))

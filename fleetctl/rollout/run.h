@@ -6,6 +6,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/rollout/change.h"
 #include "fleetctl/rollout/policy.h"
+#include "lib/unit/unit-name.h"
 
 /* The result of a rollout. */
 typedef struct RolloutResult {
@@ -34,9 +35,31 @@ static inline void rollout_result_done(RolloutResult *result) {
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);
 
-/* Is a service of RolloutResult.users still down, or is that not known? With `may_restart`, its failed
- * copies are started again, and not awaited. */
-bool rollout_retry_user(Client *client, const char *service, bool may_restart);
+/* Which copies of UpdateProgress.dependents are brought back. */
+typedef enum RecoveryScope {
+        RECOVER_AWAITED, /* those of UpdateProgress.awaited */
+        RECOVER_MISSING, /* also those of services that run nowhere */
+        RECOVER_ALL,     /* for the leader's retries */
+} RecoveryScope;
+
+enum { RECOVERY_E_DOWN = 1 }; /* a copy has not come back */
+
+/* Await these copies of `policy->update`, and start those that are down once more. Any copy that runs
+ * or was stopped leaves the list. Returns 0; or RECOVERY_E_DOWN or a negative errno, with a message. */
+int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag);
+
+/* The parts of an entry of that list. */
+typedef struct DependentName {
+        char unit[UNIT_NAME_MAX_BYTES + 1];
+        char machine[UNIT_NAME_MAX_BYTES + 1];
+        char hash[UNIT_HASH_BYTES];
+} DependentName;
+
+/* Split an entry. */
+DependentName dependent_name(const char *entry);
+
+/* Remove it from `dependents`, whose own item it may be, and from `awaited`. */
+void dependent_forget(UpdateProgress *progress, const char *entry);
 
 /* --- resume.c: continues a stored update that another process has begun. Pure. */
 

@@ -28,7 +28,8 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
         update_watch(update, advice);
         if (takes_rest_back)
                 code = secret_note_inherited(update, &intent->changes);
-        if (code == EXIT_OK && !changes_are_none(&intent->changes))
+        if (code == EXIT_OK &&
+            (!changes_are_none(&intent->changes) || update_awaits_dependents(update)))
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
         if (update->result.has_failed && update->result.error == 0 && takes_rest_back)

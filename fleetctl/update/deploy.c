@@ -14,7 +14,8 @@
  * keeps the newer version, provided that this one passes its checks.
  *
  * While its database is down, a service fails with any version, and only a later try can tell which one
- * works. So the leader repeats the way back for the services that it has left down. */
+ * works. So the leader repeats the way back for the services that it has left down. It also retries
+ * the copies that systemd has restarted with them, whatever the outcome of the deployment. */
 
 #include <limits.h>
 #include <sys/param.h>
@@ -124,39 +125,60 @@ static void store_kept(const Update *update, const Deployment *deployment, const
                 release_log_set_kept(update->cli, update->record.set, kept);
 }
 
-/* The users that a rollout has left down are retried with the deployment's own services. */
+/* The way back takes the deployment's own services that a rollout has left down as users. */
 static void note_users(Update *update) {
         const StrList *users = &update->result.users;
 
         FOREACH_IN_ARRAY (char *, service, users->items, users->n_items)
-                xstrlist_add_once(&update->record.progress.pending, *service);
+                if (strlist_has(&update->record.services, *service))
+                        xstrlist_add_once(&update->record.progress.pending, *service);
 }
 
-static bool has_service(const Changes *changes, const char *service) {
+/* Returns as rollout_recover(). */
+static int recover(Update *update, RecoveryScope scope, Diag *diag) {
+        const RolloutPolicy policy = update_policy(update);
+
+        return rollout_recover(update->cli, &policy, scope, diag);
+}
+
+/* A service that cannot work may be starting just now, or be up between two crashes. */
+static bool is_still_pending(const Update *update, const Change *change) {
+        return strlist_has(&update->record.progress.pending, service_name(change->name).text) &&
+               change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
+               !unit_is_remaining_oneshot(change->file) && change->has_state &&
+               (change->is_marked || change->is_unconfirmed || change->health == HEALTH_STARTING ||
+                change->health == HEALTH_STOPPING || change->is_stopped);
+}
+
+/* A deployment that succeeds ends their retries, so they must pass even if it does not change them. */
+static void try_pending(const Update *update, const Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (change->kind == CHANGE_NONE && is_still_pending(update, change)) {
+                        change->kind = CHANGE_STATE;
+                        change->is_tried = true;
+                }
+}
+
+/* Without a rollout, nothing else would notice what earlier deployments have left down. Returns
+ * -EHOSTDOWN with a message if there is such a unit. */
+static int check_left_down(Update *update, const Changes *changes, Diag *diag) {
+        int r;
+
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (streq(service_name(change->name).text, service))
-                        return true;
-        return false;
-}
-
-/* Appends those that are still down, and that no way back starts because they use no variable. */
-static void retry_users(const Update *update, const Changes *changes, bool may_restart,
-                        StrList *ret_down) {
-        const StrList *pending = &update->record.progress.pending;
-
-        FOREACH_IN_ARRAY (char *, service, pending->items, pending->n_items)
-                if (!has_service(changes, *service) &&
-                    !strlist_has(&update->record.taken, *service) &&
-                    rollout_retry_user(update->cli->client, *service, may_restart))
-                        xstrlist_add_once(ret_down, *service);
+                if (is_still_pending(update, change))
+                        return diag_set(
+                                diag, -EHOSTDOWN,
+                                "%s has not passed since the last deployment failed; see: fleetctl why %s",
+                                change->name, change->name);
+        r = recover(update, RECOVER_MISSING, diag);
+        return r == RECOVERY_E_DOWN ? -EHOSTDOWN : r;
 }
 
 /* No service keeps a value of the variables that all have got now. */
 static Round complete(const Update *update, const Deployment *deployment) {
         const StrList *before = &deployment->releases.kept;
-        _cleanup_(strlist_done) StrList kept = { 0 }, down = { 0 };
+        _cleanup_(strlist_done) StrList kept = { 0 };
 
-        retry_users(update, &deployment->intent.changes, true, &down);
         FOREACH_IN_ARRAY (char *, entry, before->items, before->n_items)
                 if (strchr(*entry, ' ') &&
                     !variables_find(&update->record.values, strchr(*entry, ' ') + 1))
@@ -185,7 +207,8 @@ static Round roll_forward(Update *update, Round last) {
         if (update->record.values.n_items == 0 &&
             !release_is_unfinished(deployment.releases.outcome) &&
             changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
-                r = check_taken_back(&deployment, deployment.releases.update, &diag);
+                r = check_taken_back(&deployment, deployment.releases.update, &diag)
+                            ?: check_left_down(update, &intent->changes, &diag);
                 if (r < 0)
                         return refuse(update, &deployment.releases, r, &diag);
                 (void)puts("The last deployment has been taken back already, so nothing changes.");
@@ -194,7 +217,12 @@ static Round roll_forward(Update *update, Round last) {
 
         if (update->record.is_rollback)
                 take_back_spare_jobs(&intent->changes);
+        try_pending(update, &intent->changes);
         update_adapt_changes(update, &intent->changes);
+        r = changes_are_none(&intent->changes) ? check_left_down(update, &intent->changes, &diag)
+                                               : 0;
+        if (r < 0)
+                return refuse(update, &deployment.releases, r, &diag);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
         intent_print(update->cli, intent);
@@ -319,7 +347,6 @@ static void note_pending(Update *update, const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->file && needs_retry(update, change))
                         xstrlist_add_once(&pending, service_name(change->name).text);
-        retry_users(update, changes, update_is_retried(record), &pending);
         FOREACH_IN_ARRAY (char *, service, record->services.items, record->services.n_items)
                 if (!strlist_has(&pending, *service))
                         deployment_forget_newer(record, *service);
@@ -327,10 +354,23 @@ static void note_pending(Update *update, const Changes *changes) {
         record->progress.pending = pending;
 }
 
+/* For a pending service, the way back decides which version is started. */
+static int recover_others(Update *update, RecoveryScope scope, Diag *diag) {
+        UpdateProgress *progress = &update->record.progress;
+
+        for (size_t i = progress->dependents.n_items; i-- > 0;) {
+                const char *entry = progress->dependents.items[i];
+
+                if (strlist_has(&progress->pending, service_name(dependent_name(entry).unit).text))
+                        dependent_forget(progress, entry);
+        }
+        return recover(update, scope, diag);
+}
+
 static void end_way_back(Update *update, bool is_whole) {
         _cleanup_(strlist_done) StrList kept = { 0 };
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
-        Diag diag = { 0 };
+        Diag diag = { 0 }, why = { 0 };
         int r = plan(update, &deployment, deployment_find_way_back, &diag);
 
         r = r
@@ -342,7 +382,11 @@ static void end_way_back(Update *update, bool is_whole) {
                 store_kept(update, &deployment, &kept);
                 note_pending(update, &deployment.intent.changes);
         }
-        if (!is_whole || update_is_retried(&update->record))
+        if (update_is_retried(&update->record))
+                return;
+        if (recover_others(update, RECOVER_AWAITED, &why) == RECOVERY_E_DOWN)
+                (void)cli_fail("Unit %s", why.message);
+        if (!is_whole)
                 return;
         r = r ?: check_taken_back(&deployment, update->record.number, &diag);
         if (r < 0)
@@ -391,7 +435,8 @@ static int fail(Update *update) {
                 update->record.set);
 }
 
-/* Repeats the way back, unless an admin has completed another release since, or has begun one. */
+/* Repeats the way back, unless an admin has completed another release since, or has begun one. That
+ * release knows nothing of the dependent copies, so they are tried in any case. */
 static int retry(Update *update) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         UpdateRecord *record = &update->record;
@@ -402,10 +447,12 @@ static int retry(Update *update) {
         if (r < 0)
                 return update_fail(update, "Cannot take the deployment back", r, &diag);
         strlist_done(&record->failures);
-        if (!base || base->number != record->progress.base)
+        if (record->state != UPDATE_FAILED || !base || base->number != record->progress.base)
                 strlist_done(&record->progress.pending);
-        else if (!release_is_unfinished(releases.outcome))
+        if (record->progress.pending.n_items > 0 && !release_is_unfinished(releases.outcome))
                 (void)go_back(update);
+        if (!update_is_handed_over(update))
+                (void)recover_others(update, RECOVER_ALL, &diag);
         return EXIT_FAILED;
 }
 
@@ -413,7 +460,9 @@ static void schedule_retry(UpdateRecord *record) {
         const uint32_t pause_s = MIN(2 * record->retry_s, UPDATE_RETRY_MAX_S)
                                          ?: UPDATE_RETRY_FIRST_S;
 
-        record->retry_s = record->progress.pending.n_items > 0 ? pause_s : 0;
+        record->retry_s = record->progress.pending.n_items + record->progress.dependents.n_items > 0
+                                  ? pause_s
+                                  : 0;
         if (record->retry_s > 0)
                 record->n_tries = 1;
 }
@@ -444,7 +493,8 @@ static int deploy(Update *update) {
 int carry_out_deployment(Update *update) {
         const int code = deploy(update);
 
-        if (code != EXIT_OK)
-                schedule_retry(&update->record);
+        if (code == EXIT_OK)
+                strlist_done(&update->record.progress.pending);
+        schedule_retry(&update->record);
         return code;
 }

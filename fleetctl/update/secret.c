@@ -216,9 +216,10 @@ static int roll(Update *update, Target target) {
         if (r < 0)
                 return cli_fail_because("Error updating the units", r, &diag);
         update_adapt_changes(update, &intent.changes);
-        if (!leave_settled(&intent.changes))
+        if (leave_settled(&intent.changes))
+                intent_print(cli, &intent);
+        else if (!update_awaits_dependents(update))
                 return EXIT_OK;
-        intent_print(cli, &intent);
 
         /* Only the secret changes, so a copy that runs has had its jobs. */
         FOREACH_IN_ARRAY (Change, change, intent.changes.items, intent.changes.n_items)
@@ -423,6 +424,10 @@ static int roll_all(Update *update, const char *name, CurrentRecord current, boo
          * created it; otherwise it may have been in use for a long time. */
         if (result->has_failed && !update->cli->options.no_revert && (current.former > 0 || is_new))
                 return begin_revert(update, name, current);
+        if (result->error == 0 && result->unfinished.n_items == 0)
+                return cli_fail(
+                        "The secret %s has the new value, but a unit that requires its users is down.",
+                        name);
         return cli_fail(
                 "The secret %s has the new value, but not all units run with it. The same command again continues.",
                 name);

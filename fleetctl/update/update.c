@@ -342,7 +342,7 @@ UpdateEvent update_final_event(const Update *update, int code) {
         const UpdateRecord *record = &update->record;
 
         /* A retry changes nothing about the outcome. */
-        if (record->state == UPDATE_FAILED)
+        if (!update_is_active(record))
                 return UPDATE_EVENT_NONE;
         /* If this command joined an update but failed before the rollout began, the update keeps the
          * state that it had. */

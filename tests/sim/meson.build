@@ -86,6 +86,17 @@ endforeach
 
 simulate_outages = executable('simulate-outages', 'simulate-outages.c', dependencies: sim_ctl, include_directories: root)
 test('sim outage stories', simulate_outages, args: ['--seeds', (100 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
+foreach seed, title : {
+  '547': 'a crash loop fails a rollback that changes nothing',
+  '907': 'a start that hangs stays among the retries',
+  '911': 'a crash after a restart with the proxy is reported in time',
+  '1004': 'a former owner gives no verdict',
+  '1085': 'a copy that has only just started is no proof',
+  '10171': 'an unwatched start leaves the copy listed',
+  '11727': 'a restart beside an update',
+}
+  test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
+endforeach
 
 test('sim takeover',
   executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),

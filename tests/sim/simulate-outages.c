@@ -44,6 +44,7 @@ typedef enum Proxy {
         PROXY_NONE,
         PROXY_GLOBAL,
         PROXY_INSTANCES, /* one for each instance of the service */
+        PROXY_SINGLE,    /* on the only machine */
         PROXY_PAIR,      /* two global ones */
         PROXY_CHAIN,     /* likewise, and the second requires the first */
 } Proxy;
@@ -314,7 +315,6 @@ static void write_migration(void) {
 }
 
 static void write_proxy(FILE *app, const char *path, const char *name) {
-        const bool is_global = outage.proxy != PROXY_INSTANCES;
         FILE *file = site_open_file(site, path);
 
         if (outage.proxy == PROXY_CHAIN && streq(name, "proxy2"))
@@ -323,12 +323,11 @@ static void write_proxy(FILE *app, const char *path, const char *name) {
                       "[Container]\nImage=builds.example/proxy:{{TAG}}\n[X-Fake]\nProgram=%d\n"
                       "[Unit]\nAfter=migrate.service\n[X-Fleet]\nUpdateParallel=%u\n%s",
                       3 * TAGS, outage.n_parallel, pick(2) ? "Secret=key\n" : "");
-        if (is_global)
-                (void)fputs("Global=true\n", file);
-        else {
+        if (outage.proxy == PROXY_INSTANCES) {
                 (void)fprintf(file, "Instances=%u\nConflicts=proxy@*\n", outage.n_copies);
                 (void)fprintf(app, "MachineOf=%s.container\n", name);
-        }
+        } else if (outage.proxy != PROXY_SINGLE)
+                (void)fputs("Global=true\n", file);
         (void)fprintf(app, "[Unit]\nRequires=%s.service\nAfter=%s.service\n", name, name);
         ck_assert_int_eq(fclose(file), 0);
 }
@@ -375,6 +374,10 @@ static void set_up(uint64_t seed, bool is_traced) {
                         outage.proxy = pick(2) ? PROXY_PAIR : PROXY_CHAIN;
         }
         outage.n_copies = 1 + pick(SITE_MACHINES);
+        if (seed % 14 == 1) {
+                outage.proxy = PROXY_SINGLE;
+                outage.n_copies = 1;
+        }
         outage.n_parallel = pick(4) > 0 ? 1 : 2;
         outage.symptom = (Symptom)pick(_SYMPTOM_MAX);
         site_init_some(site, outage.n_copies, seed, is_traced);
@@ -450,8 +453,8 @@ static void play_bad_build(void) {
         else
                 outage.bad_tag = good_tag + 1;
         set_least_tag(1);
-        /* An apply would not revert the instances that have passed by themselves. */
-        start_verb(fault == 0 ||
+        /* An apply would not revert a single unit or instances that have passed by themselves. */
+        start_verb(fault == 0 || outage.proxy == PROXY_SINGLE ||
                                    (outage.proxy == PROXY_INSTANCES &&
                                     outage.coupling == COUPLING_LOOSE) ||
                                    pick(2)
@@ -464,8 +467,10 @@ static void play_bad_build(void) {
                 pass_ms(RETRIES_MS);
         } else
                 require(finish() == 1, "a bad build is rolled out");
-        /* The fake machines ignore After=, so the service may have begun before its proxy's revert. */
-        if (outage.symptom == SYMPTOM_HANGS && outage.coupling == COUPLING_STRICT)
+        /* The fake machines ignore After=, so the service may have begun before its proxy's revert.
+ * Nor do they restart it with the proxy while it is starting. */
+        if (outage.symptom == SYMPTOM_HANGS &&
+            (outage.coupling == COUPLING_STRICT || outage.proxy == PROXY_SINGLE))
                 pass_ms(RETRIES_MS);
         require(count_working(good_tag) == outage.n_copies, "a bad build is not taken back");
         require(deploy() == 0, "a deployment fails after a bad build");
@@ -493,7 +498,9 @@ static void apply_as_advised(void) {
 }
 
 static void play_outage(void) {
-        const unsigned n_verbs = pick(2) ? VERB_APPLY : _VERB_MAX;
+        /* Such a service is none of a deployment's business once an admin has taken it down. */
+        const bool is_apart = outage.proxy == PROXY_SINGLE && outage.coupling == COUPLING_NONE;
+        const unsigned n_verbs = pick(2) || is_apart ? VERB_APPLY : _VERB_MAX;
         const unsigned n_starts = outage.n_starts + pick(2 * outage.n_copies);
         const int n_spare = (int)count_possible() - (int)outage.n_parallel;
 
@@ -510,6 +517,12 @@ static void play_outage(void) {
         (void)finish();
         outage.last_tag++;
         require(deploy() == 1, "a deployment passes without its database");
+        /* CI may end with the tag that the set has. */
+        if (n_verbs == VERB_APPLY && pick(2)) {
+                start("deploy --set=app %s", pick(2) ? "TAG=2" : "--rollback");
+                require(finish() == 1 || count_working(0) > 0,
+                        "deploy exits with 0 during an outage");
+        }
 
         /* The database returns, perhaps with a schema that only the next build accepts. */
         outage.n_promised = 0;

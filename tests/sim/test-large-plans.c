@@ -23,14 +23,20 @@ static Sim sim;
 static Ctl ctl;
 static char folder[80];
 static StrList paths;
-static unsigned n_lists;         /* requests of the last command for all units or states */
-static unsigned n_machine_lists; /* ...and for all machines */
+static unsigned n_lists;           /* requests of the last command for all units or states */
+static unsigned n_machine_lists;   /* ...and for all machines */
+static unsigned n_neighbour_lists; /* ...and for the states of one machine */
 static unsigned n_unrelated;
 
 static void on_request(Ctl *command, const char *method, const char *target, const char *body) {
+        const char *prefix = strstr(target, "/state?") ? strstr(target, "machinePrefix=") : NULL;
+        const bool is_one_machine = prefix && strcspn(strchr(prefix, '=') + 1, "&") == 32;
+
         (void)command;
         (void)body;
-        n_lists += streq(method, "GET") && (strstr(target, "/units?") || strstr(target, "/state?"));
+        n_neighbour_lists += is_one_machine;
+        n_lists += streq(method, "GET") && !is_one_machine &&
+                   (strstr(target, "/units?") || strstr(target, "/state?"));
         n_machine_lists += strstr(target, "/machines?") && !strstr(target, "machinePrefix=");
 }
 
@@ -110,7 +116,7 @@ static const char *run(const char *command) {
         (void)snprintf(line, sizeof(line), "%s %s", command, folder);
         ctl_done(&ctl);
         ctl = (Ctl){ .sim = &sim, .machine = API, .latency_us = 1000, .on_request = on_request };
-        n_lists = n_machine_lists = 0;
+        n_lists = n_machine_lists = n_neighbour_lists = 0;
         ctl_start(&ctl, line);
         ck_assert(ctl_wait(&ctl, 120000));
         return ctl.output.data ?: "";
@@ -167,6 +173,7 @@ START_TEST(test_apply_reads_only_its_own_units) {
                         put("db.service", REAL("Memory=0") "[Service]\nNice=1\n");
                 apply("apply --prune");
                 ck_assert_uint_eq(n_lists, 0);
+                ck_assert_uint_eq(n_neighbour_lists, i == 2); /* for what restarts with db */
                 ck_assert_uint_eq(n_unrelated, 0);
         }
         ck_assert_uint_eq(sim_copies(&sim, "web@3.service"), 1);

@@ -55,8 +55,7 @@ static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         return passed_ms < timeout_ms(step, copy) ? timeout_ms(step, copy) - passed_ms : 0;
 }
 
-/* Notes a unit whose journal will be shown: one per template, since instances tend to fail alike. */
-static void note_failure(Run *run, const char *unit, const char *machine_id) {
+void run_note_failure(Run *run, const char *unit, const char *machine_id) {
         for (size_t i = 0; i < run->n_failures; i++)
                 if (strncmp(run->failures[i].unit, unit, strcspn(unit, "@") + 1) == 0)
                         return;
@@ -77,7 +76,7 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
                                          .machine_id = state->machine_id,
                                          .machine_name = name.data,
                                          .why = why });
-        note_failure(run, state->name, state->machine_id);
+        run_note_failure(run, state->name, state->machine_id);
         run->tally = (WaitTally){ .n_units = 1, .n_missed = 1 };
         FOREACH_STEP (step, &run->rollout)
                 if (!run->tally.missed || streq(step->change->name, state->name))
@@ -356,7 +355,7 @@ static bool on_tick(Progress *progress, void *userdata) {
 }
 
 static void on_failed(const char *unit, const char *machine_id, void *userdata) {
-        note_failure(((Group *)userdata)->run, unit, machine_id);
+        run_note_failure(((Group *)userdata)->run, unit, machine_id);
 }
 
 static WaitSpec wait_spec(const Run *run, JobState goal) {

@@ -28,11 +28,23 @@ typedef struct Run {
         uint64_t began_us;
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
+        UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
+        bool has_unsaved;        /* the progress must be stored before the next request */
 } Run;
+
+/* The progress of the run's update. */
+static inline UpdateProgress *run_progress(Run *run) {
+        UpdateRecord *update = run->rollout.policy->update;
+
+        return update ? &update->progress : &run->unstored;
+}
 
 /* send.c: send the requests in order, and print the accepted changes. `ret_n_sent` is how many were
  * accepted. Returns 0, or a negative errno with a message. */
 int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
+
+/* Store the update if Run.has_unsaved says so. The only error is -ECANCELED: the update was lost. */
+int run_save_progress(Run *run, Diag *diag);
 
 /* Record in the cluster which contents have failed; with `is_final` also which have passed. An error is
  * only a warning. */
@@ -44,6 +56,9 @@ void run_mark_bad_versions(Run *run);
 
 /* await.c: wait until an awaited copy has an outcome. Returns as run_send(). */
 int run_await(Run *run, Diag *diag);
+
+/* Note a unit whose journal will be shown: one per template, since instances tend to fail alike. */
+void run_note_failure(Run *run, const char *unit, const char *machine_id);
 
 /* Read the states that matter to the rollout. Returns as run_send(). */
 int run_observe(Run *run, Diag *diag);
@@ -83,3 +98,38 @@ void run_store_users(const Run *run);
 /* Send a REQUEST_USER. If that is not possible or safe, the wait for the user ends, but not the
  * rollout. */
 void run_restart_user(const Run *run, const Request *request);
+
+/* As client_list(), with retries while the cluster does not answer. */
+int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
+
+/* Has somebody stopped the unit, and has nothing started this copy since? The state must have facts. */
+bool copy_is_stopped(const Unit *unit, const UnitState *state);
+
+/* A unit that the start of a copy would pull in, and must not. */
+typedef enum Obstacle {
+        OBSTACLE_NONE,
+        OBSTACLE_UNSAFE,  /* its own request or its version has failed, or it is a stopped job */
+        OBSTACLE_STOPPED, /* somebody has stopped it, so the copy is not meant to run */
+} Obstacle;
+
+/* Returns an Obstacle, or a negative errno with a message. `ret_beside` gets the states of the copy's
+ * machine; the caller calls page_done(). */
+int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag);
+
+/* dependents.c: list the copies that these requests restart. Returns as run_send(). */
+int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
+
+/* Add a copy to UpdateProgress.dependents. It needs only its name, machine and hash. */
+void run_add_dependent(Run *run, const UnitState *copy);
+
+/* Add an entry to that list and to `awaited`. */
+void run_await_dependent(Run *run, const char *entry);
+
+/* Likewise for the running copies that need one of the units. The states must have facts. */
+void run_await_dependents_of(Run *run, const Page *states, const StrList *names);
+
+/* After a rollout that has succeeded: remove the copies that it has watched itself, or will prune. */
+void run_forget_settled(Run *run);
+
+/* recover.c: as rollout_recover(). */
+int run_recover(Run *run, RecoveryScope scope, Diag *diag);

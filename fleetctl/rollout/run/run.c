@@ -41,6 +41,8 @@ static void run_done(Run *run) {
                 free(run->failures[i].unit);
                 free(run->failures[i].machine_id);
         }
+        strlist_done(&run->unstored.dependents);
+        strlist_done(&run->unstored.awaited);
         rollout_done(&run->rollout);
 }
 
@@ -308,6 +310,34 @@ static bool has_reverted(const Rollout *rollout) {
         return false;
 }
 
+/* A deployment's way back may take several rollouts, and recovers the copies after the last. */
+static bool recovers_later(const RolloutPolicy *policy) {
+        return policy->is_deployment && policy->is_take_back;
+}
+
+static void leave_out_tried(Run *run, StrList *names) {
+        const StrList *awaited = &run_progress(run)->awaited;
+
+        if (rollout_has_succeeded(&run->rollout, true)) {
+                FOREACH_IN_ARRAY (char *, entry, awaited->items, awaited->n_items)
+                        if (!recovers_later(run->rollout.policy))
+                                strlist_remove(names, dependent_name(*entry).unit);
+                return;
+        }
+        FOREACH_USER (user, &run->rollout.users.copies)
+                if (user->was_tried && user_is_left_down(user))
+                        strlist_remove(names, user->unit->node.key);
+}
+
+static void note_not_back(Run *first, const Step *step) {
+        const Change *change = step->change;
+        const char *machine = change->machine ?: change->current->machine_id;
+
+        xstrlist_add_once(&first->result.users, step->service->name);
+        if (machine)
+                run_add_dependent(first, &(UnitState){ change->name, machine, change->becomes });
+}
+
 /* systemd restarts units that need an updated unit, and stops units that need a crashed or pruned one.
  * This awaits the restarted units and starts the stopped ones. Returns whether all of them run. */
 static bool bring_back(Run *first, bool has_pruned) {
@@ -328,11 +358,7 @@ static bool bring_back(Run *first, bool has_pruned) {
 
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
         rollout_list_users(&first->rollout, first->snapshot, &names);
-        /* These have had their tries. */
-        FOREACH_USER (user, &first->rollout.users.copies)
-                if (user->was_tried && user_is_left_down(user) &&
-                    !rollout_has_succeeded(&first->rollout, true))
-                        strlist_remove(&names, user->unit->node.key);
+        leave_out_tried(first, &names);
         if (!has_pruned)
                 rollout_list_activators(&first->rollout, &activators);
         for (size_t i = 0; i < activators.n_items; i++)
@@ -355,7 +381,7 @@ static bool bring_back(Run *first, bool has_pruned) {
         }
         FOREACH_STEP (step, &run.rollout)
                 if (step->state == STEP_FAILED)
-                        xstrlist_add_once(&first->result.users, step->service->name);
+                        note_not_back(first, step);
         return rollout_has_succeeded(&run.rollout, false);
 }
 
@@ -498,9 +524,51 @@ static bool has_failed_user(const Rollout *rollout) {
         return false;
 }
 
+/* After a rollout that has succeeded, awaits the copies that it has restarted. Returns false if one
+ * is down, or if that is not known. */
+static bool recover_dependents(Run *run) {
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        const RolloutPolicy *policy = run->rollout.policy;
+        Diag diag = { 0 };
+        int r;
+
+        if (!rollout_has_succeeded(&run->rollout, true))
+                return true;
+        must(strlist_copy(&run_progress(run)->awaited, &awaited));
+        run_forget_settled(run);
+        if (run_progress(run)->dependents.n_items == 0 || recovers_later(policy))
+                return true;
+        r = run_recover(run, RECOVER_MISSING, &diag);
+        if (r < 0)
+                stop(run, "Cannot check that the other units still run", r, &diag, NULL, 0);
+        else if (r > 0) {
+                (void)cli_fail("Unit %s", diag.message);
+                run->result.why = diag;
+        }
+        /* This has taken time, in which a copy may have failed. Its revert restarts them again. */
+        if (r >= 0 && run_observe(run, &(Diag){ 0 }) == 0)
+                roll_out(run);
+        if (!rollout_has_succeeded(&run->rollout, true))
+                FOREACH_IN_ARRAY (char *, entry, awaited.items, awaited.n_items)
+                        run_await_dependent(run, *entry);
+        return r == 0;
+}
+
+/* A unit of another set does not keep an admin's update from being complete. */
+static bool lacks_own_dependent(Run *run) {
+        const StrList *awaited = &run_progress(run)->awaited;
+
+        FOREACH_IN_ARRAY (char *, entry, awaited->items, awaited->n_items)
+                if (changes_search(run->rollout.changes, dependent_name(*entry).unit))
+                        return true;
+        return run->rollout.policy->is_deployment;
+}
+
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
-        bool others_run = bring_back(run, false) && check_users(run);
+        const bool has_recovered = recover_dependents(run);
+        bool others_run = bring_back(run, false) && (has_recovered || !lacks_own_dependent(run)) &&
+                          check_users(run);
         const bool prunes = others_run && rollout_has_succeeded(rollout, true);
         const int code = prunes ? prune(run) : EXIT_OK;
         bool is_ok;
@@ -521,7 +589,8 @@ static int conclude(Run *run) {
         else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
                 print_summary(run, prunes);
         data_report_copies(run->cli->client, rollout->changes);
-        return is_ok && others_run && !has_failed_user(rollout) ? code : EXIT_FAILED;
+        return is_ok && others_run && has_recovered && !has_failed_user(rollout) ? code
+                                                                                 : EXIT_FAILED;
 }
 
 static void find_users(Run *run) {
@@ -555,4 +624,10 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 rollout_result_done(&run.result);
         run_done(&run);
         return code;
+}
+
+int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag) {
+        _cleanup_(run_done) Run run = { .cli = cli, .rollout.policy = policy };
+
+        return run_recover(&run, scope, diag);
 }

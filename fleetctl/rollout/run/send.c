@@ -72,25 +72,32 @@ static bool add_new(StrList *list, const char *name) {
         return list->n_items > n_before;
 }
 
-/* Saves failures before the revert, or a process that takes the update over would retry the failed
- * version. The revert is more urgent, though: the only error returned is that the update was lost. */
-static int save_failures(const Run *run, Diag *diag) {
+/* Failures are saved before the revert, or a process that takes the update over would retry the failed
+ * version. */
+static void note_failures(Run *run) {
         UpdateRecord *update = run->rollout.policy->update;
-        bool has_news = false;
-        Diag why = { 0 };
 
         /* The lists of a deployment say whose new version has failed. */
-        if (run->rollout.policy->is_deployment && run->rollout.policy->is_take_back)
-                return 0;
+        if (!update || (run->rollout.policy->is_deployment && run->rollout.policy->is_take_back))
+                return;
         FOREACH_STEP (step, &run->rollout) {
                 const Service *service = step->service;
 
                 if (service->has_failed || step->gave_way_to)
-                        has_news |= add_new(&update->progress.failed, service->name);
+                        run->has_unsaved |= add_new(&update->progress.failed, service->name);
                 if (service->is_blameless || (step->gave_way_to && !service->has_failed))
-                        has_news |= add_new(&update->progress.blameless, service->name);
+                        run->has_unsaved |= add_new(&update->progress.blameless, service->name);
         }
-        if (has_news && updates_put(run->cli->client, update, &why) == -ECANCELED)
+}
+
+/* A revert is more urgent than this write, and the next heartbeat repeats it. */
+int run_save_progress(Run *run, Diag *diag) {
+        UpdateRecord *update = run->rollout.policy->update;
+        const bool is_due = update && run->has_unsaved;
+        Diag why = { 0 };
+
+        run->has_unsaved = false;
+        if (is_due && updates_put(run->cli->client, update, &why) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", why.message);
         return 0;
 }
@@ -197,9 +204,11 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
 
 int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag) {
         const bool is_stored = run->rollout.policy->update;
-        int r = is_stored ? save_failures(run, diag) : 0;
+        int r;
 
         *ret_n_sent = 0;
+        note_failures(run);
+        r = run_note_dependents(run, requests, diag) ?: run_save_progress(run, diag);
         if (r == 0 && requests->n_items > 0 && run->rollout.policy->is_update)
                 r = check_concurrent(run, requests, diag);
         if (r == 0)

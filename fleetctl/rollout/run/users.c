@@ -2,19 +2,21 @@
 
 /* The reads and writes for the users of a rollout's steps (users/users.h). */
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/expand.h"
-#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/env.h"
-#include "lib/model/entity/service.h"
 
-enum { READ_RETRY_MS = 10 * 1000 };
+enum {
+        READ_RETRY_MS = 10 * 1000,
+        STOP_S = 10 * 60, /* a stop may take at least this long */
+};
 
-static int list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
+int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
         const Deadline deadline = deadline_begin(READ_RETRY_MS);
         int r;
 
@@ -31,7 +33,7 @@ static int read_services(const Run *run, ListKind kind, const StrList *names, Pa
 
         FOREACH_IN_ARRAY (char *, name, names->items, names->n_items)
                 name_add_family(*name, &prefixes);
-        return list(run->cli->client, kind, (ListScope){ .units = &prefixes }, ret_page, diag);
+        return run_list(run->cli->client, kind, (ListScope){ .units = &prefixes }, ret_page, diag);
 }
 
 /* The store cannot be searched for the units that need a given one, so whole machines are read. */
@@ -43,13 +45,14 @@ static int read_machines(const Run *run, Page *ret_states, Diag *diag) {
                 if (!users_matter(step, run->rollout.policy))
                         continue;
                 if (step->global.phase != GLOBAL_NONE)
-                        return list(client, LIST_STATES, (ListScope){ 0 }, ret_states, diag);
+                        return run_list(client, LIST_STATES, (ListScope){ 0 }, ret_states, diag);
                 xstrlist_add_once(&machines,
                                   step->change->machine ?: step->change->current->machine_id);
         }
         if (machines.n_items == 0)
                 return 0;
-        return list(client, LIST_STATES, (ListScope){ .machines = &machines }, ret_states, diag);
+        return run_list(client, LIST_STATES, (ListScope){ .machines = &machines }, ret_states,
+                        diag);
 }
 
 int run_find_users(Run *run, Diag *diag) {
@@ -107,6 +110,9 @@ void run_store_users(const Run *run) {
         FOREACH_STEP (step, &run->rollout) {
                 if (step->change->is_global || step->is_unlisted || !left_down_is_over(step))
                         continue;
+                /* Such a start does not show that it keeps running. */
+                if (!run->rollout.policy->is_update && step->healthy_ms == 0)
+                        continue;
                 step->is_unlisted = store_list(client, step->change->name, (StrList){ 0 });
                 if (step->as_user)
                         strlist_done(&step->as_user->stored);
@@ -124,32 +130,59 @@ void run_store_users(const Run *run) {
 
 /* --- restarts --- */
 
-/* Would a start pull in a unit that has failed, or that an admin has stopped? A job has ended. */
-static bool lacks_another(Client *client, const UnitState *state) {
+/* The stop itself changes the state, at the latest by the deadline of an update. */
+bool copy_is_stopped(const Unit *unit, const UnitState *state) {
+        UpdateOptions options;
+
+        if (unit_desired(unit) == JOB_STATE_LAUNCHED || unit->is_on_demand)
+                return false;
+        if (unit->stopped_s == 0 || !unit->options)
+                return true;
+        (void)update_options_read(unit->options, &options, NULL);
+        return state->facts.since_s <= unit->stopped_s + MAX(options.timeout_ms / 1000, STOP_S);
+}
+
+/* A unit that has failed only when the copy pulled it in is part of that copy's start. So is one that
+ * is loaded for this purpose. */
+static Obstacle obstacle_of(const Unit *unit, const UnitState *state, const UnitState *copy) {
+        const Health health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_UP;
+        const bool is_job = unit && unit->options && unit_runs_once(unit->options);
+
+        if (!unit || !state || health_is_up(health))
+                return OBSTACLE_NONE;
+        if (copy_is_stopped(unit, state))
+                return is_job && !copy->is_stopped ? OBSTACLE_UNSAFE : OBSTACLE_STOPPED;
+        if (health_is_failing(health) && (state->why || unit->has_failed || unit->healthy_ms > 0))
+                return OBSTACLE_UNSAFE;
+        return OBSTACLE_NONE;
+}
+
+int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag) {
         _cleanup_(strlist_done) StrList needed = { 0 };
-        _cleanup_(snapshot_done) Snapshot others = { 0 };
         _cleanup_(graph_done) Graph graph = { 0 };
-        _cleanup_(page_done) Page beside = { 0 };
+        _cleanup_(page_done) Page units = { 0 };
         const StrList machines = { (char **)&state->machine_id, 1 };
+        Obstacle worst = OBSTACLE_NONE;
+        int r = run_list(client, LIST_STATES, (ListScope){ .machines = &machines }, ret_beside,
+                         diag);
 
-        if (list(client, LIST_STATES, (ListScope){ .machines = &machines }, &beside, &(Diag){ 0 }) <
-            0)
-                return true;
-        graph_make(&beside, &graph);
+        if (r < 0)
+                return r;
+        graph_make(ret_beside, &graph);
         graph_list_earlier(&graph, state->machine_id, state->name, GRAPH_NEEDS, &needed);
-        if (needed.n_items > 0 && snapshot_read(client, &needed, &others, &(Diag){ 0 }) < 0)
-                return true;
+        if (needed.n_items > 0)
+                r = run_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &needed }, &units,
+                             diag);
+        if (r < 0)
+                return r;
         FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items) {
-                const UnitState *other = states_find(&others.states, *name, state->machine_id);
-                const Health health = other ? unit_state_health(other, EXPECT_START).health
-                                            : HEALTH_UP;
+                const Obstacle obstacle = obstacle_of(
+                        page_find_unit(&units, *name),
+                        states_find(ret_beside, *name, state->machine_id), state);
 
-                if (health_is_failing(health) ||
-                    (!health_is_up(health) &&
-                     unit_desired(snapshot_unit(&others, *name)) != JOB_STATE_LAUNCHED))
-                        return true;
+                worst = MAX(worst, obstacle);
         }
-        return false;
+        return (int)worst;
 }
 
 /* A copy that is down has failed. Of one that is up, nothing is known. */
@@ -162,11 +195,12 @@ static WaitEnd give_up(const User *user, int error, const Diag *diag) {
 static WaitEnd try_restart(Client *client, const User *user, Unit request) {
         const StrList names = { &(char *){ (char *)request.name }, 1 };
         _cleanup_(snapshot_done) Snapshot now = { 0 };
+        _cleanup_(page_done) Page beside = { 0 };
         const UnitState *state;
         const Unit *unit;
         Diag diag = { 0 };
-        int r = list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names }, &now.units,
-                     &diag);
+        int r = run_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names }, &now.units,
+                         &diag);
 
         r = r ?: client_get_state_on(client, request.name, user->machine, &now.states, &diag);
         if (r < 0)
@@ -177,7 +211,7 @@ static WaitEnd try_restart(Client *client, const User *user, Unit request) {
                 return WAIT_END_UNPLACED;
         /* If it was running, systemd's own restart has just pulled in all that it needs. */
         if (state && (!user->by || !user->was_running || state->is_stopped) &&
-            lacks_another(client, state))
+            run_find_obstacle(client, state, &beside, &diag) != OBSTACLE_NONE)
                 return WAIT_END_FAILED;
 
         request.left_down = left_down_list_to_store(user->unit->left_down);
@@ -195,45 +229,4 @@ void run_restart_user(const Run *run, const Request *request) {
                         copy->wait.end = end;
                         copy_conclude(copy);
                 }
-}
-
-/* Returns whether the copy is down, or may be again soon. */
-static bool retry_copy(Client *client, const Unit *unit, const UnitState *state, bool may_restart) {
-        const Health health = unit_state_health(state, EXPECT_START).health;
-        const char *machine = found_is_global(unit) ? state->machine_id : NULL;
-        Unit request = user_restart_request(unit->name, machine, unit_desired(unit));
-        UpdateOptions options;
-
-        (void)update_options_read(unit->options, &options, NULL);
-        if (user_has_lasted(state, options.healthy_ms, env_system_wall_s()) ||
-            health == HEALTH_ENDED ||
-            ((machine || request.starts_once) && !strlist_has(&unit->left_down, state->machine_id)))
-                return false;
-        if (may_restart && health == HEALTH_FAILED && !lacks_another(client, state)) {
-                request.healthy_ms = unit->healthy_ms;
-                request.left_down = unit->left_down;
-                request.replaces_generation = unit->generation;
-                (void)client_set_units(client, &request, 1, &(Diag){ 0 });
-        }
-        return true;
-}
-
-bool rollout_retry_user(Client *client, const char *service, bool may_restart) {
-        _cleanup_(snapshot_done) Snapshot snapshot = { 0 };
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-        bool is_down = false;
-
-        client_want_facts(client);
-        name_add_family(service, &prefixes);
-        if (snapshot_read(client, &prefixes, &snapshot, &(Diag){ 0 }) < 0)
-                return true;
-        FOREACH_IN_ARRAY (const UnitState, state, snapshot.states.states,
-                          snapshot.states.n_states) {
-                const Unit *unit = state->name ? snapshot_unit(&snapshot, state->name) : NULL;
-
-                if (unit && state->machine_id && streq(service_name(unit->name).text, service) &&
-                    unit_keeps_running(unit, state))
-                        is_down |= retry_copy(client, unit, state, may_restart);
-        }
-        return is_down;
 }

@@ -57,6 +57,16 @@ static void count(const Step *step, const UserService *service, Tally *tally) {
         }
 }
 
+/* Another command may be stopping copies at the same time. While some are left down, those that are
+ * starting may well follow. */
+static void count_starting(const UserService *service, Tally *tally) {
+        FOREACH_USER (user, &service->copies)
+                if (tally->down.n_items > 0 && !is_busy(user) && !user->has_failed &&
+                    !user->is_excused &&
+                    (user->health == HEALTH_STARTING || user->health == HEALTH_STOPPING))
+                        xstrlist_add_once(&tally->down, user->machine);
+}
+
 /* Only a global unit tries them out of turn. The steps of instances do so first (RANK_UNSTEADY). */
 static bool has_untried(const Step *step, const UserService *service) {
         FOREACH_USER (user, &step->users)
@@ -74,6 +84,7 @@ static UsersRoom find_room_in(Step *step, const UserUnit *unit, MachineRange ran
                 if (user->unit->service == unit->service && is_in(user, range) && is_running(user))
                         xstrlist_add_once(&tally.stopped, user->machine);
         count(step, unit->service, &tally);
+        count_starting(unit->service, &tally);
 
         n_stopped = tally.stopped.n_items + tally.busy.n_items;
         n_least = left_down_least_for(tally.down.n_items,

@@ -87,6 +87,11 @@ static inline bool user_is_left_down(const User *user) {
         return left_down_list_get(user->unit->left_down, user->machine) > LEFT_REPLACED;
 }
 
+/* Has this rollout restarted the copy, and does it run? */
+static inline bool user_has_passed(const User *user) {
+        return user->was_tried && user->is_steady && !user->by && !user_is_left_down(user);
+}
+
 /* --- find.c */
 
 /* Does the rollout look after the step's users? */

@@ -49,12 +49,14 @@ static int update_finish(void *value, Diag *diag) {
 
 static const Field update_fields[] = {
         { "at", MEMBER(UpdateRecord, at_s) },
+        { "awaited", MEMBER(UpdateRecord, progress.awaited) },
         { "base", MEMBER(UpdateRecord, progress.base) },
         { "blameless", MEMBER(UpdateRecord, progress.blameless) },
         { "by", MEMBER(UpdateRecord, by) },
         { "command", MEMBER(UpdateRecord, command) },
         { "covers", MEMBER(UpdateRecord, covers) },
         { "created", MEMBER(UpdateRecord, progress.has_created) },
+        { "dependents", MEMBER(UpdateRecord, progress.dependents) },
         { "description", MEMBER(UpdateRecord, description) },
         { "error", MEMBER(UpdateRecord, error) },
         { "event", MEMBER_WORD(UpdateRecord, event) },
@@ -226,6 +228,13 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
         strlist_done(&progress->formers);
         strlist_done(&progress->newer);
         strlist_done(&progress->pending);
+        strlist_done(&progress->dependents);
+        strlist_done(&progress->awaited);
+        /* If `last` has not ended, nobody has been told of these copies yet. */
+        if (strlist_copy(&last->progress.dependents, &progress->dependents) < 0 ||
+            (update_is_active(last) &&
+             strlist_copy(&last->progress.awaited, &progress->awaited) < 0))
+                return -ENOMEM;
         if (release_is_unfinished(releases->outcome)) {
                 int r = strlist_copy(&last->progress.formers, &progress->formers);
 
@@ -311,6 +320,11 @@ int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
                 update_next(record, UPDATE_EVENT_SUPERSEDE);
         else
                 update_next(record, can_revert ? UPDATE_EVENT_REVERT : UPDATE_EVENT_OVERRULE);
+        if (!update_is_active(record) && record->kind == UPDATE_DEPLOY &&
+            later->kind != UPDATE_DEPLOY && record->progress.dependents.n_items > 0) {
+                strlist_done(&record->progress.pending);
+                record->retry_s = UPDATE_RETRY_FIRST_S;
+        }
         return update_set_owner(record, NULL) ?: update_blame(record, later);
 }
 
@@ -323,6 +337,15 @@ bool update_is_notable(const UpdateRecord *record) {
                (record->state == UPDATE_FAILED || record->state == UPDATE_ABANDONED);
 }
 
+bool update_has_restarted(const UpdateRecord *record, const char *unit) {
+        const StrList *dependents = &record->progress.dependents;
+
+        FOREACH_IN_ARRAY (char *, entry, dependents->items, dependents->n_items)
+                if (begins_with(*entry, unit) && (*entry)[strlen(unit)] == ' ')
+                        return true;
+        return false;
+}
+
 static const char *activity_of(const UpdateRecord *record) {
         if (record->progress.is_reverting)
                 return "taken back";
@@ -333,10 +356,6 @@ static int append_state(const UpdateRecord *record, Buf *out) {
         if (record->state == UPDATE_ABANDONED)
                 return buf_printf(out, "was given up by the leader after %" PRIu32 " tries",
                                   record->n_tries);
-        if (update_is_retried(record))
-                return buf_append_string(
-                        out,
-                        "has failed, and the leader keeps trying to start what it has left down");
         if (record->state == UPDATE_FAILED)
                 return buf_append_string(out, "has failed");
         if (record->state == UPDATE_CANARY)
@@ -353,5 +372,8 @@ int update_append_status(const UpdateRecord *record, Buf *out) {
                            record->command ?: kinds[record->kind], record->by ?: "an unknown user");
 
         r = r ?: append_state(record, out);
+        if (r == 0 && update_is_retried(record))
+                r = buf_append_string(
+                        out, ", and the leader keeps trying to start what it has left down");
         return r == 0 && record->error ? buf_printf(out, "; last error: %s", record->error) : r;
 }

@@ -9,8 +9,8 @@
  *       v │
  *     no owner ──> abandoned, after UPDATE_TRIES_MAX takeovers
  *
- * A deployment that has failed may leave a service down. For its clients it has ended, but the leader
- * takes it over again after a pause, until the service runs.
+ * A deployment may leave a service down. For its clients it has ended, but the leader takes it over
+ * again after a pause, until the service runs.
  *
  * An update has at most one owner: the fleetctl that carries it out. Each change of the owner begins a
  * new term, and the API refuses the requests of earlier terms. */
@@ -99,6 +99,11 @@ typedef struct UpdateProgress {
          * themselves. A service gets them again if its former version fails. */
         StrList newer;
         StrList pending; /* services that an earlier way back has not finished: retries take these */
+
+        /* "UNIT MACHINE HASH": copies in any set that systemd has restarted with the update's units,
+         * and that have not passed since. A deployment inherits them, and the leader retries them. */
+        StrList dependents;
+        StrList awaited; /* those that must pass before this update can succeed */
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
@@ -121,8 +126,7 @@ typedef struct UpdateRecord {
         uint64_t at_s;    /* time of the last write, in seconds since the epoch */
 
         UpdateState state; /* only update_next() changes it */
-        uint32_t
-                retry_s; /* of a failed deployment: the pause before the leader takes it over; or 0 */
+        uint32_t retry_s;  /* of a deployment that has ended: the pause before a retry; or 0 */
         const char *error; /* the last error */
         StrList taken;     /* those of `services` that later updates have taken over */
         bool is_overruled; /* a later request stopped the update; `error` says which request */
@@ -178,9 +182,9 @@ static inline bool update_is_active(const UpdateRecord *record) {
         return record->state <= UPDATE_PAUSING;
 }
 
-/* Is it a failed deployment whose way back the leader repeats? */
+/* Is it a deployment that has ended, but whose units the leader keeps trying to start? */
 static inline bool update_is_retried(const UpdateRecord *record) {
-        return record->state == UPDATE_FAILED && record->retry_s > 0;
+        return !update_is_active(record) && record->retry_s > 0;
 }
 
 /* Only such an update has an owner, or is taken over. */
@@ -230,6 +234,9 @@ int update_pause_restored(UpdateRecord *record);
 
 /* Has the update work, or did it fail or get abandoned after a takeover, and is not outdated? */
 bool update_is_notable(const UpdateRecord *record);
+
+/* Is a copy of the unit among the update's `dependents`? */
+bool update_has_restarted(const UpdateRecord *record, const char *unit);
 
 /* Append a sentence that says who runs the update or how it ended, and its last error. The sentence may
  * contain text that users supplied. Errors as buf_append(). */

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Brings back the copies that dependents.c has listed. Each is awaited, and started once more if it is
+ * down. It leaves the list only when it has passed, or when somebody has stopped it. One may need
+ * another, so this goes in rounds. */
+
+#include <sys/param.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/deadline.h"
+#include "fleetctl/rollout/run/private.h"
+#include "fleetctl/units/expand.h"
+#include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
+#include "lib/model/entity/service.h"
+
+/* The lists have entries as in UpdateProgress.dependents. */
+typedef struct Recovery {
+        Run *run;
+        RecoveryScope scope;
+        StrList failed;    /* the start by systemd has failed */
+        StrList restarted; /* they have had their one restart */
+        StrList given_up;
+        StrList silent; /* nothing is known of them, so they fail nothing */
+        StrList down;   /* those in the scope that have not passed */
+        StrList passed; /* not entries, but the services of which a copy has passed */
+} Recovery;
+
+/* A listed copy in one round. The pointers borrow from the round. */
+typedef struct Dependent {
+        const char *entry;
+        const Unit *unit;
+        const UnitState *state;
+        UpdatePace pace;
+        bool is_over;
+        WaitItem wait; /* has a name if it is awaited */
+} Dependent;
+
+typedef struct Round {
+        StrList entries;
+        Snapshot services;
+        Dependent *copies; /* owned array, one for each entry */
+} Round;
+
+static void recovery_done(Recovery *recovery) {
+        strlist_done(&recovery->failed);
+        strlist_done(&recovery->restarted);
+        strlist_done(&recovery->given_up);
+        strlist_done(&recovery->silent);
+        strlist_done(&recovery->passed);
+        strlist_done(&recovery->down);
+}
+
+static void round_done(Round *round) {
+        FOREACH_IN_ARRAY (Dependent, copy, round->copies, round->entries.n_items)
+                free(copy->wait.printed);
+        free(round->copies);
+        strlist_done(&round->entries);
+        snapshot_done(&round->services);
+}
+
+/* --- decisions --- */
+
+static Health health_of(const UnitState *state) {
+        return unit_state_health(state, EXPECT_START).health;
+}
+
+/* A unit that has moved is judged on its new machine. */
+static Dependent find_copy(const Recovery *recovery, const Round *round, const char *entry) {
+        const DependentName name = dependent_name(entry);
+        Dependent copy = { entry, snapshot_unit(&round->services, name.unit) };
+        UpdateOptions options;
+
+        if (!copy.unit || !copy.unit->options)
+                return (Dependent){ entry };
+        copy.state = states_find(&round->services.states, name.unit,
+                                 copy.unit->machine_id ?: name.machine);
+        (void)update_options_read(copy.unit->options, &options, NULL);
+        copy.pace = rollout_pace(recovery->run->rollout.policy, &options, true);
+        return copy;
+}
+
+/* Does it run, or need it not? The service of a socket may be idle. A machine that reports nothing
+ * of a global unit has time to return until the next deployment. */
+static bool is_over(const Recovery *recovery, const Dependent *copy) {
+        if (!copy->unit || !unit_keeps_running(copy->unit, copy->state ?: &(UnitState){ 0 }))
+                return true;
+        if (!copy->state)
+                return found_is_global(copy->unit) && recovery->scope == RECOVER_MISSING;
+        return copy_is_stopped(copy->unit, copy->state) ||
+               user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
+               (unit_desired(copy->unit) == JOB_STATE_LOADED &&
+                health_of(copy->state) == HEALTH_ENDED);
+}
+
+/* Has another copy of its service lasted, or passed in this rollout? */
+static bool runs_elsewhere(const Recovery *recovery, const Round *round, const Dependent *copy) {
+        const ServiceName service = service_name(copy->unit->name);
+        const Page *states = &round->services.states;
+
+        FOREACH_USER (user, &recovery->run->rollout.users.copies)
+                if (user_has_passed(user) && streq(user->unit->service->node.key, service.text))
+                        return true;
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && streq(service_name(state->name).text, service.text) &&
+                    user_has_lasted(state, copy->pace.healthy_ms, env_system_wall_s()))
+                        return true;
+        return strlist_has(&recovery->passed, service.text);
+}
+
+static bool is_in_scope(const Recovery *recovery, const Round *round, const Dependent *copy) {
+        const bool is_awaited = strlist_has(&run_progress(recovery->run)->awaited, copy->entry);
+
+        /* It may be following another unit to a new machine. */
+        if (!copy->state)
+                return is_awaited && copy->unit->machine_id && recovery->scope != RECOVER_ALL;
+        return recovery->scope == RECOVER_ALL || is_awaited ||
+               (recovery->scope == RECOVER_MISSING && !runs_elsewhere(recovery, round, copy));
+}
+
+/* A wait would take a crash from before, however long ago, for a failure of this start. */
+static bool needs_restart(const Recovery *recovery, const Dependent *copy) {
+        const Health health = health_of(copy->state);
+
+        return !strlist_has(&recovery->restarted, copy->entry) &&
+               (health_is_failing(health) || health == HEALTH_ENDED || health == HEALTH_RECOVERED ||
+                strlist_has(&recovery->failed, copy->entry));
+}
+
+static bool may_restart(const Recovery *recovery, const Dependent *copy) {
+        const UpdateRecord *update = recovery->run->rollout.policy->update;
+        const Health health = health_of(copy->state);
+
+        /* It may be serving again, and the next retry can see that without stopping it. */
+        if (recovery->scope == RECOVER_ALL &&
+            (health == HEALTH_RECOVERED || health == HEALTH_RESTARTING))
+                return false;
+        /* Another update has brought this content, and it has not passed. */
+        if ((copy->unit->has_failed || copy->unit->healthy_ms > 0) &&
+            !streq_optional(copy->state->hash, dependent_name(copy->entry).hash))
+                return false;
+        /* The way back has not finished with it. */
+        return !copy->unit->has_failed || !update ||
+               !strlist_has(&update->services, service_name(copy->unit->name).text);
+}
+
+/* --- restarts --- */
+
+static const char *machine_of(const Dependent *copy) {
+        return copy->state && found_is_global(copy->unit) ? copy->state->machine_id : NULL;
+}
+
+/* The restart takes other copies along, too. Returns 0, or a negative errno with a message. */
+static int send_restart(Run *run, const Dependent *copy, const Page *beside, Diag *diag) {
+        const Unit *unit = copy->unit;
+        Unit request = user_restart_request(unit->name, machine_of(copy), unit_desired(unit));
+
+        request.healthy_ms = unit->healthy_ms;
+        request.left_down = unit->left_down;
+        request.replaces_generation = unit->generation;
+        /* A start resets the count of its crashes, too, and leaves the process alone. */
+        if (health_of(copy->state) == HEALTH_RECOVERED && request.restart && !request.machine_id) {
+                request.restart = false;
+                request.desired_state = unit->desired_state;
+        } else
+                run_await_dependents_of(run, beside, &(StrList){ (char **)&unit->name, 1 });
+        return run_save_progress(run, diag)
+                       ?: client_set_units(run->cli->client, &request, 1, diag);
+}
+
+/* A copy that lacks a stopped unit fails only the update that has taken it down. */
+static void leave_alone(Recovery *recovery, const Dependent *copy, Obstacle obstacle) {
+        UpdateProgress *progress = run_progress(recovery->run);
+
+        if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped)
+                dependent_forget(progress, copy->entry);
+        else if (obstacle == OBSTACLE_STOPPED && !strlist_has(&progress->awaited, copy->entry))
+                strlist_remove(&recovery->down, copy->entry);
+}
+
+/* Returns 1 if it was restarted, 0 if that is not possible now, or a negative errno with a message. */
+static int restart(Recovery *recovery, const Dependent *copy, Diag *diag) {
+        _cleanup_(page_done) Page beside = { 0 };
+        Run *run = recovery->run;
+        int r = run_find_obstacle(run->cli->client, copy->state, &beside, diag);
+        const bool is_up = health_is_up(health_of(copy->state));
+
+        if (r < 0)
+                return r;
+        /* If it is up, its last start has pulled in the same units. */
+        if ((r != OBSTACLE_NONE && !is_up) || !may_restart(recovery, copy)) {
+                leave_alone(recovery, copy, (Obstacle)r);
+                return 0;
+        }
+        xstrlist_add(&recovery->restarted, copy->entry);
+        r = send_restart(run, copy, &beside, diag);
+        if (is_transient(r) || r == -ECANCELED)
+                return r;
+        /* Somebody else may have started or stopped it. The wait finds out. */
+        if (r < 0)
+                cli_warn("cannot restart %s: %s", copy->unit->name, diag_cause(diag, r));
+        *diag = (Diag){ 0 };
+        return 1;
+}
+
+/* Sets `wait` if the copy is to be awaited. Returns 0, or a negative errno with a message. */
+static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag *diag) {
+        const Unit *unit = copy->unit;
+        int r;
+
+        if (copy->is_over || strlist_has(&recovery->silent, copy->entry) ||
+            !is_in_scope(recovery, round, copy))
+                return 0;
+        xstrlist_add(&recovery->down, copy->entry);
+        if (strlist_has(&recovery->given_up, copy->entry))
+                return 0;
+        r = copy->state && needs_restart(recovery, copy) ? restart(recovery, copy, diag) : 1;
+        if (r <= 0)
+                return r;
+        copy->wait.voice = WAIT_SAYS_FAILURES;
+        copy->wait.unit = (Unit){
+                .name = unit->name,
+                .machine_id = machine_of(copy),
+                .healthy_ms = copy->pace.healthy_ms,
+                .must_run = !file_has_other_condition(unit->options, NULL) &&
+                            !unit_file_is_true(unit->options, "Unit", "StopWhenUnneeded"),
+        };
+        return 0;
+}
+
+/* --- waits --- */
+
+static void on_failed(const char *unit, const char *machine_id, void *userdata) {
+        run_note_failure(userdata, unit, machine_id);
+}
+
+static void take_end(Recovery *recovery, const Dependent *copy) {
+        const WaitEnd end = copy->wait.end;
+
+        if (end == WAIT_END_REACHED) {
+                xstrlist_add_once(&recovery->passed, service_name(copy->unit->name).text);
+                dependent_forget(run_progress(recovery->run), copy->entry);
+        } else if (end == WAIT_END_SILENT || end == WAIT_END_UNPLACED)
+                xstrlist_add(&recovery->silent, copy->entry);
+        /* systemd decides how long a start may take, so a slow one is not repeated. */
+        else if (end == WAIT_END_FAILED && !strlist_has(&recovery->restarted, copy->entry) &&
+                 !strlist_has(&recovery->failed, copy->entry))
+                xstrlist_add(&recovery->failed, copy->entry);
+        else
+                xstrlist_add(&recovery->given_up, copy->entry);
+}
+
+/* A wait has one desired state, and names each unit once. The other copies are left to the next round.
+ * Returns 1 if there was something to wait for, 0, or a negative errno with a message. */
+static int await_some(Recovery *recovery, const Round *round, Diag *diag) {
+        _cleanup_(freep) WaitItem **items = xcalloc(round->entries.n_items, sizeof(WaitItem *));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        WaitSpec spec = { .on_failed = on_failed, .userdata = recovery->run };
+        int r;
+
+        FOREACH_IN_ARRAY (Dependent, copy, round->copies, round->entries.n_items) {
+                if (!copy->wait.unit.name || names.n_items == WAIT_MAX_UNITS ||
+                    strlist_has(&names, copy->unit->name) ||
+                    (spec.state && !streq(spec.state, copy->unit->desired_state)))
+                        continue;
+                spec.state = spec.done = copy->unit->desired_state;
+                spec.timeout_ms = MAX(spec.timeout_ms, copy->pace.timeout_ms);
+                items[names.n_items] = &copy->wait;
+                xstrlist_add(&names, copy->unit->name);
+        }
+        if (names.n_items == 0)
+                return 0;
+        r = wait_for_items(recovery->run->cli->client, &spec, items, names.n_items, diag);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+                take_end(recovery, container_of(items[i], Dependent, wait));
+        return r < 0 ? r : 1;
+}
+
+/* --- rounds --- */
+
+static int round_read(Round *round, const Recovery *recovery, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const ListScope scope = { .units = &prefixes };
+        Client *client = recovery->run->cli->client;
+        int r;
+
+        must(strlist_copy(&run_progress(recovery->run)->dependents, &round->entries));
+        round->copies = xcalloc(round->entries.n_items, sizeof(Dependent));
+        FOREACH_IN_ARRAY (char *, entry, round->entries.items, round->entries.n_items)
+                name_add_family(dependent_name(*entry).unit, &prefixes);
+        client_want_facts(client);
+        r = run_list(client, LIST_UNITS_TO_CHANGE, scope, &round->services.units, diag)
+                    ?: run_list(client, LIST_STATES, scope, &round->services.states, diag);
+        for (size_t i = 0; r == 0 && i < round->entries.n_items; i++)
+                round->copies[i] = find_copy(recovery, round, round->entries.items[i]);
+        return r;
+}
+
+/* Returns as await_some(). */
+static int recover_once(Recovery *recovery, Diag *diag) {
+        _cleanup_(round_done) Round round = { 0 };
+        int r = round_read(&round, recovery, diag);
+
+        if (r < 0)
+                return r;
+        strlist_done(&recovery->down);
+        /* First, since a restart may list them again. */
+        FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
+                copy->is_over = is_over(recovery, copy);
+                if (copy->is_over)
+                        dependent_forget(run_progress(recovery->run), copy->entry);
+        }
+        FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
+                r = r ?: client_waits(recovery->run->cli->client, diag);
+                r = r ?: prepare(recovery, &round, copy, diag);
+        }
+        return r ?: await_some(recovery, &round, diag);
+}
+
+int run_recover(Run *run, RecoveryScope scope, Diag *diag) {
+        _cleanup_(recovery_done) Recovery recovery = { run, scope };
+        const StrList *listed = &run_progress(run)->dependents;
+
+        for (int r = 1; r > 0 && listed->n_items > 0;) {
+                r = recover_once(&recovery, diag);
+                if (r < 0)
+                        return r;
+        }
+        FOREACH_IN_ARRAY (char *, entry, recovery.down.items, recovery.down.n_items) {
+                const DependentName name = dependent_name(*entry);
+
+                if (!strlist_has(listed, *entry))
+                        continue;
+                (void)diag_set(
+                        diag, 0,
+                        "%s is down since an update has restarted it with a unit that it needs. Remove the cause, or stop it; see: fleetctl why %s",
+                        name.unit, name.unit);
+                return RECOVERY_E_DOWN;
+        }
+        return 0;
+}

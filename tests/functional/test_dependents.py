@@ -1,0 +1,217 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An app that uses no variable, has no Restart=, and is restarted by systemd with a proxy of another set."""
+
+import time
+
+from harness import wait_for
+from test_deploy import DEPLOYABLE, versioned
+from test_needed_services import GLOBAL, NEEDS_DATABASE, NEEDS_PROXY, SLOW
+from updates import EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, server
+
+QUICK = ["HealthyFor=1s"]
+NO_LIMIT = ["StartLimitIntervalSec=0"]
+RETRIES_S = 90
+LASTED_S = 6  # the healthy period, and the time in which a crash is reported
+
+
+def beside(*needed):
+    return [line for name in needed for line in (f"Requires={name}.service", f"After={name}.service")] + NO_LIMIT
+
+
+class DependentsTest(UpdateTest):
+    def apply_proxy(self, version, code=0, service=(), fleet=QUICK):
+        return self.apply({"fleet.set": DEPLOYABLE, "proxy.service": versioned(server(0, unit=NO_LIMIT, service=service, fleet=fleet))},
+                          f"--var=V={version}", code=code)
+
+    def apply_others(self, *flags, code=0, **files):
+        self.apply({"fleet.set": "other\n", **{f"{name}.service": text for name, text in files.items()}}, *flags, code=code)
+
+    def load(self, name, text):
+        self.put_folder({f"{name}.service": text})
+        self.fleetctl("load", "--replace", f"{FOLDER}/{name}.service")
+
+    def deploy_site(self, argument, code=0):
+        return self.fleetctl("deploy", "--set=site", argument, code=code)
+
+    def retried(self):
+        return [update for update in self.desk.api("GET", "/fleet/v1/updates").body["updates"] if update.get("retry")]
+
+    def assert_returns(self, expected):
+        self.unmark("down")
+        wait_for(lambda: not self.retried(), RETRIES_S, "the end of the retries")
+        self.assert_alive(expected)
+
+
+class OfASingleUnit(DependentsTest):
+    def test_no_deployment_succeeds_while_the_app_is_down(self):
+        self.apply_proxy(1, fleet=["HealthyFor=0"])
+        self.apply_others(app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY))
+        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+        self.assertEqual([0, 0], self.runs_of("app"))
+
+        self.mark("down")
+        for argument in ("V=3", "V=2", "--rollback", "V=3"):
+            self.assertIn("app.service is down since", self.deploy_site(argument, code=1))
+        self.assertIn("keeps trying", self.desk.fleetctl("why", "app").out)
+        self.assert_returns([("app", 0), ("proxy", 2)])
+        self.deploy_site("V=3")
+
+    def test_a_build_that_breaks_only_the_app(self):
+        self.apply_proxy(1, service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"])
+        self.apply_others(app=server(0, f"grep -qx 1 {SCRATCH}/protocol || exit 0", unit=NEEDS_PROXY, fleet=QUICK))
+        self.assertNotIn("keeps trying", self.deploy_site("V=2", code=1))
+        self.assert_alive([("app", 0), ("proxy", 1)])
+
+    def test_an_app_that_has_recovered_keeps_its_process(self):
+        self.apply_proxy(1, fleet=["HealthyFor=3s"])
+        self.apply_others(app=server(0, if_marked("once", f"rm {SCRATCH}/once; sleep 0.5; exit 1"), unit=NEEDS_PROXY, service=["Restart=always"], fleet=QUICK))
+        self.assert_alive([("app", 0), ("proxy", 1)])
+        self.mark("once")
+        self.deploy_site("V=2")
+        self.assertEqual([0, 0, 0], self.runs_of("app"))
+
+    def test_an_apply_reports_the_app_and_reverts_nothing(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.assertIn("app.service is down since", self.apply_proxy(2, code=1))
+        self.assert_alive([("proxy", 2)])
+        self.unmark("down")
+        self.fleetctl("start", "app")
+        self.deploy_site("V=3")
+
+    def test_an_app_that_had_failed_by_itself_blocks_nothing(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.kill(self.assert_alive([("app", 0), ("proxy", 1)])[0])
+        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+
+    def test_an_admins_release_does_not_end_the_retries(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=beside("middle"), fleet=QUICK), middle=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.apply_proxy(3)
+        self.assert_returns([("app", 0), ("middle", 0), ("proxy", 3)])
+
+    def begin_slowly(self):
+        self.apply_proxy(1, service=[SLOW])
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "proxy.service"), 30)
+        return deployment
+
+    def test_an_apply_that_takes_the_place_of_the_deployment(self):
+        deployment = self.begin_slowly()
+        self.apply_proxy(3)
+        self.assertEqual(1, deployment.wait())
+        self.assert_returns([("app", 0), ("proxy", 3)])
+
+    def test_the_next_owner_knows_of_the_app(self):
+        deployment = self.begin_slowly()
+        self.desk.exec("pkill", "-KILL", "-f", "fleetctl.*resume-update").ok()
+        self.unmark("slow")
+        self.assertEqual(1, deployment.wait())
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_oneshots_that_the_app_pulls_in(self):
+        self.apply_proxy(1)
+        self.load("prepare", job(0, if_marked("down", "exit 1"), unit=NO_LIMIT))
+        self.apply_others(app=server(0, unit=beside("proxy", "prepare", "check"), fleet=QUICK), check=job(0, if_marked("down", "exit 1"), unit=NO_LIMIT))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_no_retry_runs_a_job_that_an_admin_has_stopped(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=beside("proxy", "migrate"), service=[NEEDS_DATABASE], fleet=QUICK), migrate=job(0, unit=NO_LIMIT))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.fleetctl("stop", "migrate")
+        self.load("migrate", job(1, unit=NO_LIMIT))
+        self.unmark("down")
+        self.deploy_site("V=1", code=1)
+        self.assertNotIn(1, self.runs_of("migrate"))
+        self.fleetctl("stop", "app")
+        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+        self.assert_alive([("proxy", 2)])
+
+    def test_nor_one_that_was_only_loaded(self):
+        self.apply_proxy(1)
+        self.load("migrate", job(0, unit=NO_LIMIT))
+        self.apply_others(app=server(0, unit=beside("proxy", "migrate"), service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.fleetctl("stop", "migrate")
+        runs = self.runs_of("migrate")
+        self.deploy_site("V=1", code=1)
+        self.assertEqual(runs, self.runs_of("migrate"))
+        self.fleetctl("destroy", "app")
+        self.assertNotIn("keeps trying", self.deploy_site("V=1"))
+
+    def test_a_loaded_service_between_the_two(self):
+        self.apply_proxy(1, service=["ExecStartPre=/bin/test ${VERSION} != 2"])
+        self.load("middle", server(0, unit=NEEDS_PROXY))
+        self.apply_others(app=server(0, unit=beside("proxy", "middle"), fleet=QUICK))
+        self.deploy_site("V=2", code=1)
+        self.assert_alive([("app", 0), ("middle", 0), ("proxy", 1)])
+
+    def test_updates_of_the_apps_own_set(self):
+        def app(version):
+            return server(version, if_marked("down", "exit 1"), unit=NEEDS_PROXY, fleet=QUICK)
+
+        self.apply_proxy(1)
+        self.apply_others(app=app(0))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.apply_others("--no-revert", app=app(7), code=1)
+        self.deploy_site("V=1", code=1)
+        self.assertEqual(["app"], self.started_with(7))
+        self.apply_others("--no-revert", app=app(0), code=1)
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_the_stop_of_a_sockets_service_ends_the_retries(self):
+        self.apply_proxy(1)
+        self.apply({"fleet.set": "other\n", "app.service": server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK),
+                    "app.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"})
+        self.desk.exec("systemctl", "start", "app").ok()
+        wait_for(lambda: "running" in self.fleetctl("list-units", "--fields=sub", "app.service"), 10)
+        self.deploy_site("V=2")
+        self.mark("down")
+        self.deploy_site("V=3", code=1)
+        self.fleetctl("stop", "app.service")
+        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
+
+    def test_a_repeated_apply_still_awaits_the_app(self):
+        self.apply_proxy(1, fleet=["HealthyFor=0"])
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[SLOW, NEEDS_DATABASE], fleet=QUICK))
+        self.apply_proxy(1, fleet=["HealthyFor=0"])
+        self.mark("slow")
+        self.mark("down")
+        first = self.begin("apply", "--var=V=2", FOLDER)
+        wait_for(lambda: "launched on" in first.said(), 30)
+        second = self.begin("apply", "--var=V=2", FOLDER)
+        wait_for(lambda: "Joining" in second.said(), 30)
+        self.unmark("slow")
+        self.assertEqual((1, 1), (first.wait(), second.wait()))
+
+
+class OfAGlobalUnit(DependentsTest):
+    n_machines = 2
+
+    def test_a_deployment_of_the_former_tag_does_not_end_the_retries(self):
+        self.apply_proxy(1, fleet=GLOBAL)
+        self.load("prepare", job(0, unit=NO_LIMIT, fleet=["Global=true"]))
+        self.apply_others(app=server(0, unit=beside("proxy", "prepare"), service=[NEEDS_DATABASE], fleet=GLOBAL))
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        survivor = self.assert_alive([("app", 0)] + [("proxy", 1)] * 2)[:1]
+        states = self.desk.api("GET", "/fleet/v1/state?facts=true&unitName=app.service").body["states"]
+        wait_for(lambda: time.time() > min(state["since"] for state in states) + LASTED_S, 2 * LASTED_S, "the other copy has lasted")
+        for argument in ("--rollback", "V=1"):
+            self.assertIn("is complete, and the leader keeps trying", self.deploy_site(argument))
+        self.assert_returns([("app", 0)] * 2 + [("proxy", 1)] * 2)
+        self.assert_untouched(survivor)
