@@ -152,6 +152,32 @@ class OfASingleUnit(DependentsTest):
         self.fleetctl("destroy", "app")
         self.assertNotIn("keeps trying", self.deploy_site("V=1"))
 
+    def test_the_retries_repeat_no_migration(self):
+        seed = job(0, if_marked("down", "exit 1"), unit=NEEDS_PROXY, service=["Type=oneshot", "RemainAfterExit=yes"])
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, unit=NO_LIMIT)),
+                    "proxy.service": versioned(server(0, unit=[*NO_LIMIT, "After=migrate.service"], fleet=QUICK)),
+                    "app.service": server(0, unit=beside("proxy", "migrate"), service=[NEEDS_DATABASE], fleet=QUICK)}, "--var=V=1")
+        self.apply_others(seed=seed)
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        seeded = self.runs_of("seed")
+        self.assert_returns([("app", 0), ("proxy", 1)])
+        self.assertEqual(([1, 2], seeded), (self.runs_of("migrate"), self.runs_of("seed")))
+
+    def test_a_secret_keeps_its_new_value(self):
+        def set_secret(value):
+            return self.desk.exec("sh", "-c", f"echo {value} | fleetctl secret set proxy-key")
+
+        self.desk.exec("fleetd", "secrets-key", "create").ok()
+        set_secret("first").ok()
+        self.apply_proxy(1, fleet=[*QUICK, "Secret=proxy-key"])
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        said = set_secret("second")
+        self.assertEqual(1, said.rc, str(said))
+        self.assertIn("has the new value, but a unit that requires", said.err)
+        self.assertEqual([1, 1], self.runs_of("proxy"))
+
     def test_a_loaded_service_between_the_two(self):
         self.apply_proxy(1, service=["ExecStartPre=/bin/test ${VERSION} != 2"])
         self.load("middle", server(0, unit=NEEDS_PROXY))
@@ -168,7 +194,7 @@ class OfASingleUnit(DependentsTest):
         self.mark("down")
         self.deploy_site("V=2", code=1)
         self.apply_others("--no-revert", app=app(7), code=1)
-        self.deploy_site("V=1", code=1)
+        self.assertIn("keeps trying", self.deploy_site("V=1"))
         self.assertEqual(["app"], self.started_with(7))
         self.apply_others("--no-revert", app=app(0), code=1)
         self.assert_returns([("app", 0), ("proxy", 1)])

@@ -693,6 +693,17 @@ class Role(UpdateTest):
         self.assertIn("another unit conflicts", said)
         self.assertNotIn("private", said)
 
+    def test_it_learns_no_name_of_a_unit_that_it_restarts(self):
+        user = server(0, unit=["Requires=web@1.service", "After=web@1.service"], service=[f"ExecStartPre=/bin/test ! -e {SCRATCH}/down"])
+        self.apply({"fleet.set": "third\n", "z-private.service": user}, "--healthy-for=0")
+        self.mark("down")
+        said = self.as_ci("deploy", "--set=site", "V=2")
+        self.assertEqual(1, said.rc, str(said))
+        self.assertIn("z-private.service", self.last_update()["dependents"][0])
+        self.assertNotIn("private", str(said) + self.request("GET", "/fleet/v1/updates")[1])
+        self.fleetctl("destroy", "z-private")
+        self.as_ci("deploy", "--set=site", "V=1").ok()
+
     def test_its_commands_and_its_end(self):
         self.as_ci("deploy", "--set=site", "V=2").ok()
         self.assert_alive([("private", 1), *replicas(2, 2)])

@@ -128,6 +128,12 @@ static bool needs_restart(const Recovery *recovery, const Dependent *copy) {
                 strlist_has(&recovery->failed, copy->entry));
 }
 
+/* Has another update given it a content that has not passed? */
+static bool has_other_content(const Dependent *copy) {
+        return (copy->unit->has_failed || copy->unit->healthy_ms > 0) &&
+               !streq_optional(copy->state->hash, dependent_name(copy->entry).hash);
+}
+
 static bool may_restart(const Recovery *recovery, const Dependent *copy) {
         const UpdateRecord *update = recovery->run->rollout.policy->update;
         const Health health = health_of(copy->state);
@@ -136,9 +142,7 @@ static bool may_restart(const Recovery *recovery, const Dependent *copy) {
         if (recovery->scope == RECOVER_ALL &&
             (health == HEALTH_RECOVERED || health == HEALTH_RESTARTING))
                 return false;
-        /* Another update has brought this content, and it has not passed. */
-        if ((copy->unit->has_failed || copy->unit->healthy_ms > 0) &&
-            !streq_optional(copy->state->hash, dependent_name(copy->entry).hash))
+        if (has_other_content(copy))
                 return false;
         /* The way back has not finished with it. */
         return !copy->unit->has_failed || !update ||
@@ -169,13 +173,14 @@ static int send_restart(Run *run, const Dependent *copy, const Page *beside, Dia
                        ?: client_set_units(run->cli->client, &request, 1, diag);
 }
 
-/* A copy that lacks a stopped unit fails only the update that has taken it down. */
+/* A copy that somebody else keeps down fails only the update that has taken it down. */
 static void leave_alone(Recovery *recovery, const Dependent *copy, Obstacle obstacle) {
         UpdateProgress *progress = run_progress(recovery->run);
 
         if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped)
                 dependent_forget(progress, copy->entry);
-        else if (obstacle == OBSTACLE_STOPPED && !strlist_has(&progress->awaited, copy->entry))
+        else if ((obstacle == OBSTACLE_STOPPED || has_other_content(copy)) &&
+                 !strlist_has(&progress->awaited, copy->entry))
                 strlist_remove(&recovery->down, copy->entry);
 }
 
