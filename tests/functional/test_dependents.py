@@ -170,6 +170,8 @@ class OfASingleUnit(DependentsTest):
 
         self.desk.exec("fleetd", "secrets-key", "create").ok()
         set_secret("first").ok()
+        self.addCleanup(wait_for, lambda: self.desk.fleetctl("secret", "remove", "proxy-key").rc == 0, 60, "the secret is removed")
+        self.addCleanup(self.fleetctl, "destroy", "app", "proxy")
         self.apply_proxy(1, fleet=[*QUICK, "Secret=proxy-key"])
         self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
         self.mark("down")
