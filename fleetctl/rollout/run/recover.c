@@ -119,13 +119,24 @@ static bool is_in_scope(const Recovery *recovery, const Round *round, const Depe
                (recovery->scope == RECOVER_MISSING && !runs_elsewhere(recovery, round, copy));
 }
 
-/* A wait would take a crash from before, however long ago, for a failure of this start. */
+static const char *machine_of(const Dependent *copy) {
+        return copy->state && found_is_global(copy->unit) ? copy->state->machine_id : NULL;
+}
+
+static bool must_run(const Unit *unit) {
+        return !file_has_other_condition(unit->options, NULL) &&
+               !unit_file_is_true(unit->options, "Unit", "StopWhenUnneeded");
+}
+
+/* A wait would take a crash from before, however long ago, for a failure of this start. A stopped
+ * copy of a global unit is awaited first, since a restart would cut short a start by systemd. */
 static bool needs_restart(const Recovery *recovery, const Dependent *copy) {
         const Health health = health_of(copy->state);
 
         return !strlist_has(&recovery->restarted, copy->entry) &&
-               (health_is_failing(health) || health == HEALTH_ENDED || health == HEALTH_RECOVERED ||
-                strlist_has(&recovery->failed, copy->entry));
+               (health_is_failing(health) ||
+                (health == HEALTH_ENDED && (!machine_of(copy) || !must_run(copy->unit))) ||
+                health == HEALTH_RECOVERED || strlist_has(&recovery->failed, copy->entry));
 }
 
 /* Has another update given it a content that has not passed? */
@@ -151,20 +162,19 @@ static bool may_restart(const Recovery *recovery, const Dependent *copy) {
 
 /* --- restarts --- */
 
-static const char *machine_of(const Dependent *copy) {
-        return copy->state && found_is_global(copy->unit) ? copy->state->machine_id : NULL;
-}
-
 /* The restart takes other copies along, too. Returns 0, or a negative errno with a message. */
 static int send_restart(Run *run, const Dependent *copy, const Page *beside, Diag *diag) {
         const Unit *unit = copy->unit;
+        const Health health = health_of(copy->state);
         Unit request = user_restart_request(unit->name, machine_of(copy), unit_desired(unit));
 
         request.healthy_ms = unit->healthy_ms;
         request.left_down = unit->left_down;
         request.replaces_generation = unit->generation;
-        /* A start resets the count of its crashes, too, and leaves the process alone. */
-        if (health_of(copy->state) == HEALTH_RECOVERED && request.restart && !request.machine_id) {
+        /* A start resets the count of its crashes, too. And it leaves the process alone, which systemd
+         * may have started since this state. */
+        if ((health == HEALTH_RECOVERED || health == HEALTH_ENDED) && request.restart &&
+            !request.machine_id) {
                 request.restart = false;
                 request.desired_state = unit->desired_state;
         } else
@@ -228,8 +238,7 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
                 .name = unit->name,
                 .machine_id = machine_of(copy),
                 .healthy_ms = copy->pace.healthy_ms,
-                .must_run = !file_has_other_condition(unit->options, NULL) &&
-                            !unit_file_is_true(unit->options, "Unit", "StopWhenUnneeded"),
+                .must_run = must_run(unit),
         };
         return 0;
 }
