@@ -131,8 +131,21 @@ static void note_request(UpdateCommand *command, const char *method, const char 
         }
 }
 
+/* An apply reads its folder again after it has stopped another update. It lists the updates right
+ * after each reading, and then stores its plan. */
+static void note_reading(UpdateCommand *command, const char *method, const char *target) {
+        if (streq(method, "GET") && streq(target, "/fleet/v1/updates"))
+                memcpy(command->seen, command->story->site.services, sizeof(command->seen));
+        else if (streq(method, "PUT") && begins_with(target, "/fleet/v1/files/"))
+                memcpy(command->folder, command->seen, sizeof(command->folder));
+}
+
 void update_check_request(Ctl *ctl, const char *method, const char *target, const char *body) {
-        note_request(container_of(ctl, UpdateCommand, ctl), method, target, body);
+        UpdateCommand *command = container_of(ctl, UpdateCommand, ctl);
+
+        if (command->verb == VERB_APPLY)
+                note_reading(command, method, target);
+        note_request(command, method, target, body);
 }
 
 static void on_child_request(Ctl *ctl, const char *method, const char *target, const char *body) {

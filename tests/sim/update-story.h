@@ -35,7 +35,8 @@ typedef struct UpdateCommand {
         unsigned n_parallel; /* --parallel, or 0 */
         unsigned n_canaries; /* --canary, or 0 */
         bool prunes;
-        Service folder[SITE_SERVICES_MAX]; /* when it began */
+        Service folder[SITE_SERVICES_MAX]; /* when it made its plan */
+        Service seen[SITE_SERVICES_MAX];   /* when it last listed the updates */
         uint64_t began_us;
         uint64_t ended_us; /* 0 = it runs */
 } UpdateCommand;
