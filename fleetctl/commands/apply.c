@@ -120,7 +120,7 @@ static int apply_once(Update *update) {
                 return fail_unread(cli);
 
         if (cli->options.canary.is_given)
-                canaries_choose(&intent.changes, cli->options.canary.value);
+                intent_choose_canaries(cli, &intent);
         if (forecast_check_stops(&intent.changes, &diag) < 0 ||
             data_check_renames(&intent, &diag) < 0) {
                 intent_print(cli, &intent);

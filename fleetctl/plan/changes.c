@@ -416,12 +416,19 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
 typedef enum Merit {
         MERIT_HAS_IT,   /* it has the new content already */
         MERIT_DOWN,     /* it is down, so nothing is lost if it fails */
-        MERIT_UNSTEADY, /* it may be in a crash loop */
+        MERIT_UNSTEADY, /* it may be about to crash; the one that has started last goes first */
         MERIT_UP,
         MERIT_IDLE, /* it does not run, so it would not test the content */
         MERIT_NEW,
         _MERIT_MAX,
 } Merit;
+
+bool canary_may_be_unsteady(const Change *change) {
+        return change->kind == CHANGE_CONTENT && unit_name_is_instance(change->name) &&
+               !change->is_global && health_is_up(change->health) &&
+               (change->health != HEALTH_UP || change->is_marked || change->is_unconfirmed ||
+                change->left_down.n_items > 0);
+}
 
 static Merit merit_of(const Change *change) {
         if (change->kind == CHANGE_CREATE)
@@ -432,7 +439,7 @@ static Merit merit_of(const Change *change) {
                 return MERIT_IDLE;
         if (!health_is_up(change->health))
                 return MERIT_DOWN;
-        return change->health == HEALTH_RECOVERED ? MERIT_UNSTEADY : MERIT_UP;
+        return canary_may_be_unsteady(change) ? MERIT_UNSTEADY : MERIT_UP;
 }
 
 static bool is_instance(const Change *change) {
@@ -493,7 +500,7 @@ static int compare_templates(const Change *a, const Change *b) {
 static int compare_changes(const void *left, const void *right) {
         const Change *a = *(Change *const *)left, *b = *(Change *const *)right;
 
-        return compare_templates(a, b) ?: strcmp(a->name, b->name);
+        return compare_templates(a, b) ?: (a->since_s < b->since_s) - (a->since_s > b->since_s) ?: strcmp(a->name, b->name);
 }
 
 void canaries_choose(Changes *changes, size_t n_canaries) {

@@ -22,6 +22,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/check.h"
+#include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
@@ -367,4 +368,43 @@ void intent_print(const Cli *cli, const Intent *intent) {
         scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
         (void)fwrite(text.data, 1, text.n_bytes, stdout);
         (void)fflush(stdout);
+}
+
+/* A plan reads the states without their times. After an error, they stay 0. */
+static void read_times(Client *client, const StrList *prefixes, const Page *states) {
+        _cleanup_(page_done) Page now = { 0 };
+
+        client_want_facts(client);
+        if (client_list(client, LIST_STATES, (ListScope){ .units = prefixes }, &now, &(Diag){ 0 }) <
+            0)
+                return;
+        FOREACH_IN_ARRAY (UnitState, state, states->states, states->n_states) {
+                const UnitState *read = state->name
+                                                ? states_find(&now, state->name, state->machine_id)
+                                                : NULL;
+
+                if (read)
+                        state->facts.since_s = read->facts.since_s;
+        }
+}
+
+static uint32_t since_s(const Intent *intent, const Change *change) {
+        const UnitState *state = states_find(&intent->cluster.states, change->name, NULL);
+
+        return state ? state->facts.since_s : 0;
+}
+
+void intent_choose_canaries(const Cli *cli, Intent *intent) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        Changes *changes = &intent->changes;
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (canary_may_be_unsteady(change) && since_s(intent, change) == 0)
+                        name_add_family(change->name, &prefixes);
+        if (prefixes.n_items > 0)
+                read_times(cli->client, &prefixes, &intent->cluster.states);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (canary_may_be_unsteady(change))
+                        change->since_s = since_s(intent, change);
+        canaries_choose(changes, cli->options.canary.value);
 }

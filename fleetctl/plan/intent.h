@@ -79,6 +79,9 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
  * -EINVAL with the first fault as its message. */
 int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
 
+/* Call canaries_choose() for --canary. A second call with the same `cluster` makes the same choice. */
+void intent_choose_canaries(const Cli *cli, Intent *intent);
+
 /* Print the changes as text. */
 void intent_print(const Cli *cli, const Intent *intent);
 

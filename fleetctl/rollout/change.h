@@ -49,7 +49,8 @@ typedef struct Change {
 
         /* Found by changes_examine(). */
         Workload workload, former_workload;
-        Health health; /* of the best copy; HEALTH_WAITING if it should run but has no state */
+        uint32_t since_s; /* of its state, for canaries_choose(); or 0 */
+        Health health;    /* of the best copy; HEALTH_WAITING if it should run but has no state */
         UnitChange difference;    /* what the new content requires, such as a restart */
         bool may_move;            /* the new content may not fit its machine */
         bool has_state;           /* a machine reports it */

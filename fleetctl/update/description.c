@@ -338,7 +338,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         restore_renames(description, &intent->changes);
         resume_restore_swaps(&update->record.progress, &intent->changes);
         if (options->canary.is_given)
-                canaries_choose(&intent->changes, options->canary.value);
+                intent_choose_canaries(update->cli, intent);
         update_adapt_changes(update, &intent->changes);
         check_later_requests(update, &intent->changes);
         /* Adapt again: check_later_requests() may have made the update pause. */
