@@ -162,15 +162,25 @@ StrList left_down_list_to_store(const LeftDown *list) {
         return (StrList){ list->machines.items, MIN(list->machines.n_items, LEFT_DOWN_MAX) };
 }
 
+/* An instance is listed for the updates of the units that it needs. Any other is listed in a revert,
+ * so that the next update begins with it unless it has passed. */
+static bool lists_instance(const Step *step) {
+        const Change *change = step->change;
+
+        if (!unit_name_is_instance(change->name) || change->is_global || !change->current ||
+            !change->current->machine_id || !step_restarts(step) || step->healthy_ms == 0 ||
+            step->copies.n_items == 0)
+                return false;
+        return change->has_needs ? health_is_up(change->health)
+                                 : step->former && left_down_applies(change);
+}
+
 StrList left_down_to_store(const Step *step) {
         const Change *change = step->change;
 
         if (step->left_down)
                 return left_down_list_to_store(step->left_down);
-        /* An instance is listed for the updates of the units that it needs. */
-        if (change->has_needs && unit_name_is_instance(change->name) && !change->is_global &&
-            change->current->machine_id && step_restarts(step) && health_is_up(change->health) &&
-            step->healthy_ms > 0 && step->copies.n_items > 0)
+        if (lists_instance(step))
                 return (StrList){ (char **)&change->current->machine_id, 1 };
         return left_down_list_to_store(&(LeftDown){ change->left_down });
 }

@@ -17,7 +17,8 @@ static bool is_unsteady(const Step *step) {
                 return true;
         if (step->change->is_global)
                 return left_down_has(step, step->change->machine);
-        return step == step->service->unsteady || !health_is_up(before) ||
+        return step == step->service->unsteady || step->change->left_down.n_items > 0 ||
+               !health_is_up(before) ||
                (step->health == HEALTH_RECOVERED && before != HEALTH_RECOVERED);
 }
 
@@ -359,6 +360,11 @@ static void begin_step(Turn *turn, Step *step) {
         Rollout *rollout = turn->rollout;
 
         step->order = ++rollout->n_begun;
+        /* A user that already follows another step must be able to follow this one, too. */
+        FOREACH_USER (user, &step->users)
+                if (step->is_early && user->own && user->own->global.is_held &&
+                    user->own->order < step->order)
+                        user->own->order = ++rollout->n_begun;
         step_begin(step, rollout->policy, rollout->changes, turn->requests);
         step->service->group->n_busy += step_is_under_way(step);
         step->is_beginning = step->state == STEP_UNDER_WAY;

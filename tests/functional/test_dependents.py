@@ -12,6 +12,8 @@ QUICK = ["HealthyFor=1s"]
 NO_LIMIT = ["StartLimitIntervalSec=0"]
 RETRIES_S = 90
 LASTED_S = 6  # the healthy period, and the time in which a crash is reported
+NAMES_PROTOCOL = f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"
+HAS_PROTOCOL = f"grep -qvx 2 {SCRATCH}/protocol"  # version 2 of the proxy breaks the app
 
 
 def beside(*needed):
@@ -42,6 +44,127 @@ class DependentsTest(UpdateTest):
         self.assert_alive(expected)
 
 
+class InEachState(DependentsTest):
+    """What the app is doing when the deployment begins."""
+
+    proxy_options = QUICK
+
+    def setUp(self):
+        super().setUp()
+        self.apply_proxy(1, service=[NAMES_PROTOCOL], fleet=self.proxy_options)
+
+    def apply_app(self, fault="true", unit=(), service=(), code=1):
+        self.apply_others(app=server(0, f"{fault}; {HAS_PROTOCOL} || exit {code}", unit=[*NEEDS_PROXY, *unit], service=service, fleet=QUICK))
+
+    def await_app(self, holds):
+        wait_for(lambda: holds(self.desk.api("GET", "/fleet/v1/state?facts=true&unitName=app.service").body["states"][0]), 30, "the app's state")
+
+    def crash_app(self):
+        self.desk.exec("systemctl", "kill", "--signal=KILL", "app").ok()
+
+    def assert_taken_back(self):
+        self.deploy_site("V=2", code=1)
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_it_has_just_recovered_from_two_crashes(self):
+        self.apply_app(if_marked("once", f"rm {SCRATCH}/once; exit 1"), service=["Restart=always"])
+        self.mark("once")
+        self.crash_app()
+        self.await_app(lambda state: state.get("restarts") == 2 and state["systemdSubState"] == "running")
+        self.assert_taken_back()
+
+    def test_it_has_crashed_and_its_next_start_hangs(self):
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=["Restart=always", f"ExecStartPre=/bin/sh -c '{HAS_PROTOCOL} || sleep 1000'"],
+                                     fleet=[*QUICK, "UpdateTimeout=10s"]))
+        self.crash_app()
+        self.await_app(lambda state: state.get("restarts") and state["systemdSubState"] == "running")
+        self.assert_taken_back()
+
+    def test_it_waits_for_its_restart(self):
+        self.apply_app(service=["Restart=always", "RestartSec=4"])
+        self.await_app(lambda state: time.time() > state["since"] + LASTED_S)
+        self.crash_app()
+        self.await_app(lambda state: state.get("runMs"))
+        self.assert_taken_back()
+
+    def test_it_is_starting(self):
+        self.apply_app(service=[f"ExecStartPre=/bin/sh -c 'while test -e {SCRATCH}/slow && {HAS_PROTOCOL}; do sleep 0.1; done; rm -f {SCRATCH}/slow'"])
+        self.mark("slow")
+        self.desk.exec("systemctl", "restart", "--no-block", "app").ok()
+        self.await_app(lambda state: state["systemdSubState"] == "start-pre")
+        self.assert_taken_back()
+
+    def test_it_has_a_condition_and_exits_with_0(self):
+        self.apply_app(unit=["ConditionPathExists=/"], code=0)
+        self.assert_taken_back()
+
+    def test_it_is_in_a_crash_loop(self):
+        self.apply_app(if_marked("down", EXITS_1_SOON), service=["Restart=always"])
+        self.mark("down")
+        self.crash_app()
+        self.await_app(lambda state: state.get("restarts", 0) > 1)
+        for argument in ("V=3", "V=4"):
+            self.assertNotIn("keeps trying", self.deploy_site(argument))
+
+    def test_it_is_started_later(self):
+        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, service=["Type=oneshot", SLOW])),
+                    "proxy.service": versioned(server(0, unit=NO_LIMIT, service=[NAMES_PROTOCOL], fleet=[*self.proxy_options, "WaitFor=migrate.service"]))},
+                   "--var=V=1")
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "migrate.service"), 30)
+        self.fleetctl("start", "app")
+        self.unmark("slow")
+        self.assertEqual(1, deployment.wait())
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_another_unit_has_pulled_it_in(self):
+        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
+        self.apply_others(front=server(0, unit=["Wants=app.service"], fleet=QUICK))
+        self.deploy_site("V=2", code=1)
+        self.assert_returns([("app", 0), ("front", 0), ("proxy", 1)])
+
+    def test_it_is_a_loaded_batch_job_that_finishes(self):
+        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 0", unit=NEEDS_PROXY, fleet=QUICK))
+        self.apply_others(front=server(0, unit=["Wants=app.service"], fleet=QUICK))
+        self.deploy_site("V=2")
+        self.assertEqual([0, 0], self.runs_of("app"))
+
+    def test_an_admin_stops_it_during_the_wait(self):
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[SLOW], fleet=QUICK))
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "launched on" in deployment.said(), 30)
+        self.fleetctl("stop", "app")
+        self.unmark("slow")
+        self.assertEqual(0, deployment.wait(), deployment.said())
+        self.assert_alive([("proxy", 2)])
+        self.assertEqual([0], self.runs_of("app"))
+
+    def test_its_socket_has_started_it_after_a_stop(self):
+        self.apply({"fleet.set": "other\n", "app.service": server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK),
+                    "app.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"})
+        self.desk.exec("systemctl", "start", "app").ok()
+        self.fleetctl("stop", "app.service")
+        self.desk.exec("systemctl", "start", "app").ok()
+        self.await_app(lambda state: state["systemdSubState"] == "running")
+        self.deploy_site("V=2", code=1)
+        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
+
+    def test_it_is_a_socket(self):
+        self.apply({"fleet.set": "other\n", "app.service": server(0),
+                    "app.socket": "\n".join(["[Unit]", "DefaultDependencies=no", *NEEDS_PROXY, "[Socket]", "ListenStream=127.0.0.1:8001",
+                                             f"ExecStartPre=/bin/{HAS_PROTOCOL}\n"])})
+        self.deploy_site("V=2", code=1)
+        self.desk.exec("systemctl", "is-active", "app.socket").ok()
+        self.deploy_site("V=3")
+
+
+class InEachStateBesideAGlobalUnit(InEachState):
+    proxy_options = GLOBAL
+
+
 class OfASingleUnit(DependentsTest):
     def test_no_deployment_succeeds_while_the_app_is_down(self):
         self.apply_proxy(1, fleet=["HealthyFor=0"])
@@ -57,7 +180,7 @@ class OfASingleUnit(DependentsTest):
         self.deploy_site("V=3")
 
     def test_a_build_that_breaks_only_the_app(self):
-        self.apply_proxy(1, service=[f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"])
+        self.apply_proxy(1, service=[NAMES_PROTOCOL])
         self.apply_others(app=server(0, f"grep -qx 1 {SCRATCH}/protocol || exit 0", unit=NEEDS_PROXY, fleet=QUICK))
         self.assertNotIn("keeps trying", self.deploy_site("V=2", code=1))
         self.assert_alive([("app", 0), ("proxy", 1)])
@@ -69,6 +192,8 @@ class OfASingleUnit(DependentsTest):
         self.mark("once")
         self.deploy_site("V=2")
         self.assertEqual([0, 0, 0], self.runs_of("app"))
+        self.deploy_site("V=3")
+        self.assertNotIn("crashes again", self.deploy_site("V=4"))
 
     def test_an_apply_reports_the_app_and_reverts_nothing(self):
         self.apply_proxy(1)
@@ -79,6 +204,20 @@ class OfASingleUnit(DependentsTest):
         self.unmark("down")
         self.fleetctl("start", "app")
         self.deploy_site("V=3")
+
+    def test_an_apply_that_is_reverted_still_awaits_the_app(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
+        self.mark("down")
+        self.assertIn("app.service is down since", self.apply_proxy(2, service=["ExecStartPre=/bin/false"], code=1))
+        self.assert_alive([("proxy", 1)])
+
+    def test_an_app_that_systemd_stops_as_unneeded(self):
+        self.apply_proxy(1, service=["[Unit]", "Wants=app.service"])
+        self.apply_others(app=server(0, unit=[*NEEDS_PROXY, "StopWhenUnneeded=yes"], fleet=QUICK))
+        self.assert_alive([("app", 0), ("proxy", 1)])
+        self.apply_proxy(2)
+        self.assert_alive([("proxy", 2)])
 
     def test_an_app_that_had_failed_by_itself_blocks_nothing(self):
         self.apply_proxy(1)
@@ -106,7 +245,7 @@ class OfASingleUnit(DependentsTest):
 
     def test_an_apply_that_takes_the_place_of_the_deployment(self):
         deployment = self.begin_slowly()
-        self.apply_proxy(3)
+        self.assertIn("app.service is down since", self.apply_proxy(3, code=1))
         self.assertEqual(1, deployment.wait())
         self.assert_returns([("app", 0), ("proxy", 3)])
 
@@ -114,6 +253,20 @@ class OfASingleUnit(DependentsTest):
         deployment = self.begin_slowly()
         self.desk.exec("pkill", "-KILL", "-f", "fleetctl.*resume-update").ok()
         self.unmark("slow")
+        self.assertEqual(1, deployment.wait())
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_the_next_owner_finds_an_app_that_was_not_listed(self):
+        self.apply_proxy(1, service=[SLOW, NAMES_PROTOCOL])
+        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "proxy.service"), 30)
+        self.fleetctl("start", "--no-block", "app")
+        self.desk.exec("pkill", "-STOP", "-f", "fleetctl.*resume-update").ok()
+        self.unmark("slow")
+        wait_for(lambda: "failed" in self.fleetctl("list-units", "--fields=sub", "app.service"), 30)
+        self.desk.exec("pkill", "-KILL", "-f", "fleetctl.*resume-update").ok()
         self.assertEqual(1, deployment.wait())
         self.assert_returns([("app", 0), ("proxy", 1)])
 
@@ -243,3 +396,25 @@ class OfAGlobalUnit(DependentsTest):
             self.assertIn("is complete, and the leader keeps trying", self.deploy_site(argument))
         self.assert_returns([("app", 0)] * 2 + [("proxy", 1)] * 2)
         self.assert_untouched(survivor)
+
+
+class OfAUnitThatMoves(DependentsTest):
+    n_machines = 2
+
+    def check_app_cannot_follow(self, proxy, fleet):
+        def files(machine):
+            return {f"{proxy.rstrip('1')}.service": server(1, unit=NO_LIMIT, fleet=[*QUICK, *fleet, f"MachineID={machine.id}"])}
+
+        first, last = self.machines
+        self.apply(files(first))
+        self.apply_others(app=server(0, unit=beside(proxy), fleet=[*QUICK, f"MachineOf={proxy}.service", "Conflicts=cache.service"]),
+                          cache=server(0, fleet=[*QUICK, f"MachineID={last.id}"]))
+        self.assertIn("app.service", self.apply(files(last), code=1))
+        self.apply(files(first))
+        self.assert_alive([("app", 0), ("cache", 0), (proxy, 1)], timeout_s=30)
+
+    def test_a_single_unit(self):
+        self.check_app_cannot_follow("proxy", [])
+
+    def test_an_instance(self):
+        self.check_app_cannot_follow("proxy@1", ["Instances=1"])

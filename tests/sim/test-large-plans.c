@@ -173,7 +173,8 @@ START_TEST(test_apply_reads_only_its_own_units) {
                         put("db.service", REAL("Memory=0") "[Service]\nNice=1\n");
                 apply("apply --prune");
                 ck_assert_uint_eq(n_lists, 0);
-                ck_assert_uint_eq(n_neighbour_lists, i == 2); /* for what restarts with db */
+                /* What restarts with db is looked for before and after its change. */
+                ck_assert_uint_eq(n_neighbour_lists, i == 2 ? 2 : 0);
                 ck_assert_uint_eq(n_unrelated, 0);
         }
         ck_assert_uint_eq(sim_copies(&sim, "web@3.service"), 1);

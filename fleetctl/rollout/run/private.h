@@ -4,10 +4,15 @@
 /* Shared by the files that do a rollout's I/O: run.c has the loop, send.c the requests, await.c the
  * waits. */
 
+#include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run.h"
 
-enum { RUN_FAILURES_MAX = 3 }; /* most services whose last journal lines are shown */
+enum {
+        RUN_FAILURES_MAX = 3, /* most services whose last journal lines are shown */
+        RUN_READ_RETRY_MS = 10 *
+                            1000, /* how long a read is retried while the cluster does not answer */
+};
 
 /* The first copy of a service that has failed. The strings are owned. */
 typedef struct Failure {
@@ -30,6 +35,7 @@ typedef struct Run {
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
         bool has_unsaved;        /* the progress must be stored before the next request */
+        bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
 /* The progress of the run's update. */
@@ -42,6 +48,9 @@ static inline UpdateProgress *run_progress(Run *run) {
 /* send.c: send the requests in order, and print the accepted changes. `ret_n_sent` is how many were
  * accepted. Returns 0, or a negative errno with a message. */
 int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
+
+/* Add to one of the lists of that progress, and set Run.has_unsaved if the item is new. */
+void run_add_progress(Run *run, StrList *list, const char *item);
 
 /* Store the update if Run.has_unsaved says so. The only error is -ECANCELED: the update was lost. */
 int run_save_progress(Run *run, Diag *diag);
@@ -92,6 +101,13 @@ void run_warn_of_data(const Run *run);
 int run_find_users(Run *run, Diag *diag);
 int run_read_users(const Run *run, Diag *diag);
 
+/* Read these units or their states, with all instances of their templates. Returns as run_send(). */
+int run_read_services(const Run *run, ListKind kind, const StrList *names, Page *ret_page,
+                      Diag *diag);
+
+/* Read all states of the machines on which the steps may restart other units. Returns as run_send(). */
+int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
+
 /* Store the users' lists of copies that are left down. A server that keeps none is no error. */
 void run_store_users(const Run *run);
 
@@ -105,6 +121,9 @@ int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Dia
 /* Has somebody stopped the unit, and has nothing started this copy since? The state must have facts. */
 bool copy_is_stopped(const Unit *unit, const UnitState *state);
 
+/* Was the unit's last stop before this rollout? Then it does not explain a new failure. */
+bool run_is_after_stop(const Run *run, const Unit *unit);
+
 /* A unit that the start of a copy would pull in, and must not. */
 typedef enum Obstacle {
         OBSTACLE_NONE,
@@ -116,7 +135,28 @@ typedef enum Obstacle {
  * machine; the caller calls page_done(). */
 int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag);
 
-/* dependents.c: list the copies that these requests restart. Returns as run_send(). */
+/* How the run of a watched copy has ended. */
+typedef enum RunEnd {
+        RUN_END_NONE, /* it still runs */
+        RUN_END_CRASH,
+        RUN_END_OTHER,
+} RunEnd;
+
+/* watch.c: watch a copy that is up, at most `until` then. The state must have facts. Returns a RunEnd,
+ * or a negative errno with a message. */
+int run_watch_copy(Client *client, const UnitState *state, Deadline until, Diag *diag);
+
+/* dependents.c: does the rollout look after the copies that systemd restarts with the step's unit? */
+bool step_has_dependents(const Step *step, const RolloutPolicy *policy);
+
+/* Before the first request: note which of those copies are down already. `states` has all units of
+ * the steps' machines. Returns as run_send(). */
+int run_find_down_dependents(Run *run, const Page *states, Diag *diag);
+
+/* After the last request: list the copies that it has missed. Returns as run_send(). */
+int run_find_late_dependents(Run *run, Diag *diag);
+
+/* List the copies that these requests restart. Returns as run_send(). */
 int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
 
 /* Add a copy to UpdateProgress.dependents. It needs only its name, machine and hash. */
@@ -125,10 +165,11 @@ void run_add_dependent(Run *run, const UnitState *copy);
 /* Add an entry to that list and to `awaited`. */
 void run_await_dependent(Run *run, const char *entry);
 
-/* Likewise for the running copies that need one of the units. The states must have facts. */
+/* Likewise for the copies that need one of the units, unless they are down. The states must have
+ * facts. */
 void run_await_dependents_of(Run *run, const Page *states, const StrList *names);
 
-/* After a rollout that has succeeded: remove the copies that it has watched itself, or will prune. */
+/* After the rollout: remove the copies that it has watched itself, or will prune. */
 void run_forget_settled(Run *run);
 
 /* recover.c: as rollout_recover(). */

@@ -7,7 +7,6 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
@@ -15,21 +14,34 @@
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 
-/* The lists have entries as in UpdateProgress.dependents. */
+enum { REPORT_MS = 1000 }; /* an agent reports a unit in a crash loop this often */
+
+/* How far the recovery of a copy has got. */
+typedef enum Attempt {
+        ATTEMPT_BY_SYSTEMD,
+        ATTEMPT_DUE,       /* the start by systemd has failed */
+        ATTEMPT_RESTARTED, /* it has had its one restart */
+        ATTEMPT_GIVEN_UP,
+        ATTEMPT_LOST, /* the copy of a global unit has gone with its machine, and fails nothing */
+} Attempt;
+
+typedef struct Tried {
+        HashNode node; /* first; by its entry in UpdateProgress.dependents */
+        Attempt attempt;
+} Tried;
+
 typedef struct Recovery {
         Run *run;
         RecoveryScope scope;
-        StrList failed;    /* the start by systemd has failed */
-        StrList restarted; /* they have had their one restart */
-        StrList given_up;
-        StrList silent; /* nothing is known of them, so they fail nothing */
-        StrList down;   /* those in the scope that have not passed */
-        StrList passed; /* not entries, but the services of which a copy has passed */
+        HashMap tried;
+        StrList down;   /* the entries in the scope that have not passed */
+        StrList passed; /* the services of which a copy has passed */
 } Recovery;
 
 /* A listed copy in one round. The pointers borrow from the round. */
 typedef struct Dependent {
         const char *entry;
+        Tried *tried; /* borrowed from the recovery */
         const Unit *unit;
         const UnitState *state;
         UpdatePace pace;
@@ -40,14 +52,12 @@ typedef struct Dependent {
 typedef struct Round {
         StrList entries;
         Snapshot services;
+        uint64_t read_us;
         Dependent *copies; /* owned array, one for each entry */
 } Round;
 
 static void recovery_done(Recovery *recovery) {
-        strlist_done(&recovery->failed);
-        strlist_done(&recovery->restarted);
-        strlist_done(&recovery->given_up);
-        strlist_done(&recovery->silent);
+        hash_map_free_all(&recovery->tried);
         strlist_done(&recovery->passed);
         strlist_done(&recovery->down);
 }
@@ -67,13 +77,17 @@ static Health health_of(const UnitState *state) {
 }
 
 /* A unit that has moved is judged on its new machine. */
-static Dependent find_copy(const Recovery *recovery, const Round *round, const char *entry) {
+static Dependent find_copy(Recovery *recovery, const Round *round, const char *entry) {
         const DependentName name = dependent_name(entry);
-        Dependent copy = { entry, snapshot_unit(&round->services, name.unit) };
+        HashNode *node = hash_map_get(&recovery->tried, entry)
+                                 ?: must_have(hash_map_put_new(&recovery->tried, entry,
+                                                               sizeof(Tried)));
+        Dependent copy = { entry, container_of(node, Tried, node),
+                           snapshot_unit(&round->services, name.unit) };
         UpdateOptions options;
 
         if (!copy.unit || !copy.unit->options)
-                return (Dependent){ entry };
+                return (Dependent){ entry, copy.tried };
         copy.state = states_find(&round->services.states, name.unit,
                                  copy.unit->machine_id ?: name.machine);
         (void)update_options_read(copy.unit->options, &options, NULL);
@@ -81,17 +95,60 @@ static Dependent find_copy(const Recovery *recovery, const Round *round, const c
         return copy;
 }
 
-/* Does it run, or need it not? The service of a socket may be idle. A machine that reports nothing
- * of a global unit has time to return until the next deployment. */
-static bool is_over(const Recovery *recovery, const Dependent *copy) {
-        if (!copy->unit || !unit_keeps_running(copy->unit, copy->state ?: &(UnitState){ 0 }))
+static const char *machine_of(const Dependent *copy) {
+        return copy->state && found_is_global(copy->unit) ? copy->state->machine_id : NULL;
+}
+
+/* A wait would take a crash from before, however long ago, for a failure of this start. A stopped
+ * copy of a global unit is awaited first, since a restart would cut short a start by systemd. */
+static bool needs_restart(const Dependent *copy) {
+        const Health health = health_of(copy->state);
+
+        if (copy->tried->attempt != ATTEMPT_BY_SYSTEMD)
+                return copy->tried->attempt == ATTEMPT_DUE;
+        return health_is_failing(health) || health == HEALTH_RECOVERED ||
+               (health == HEALTH_ENDED && !machine_of(copy));
+}
+
+/* A loaded unit may end. Without a socket it may be a batch job, so nobody retries it later. */
+static bool is_idle(const Recovery *recovery, const Dependent *copy) {
+        const bool has_ended = health_of(copy->state) == HEALTH_ENDED;
+
+        if (unit_desired(copy->unit) == JOB_STATE_LOADED)
+                return has_ended ||
+                       (recovery->scope == RECOVER_ALL && !copy_has_socket(copy->state));
+        return has_ended && copy->state->is_stopped && copy->tried->attempt >= ATTEMPT_RESTARTED &&
+               unit_file_is_true(copy->unit->options, "Unit", "StopWhenUnneeded");
+}
+
+static bool is_stopped(Run *run, const Dependent *copy) {
+        return copy_is_stopped(copy->unit, copy->state) &&
+               !(run_is_after_stop(run, copy->unit) &&
+                 strlist_has(&run_progress(run)->awaited, copy->entry));
+}
+
+/* Does it stay up for its healthy period? Its age is no proof, since clocks may differ. */
+static bool stays_up(const Recovery *recovery, const Round *round, const UnitState *state,
+                     uint32_t healthy_ms) {
+        const Deadline until = { round->read_us, healthy_ms + REPORT_MS };
+
+        return run_watch_copy(recovery->run->cli->client, state, until, &(Diag){ 0 }) ==
+               RUN_END_NONE;
+}
+
+/* Does it run, or need it not? A machine that reports nothing of a global unit has time to return
+ * until the next deployment. The leader's retries can wait for a minute without a crash. */
+static bool is_over(const Recovery *recovery, const Round *round, const Dependent *copy) {
+        if (!copy->unit || !unit_keeps_running(copy->unit, copy->state))
                 return true;
         if (!copy->state)
                 return found_is_global(copy->unit) && recovery->scope == RECOVER_MISSING;
-        return copy_is_stopped(copy->unit, copy->state) ||
-               user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
-               (unit_desired(copy->unit) == JOB_STATE_LOADED &&
-                health_of(copy->state) == HEALTH_ENDED);
+        if (is_stopped(recovery->run, copy) || is_idle(recovery, copy))
+                return true;
+        return (user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
+                (health_is_up(health_of(copy->state)) && needs_restart(copy) &&
+                 recovery->scope != RECOVER_ALL)) &&
+               stays_up(recovery, round, copy->state, copy->pace.healthy_ms);
 }
 
 /* Has another copy of its service lasted, or passed in this rollout? */
@@ -104,7 +161,8 @@ static bool runs_elsewhere(const Recovery *recovery, const Round *round, const D
                         return true;
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
                 if (state->name && streq(service_name(state->name).text, service.text) &&
-                    user_has_lasted(state, copy->pace.healthy_ms, env_system_wall_s()))
+                    user_has_lasted(state, copy->pace.healthy_ms, env_system_wall_s()) &&
+                    stays_up(recovery, round, state, copy->pace.healthy_ms))
                         return true;
         return strlist_has(&recovery->passed, service.text);
 }
@@ -114,29 +172,9 @@ static bool is_in_scope(const Recovery *recovery, const Round *round, const Depe
 
         /* It may be following another unit to a new machine. */
         if (!copy->state)
-                return is_awaited && copy->unit->machine_id && recovery->scope != RECOVER_ALL;
+                return is_awaited && !found_is_global(copy->unit) && recovery->scope != RECOVER_ALL;
         return recovery->scope == RECOVER_ALL || is_awaited ||
                (recovery->scope == RECOVER_MISSING && !runs_elsewhere(recovery, round, copy));
-}
-
-static const char *machine_of(const Dependent *copy) {
-        return copy->state && found_is_global(copy->unit) ? copy->state->machine_id : NULL;
-}
-
-static bool must_run(const Unit *unit) {
-        return !file_has_other_condition(unit->options, NULL) &&
-               !unit_file_is_true(unit->options, "Unit", "StopWhenUnneeded");
-}
-
-/* A wait would take a crash from before, however long ago, for a failure of this start. A stopped
- * copy of a global unit is awaited first, since a restart would cut short a start by systemd. */
-static bool needs_restart(const Recovery *recovery, const Dependent *copy) {
-        const Health health = health_of(copy->state);
-
-        return !strlist_has(&recovery->restarted, copy->entry) &&
-               (health_is_failing(health) ||
-                (health == HEALTH_ENDED && (!machine_of(copy) || !must_run(copy->unit))) ||
-                health == HEALTH_RECOVERED || strlist_has(&recovery->failed, copy->entry));
 }
 
 /* Has another update given it a content that has not passed? */
@@ -153,7 +191,7 @@ static bool may_restart(const Recovery *recovery, const Dependent *copy) {
         if (recovery->scope == RECOVER_ALL &&
             (health == HEALTH_RECOVERED || health == HEALTH_RESTARTING))
                 return false;
-        if (has_other_content(copy))
+        if (has_other_content(copy) || copy_is_stopped(copy->unit, copy->state))
                 return false;
         /* The way back has not finished with it. */
         return !copy->unit->has_failed || !update ||
@@ -199,16 +237,14 @@ static int restart(Recovery *recovery, const Dependent *copy, Diag *diag) {
         _cleanup_(page_done) Page beside = { 0 };
         Run *run = recovery->run;
         int r = run_find_obstacle(run->cli->client, copy->state, &beside, diag);
-        const bool is_up = health_is_up(health_of(copy->state));
 
         if (r < 0)
                 return r;
-        /* If it is up, its last start has pulled in the same units. */
-        if ((r != OBSTACLE_NONE && !is_up) || !may_restart(recovery, copy)) {
+        if (r != OBSTACLE_NONE || !may_restart(recovery, copy)) {
                 leave_alone(recovery, copy, (Obstacle)r);
                 return 0;
         }
-        xstrlist_add(&recovery->restarted, copy->entry);
+        copy->tried->attempt = ATTEMPT_RESTARTED;
         r = send_restart(run, copy, &beside, diag);
         if (is_transient(r) || r == -ECANCELED)
                 return r;
@@ -224,13 +260,13 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
         const Unit *unit = copy->unit;
         int r;
 
-        if (copy->is_over || strlist_has(&recovery->silent, copy->entry) ||
+        if (copy->is_over || copy->tried->attempt == ATTEMPT_LOST ||
             !is_in_scope(recovery, round, copy))
                 return 0;
         xstrlist_add(&recovery->down, copy->entry);
-        if (strlist_has(&recovery->given_up, copy->entry))
+        if (copy->tried->attempt == ATTEMPT_GIVEN_UP)
                 return 0;
-        r = copy->state && needs_restart(recovery, copy) ? restart(recovery, copy, diag) : 1;
+        r = copy->state && needs_restart(copy) ? restart(recovery, copy, diag) : 1;
         if (r <= 0)
                 return r;
         copy->wait.voice = WAIT_SAYS_FAILURES;
@@ -238,7 +274,7 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
                 .name = unit->name,
                 .machine_id = machine_of(copy),
                 .healthy_ms = copy->pace.healthy_ms,
-                .must_run = must_run(unit),
+                .must_run = true,
         };
         return 0;
 }
@@ -255,14 +291,13 @@ static void take_end(Recovery *recovery, const Dependent *copy) {
         if (end == WAIT_END_REACHED) {
                 xstrlist_add_once(&recovery->passed, service_name(copy->unit->name).text);
                 dependent_forget(run_progress(recovery->run), copy->entry);
-        } else if (end == WAIT_END_SILENT || end == WAIT_END_UNPLACED)
-                xstrlist_add(&recovery->silent, copy->entry);
+        } else if ((end == WAIT_END_SILENT || end == WAIT_END_UNPLACED) && machine_of(copy))
+                copy->tried->attempt = ATTEMPT_LOST;
         /* systemd decides how long a start may take, so a slow one is not repeated. */
-        else if (end == WAIT_END_FAILED && !strlist_has(&recovery->restarted, copy->entry) &&
-                 !strlist_has(&recovery->failed, copy->entry))
-                xstrlist_add(&recovery->failed, copy->entry);
+        else if (end == WAIT_END_FAILED && copy->tried->attempt == ATTEMPT_BY_SYSTEMD)
+                copy->tried->attempt = ATTEMPT_DUE;
         else
-                xstrlist_add(&recovery->given_up, copy->entry);
+                copy->tried->attempt = ATTEMPT_GIVEN_UP;
 }
 
 /* A wait has one desired state, and names each unit once. The other copies are left to the next round.
@@ -293,7 +328,7 @@ static int await_some(Recovery *recovery, const Round *round, Diag *diag) {
 
 /* --- rounds --- */
 
-static int round_read(Round *round, const Recovery *recovery, Diag *diag) {
+static int round_read(Round *round, Recovery *recovery, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         const ListScope scope = { .units = &prefixes };
         Client *client = recovery->run->cli->client;
@@ -306,6 +341,7 @@ static int round_read(Round *round, const Recovery *recovery, Diag *diag) {
         client_want_facts(client);
         r = run_list(client, LIST_UNITS_TO_CHANGE, scope, &round->services.units, diag)
                     ?: run_list(client, LIST_STATES, scope, &round->services.states, diag);
+        round->read_us = env_system_us();
         for (size_t i = 0; r == 0 && i < round->entries.n_items; i++)
                 round->copies[i] = find_copy(recovery, round, round->entries.items[i]);
         return r;
@@ -321,7 +357,7 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         strlist_done(&recovery->down);
         /* First, since a restart may list them again. */
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
-                copy->is_over = is_over(recovery, copy);
+                copy->is_over = is_over(recovery, &round, copy);
                 if (copy->is_over)
                         dependent_forget(run_progress(recovery->run), copy->entry);
         }

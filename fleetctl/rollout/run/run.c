@@ -524,21 +524,36 @@ static bool has_failed_user(const Rollout *rollout) {
         return false;
 }
 
+/* A deployment only lists the copies, since its way back restarts them again. */
+static void recover_after_failure(Run *run) {
+        Diag diag = { 0 };
+
+        if (rollout_has_succeeded(&run->rollout, true) || run->rollout.is_stopped)
+                return;
+        (void)run_find_late_dependents(run, &(Diag){ 0 });
+        if (run->rollout.policy->is_deployment)
+                return;
+        run_forget_settled(run);
+        if (run_recover(run, RECOVER_AWAITED, &diag) == RECOVERY_E_DOWN)
+                (void)cli_fail("Unit %s", diag.message);
+}
+
 /* After a rollout that has succeeded, awaits the copies that it has restarted. Returns false if one
  * is down, or if that is not known. */
 static bool recover_dependents(Run *run) {
         _cleanup_(strlist_done) StrList awaited = { 0 };
-        const RolloutPolicy *policy = run->rollout.policy;
         Diag diag = { 0 };
         int r;
 
         if (!rollout_has_succeeded(&run->rollout, true))
                 return true;
+        r = run_find_late_dependents(run, &diag);
         must(strlist_copy(&run_progress(run)->awaited, &awaited));
         run_forget_settled(run);
-        if (run_progress(run)->dependents.n_items == 0 || recovers_later(policy))
+        if (recovers_later(run->rollout.policy) ||
+            (r == 0 && run_progress(run)->dependents.n_items == 0))
                 return true;
-        r = run_recover(run, RECOVER_MISSING, &diag);
+        r = r ?: run_recover(run, RECOVER_MISSING, &diag);
         if (r < 0)
                 stop(run, "Cannot check that the other units still run", r, &diag, NULL, 0);
         else if (r > 0) {
@@ -580,6 +595,7 @@ static int conclude(Run *run) {
                         roll_out(run);
         }
         run_send_verdicts(run, true);
+        recover_after_failure(run);
         make_result(run, prunes && code == EXIT_OK);
 
         run_warn_of_data(run);

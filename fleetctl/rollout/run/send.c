@@ -64,12 +64,9 @@ static int check_concurrent(const Run *run, const Requests *requests, Diag *diag
 
 /* --- the stored update --- */
 
-/* Returns whether the name is new to the list. */
-static bool add_new(StrList *list, const char *name) {
-        const size_t n_before = list->n_items;
-
-        xstrlist_add_once(list, name);
-        return list->n_items > n_before;
+void run_add_progress(Run *run, StrList *list, const char *item) {
+        run->has_unsaved |= !strlist_has(list, item);
+        xstrlist_add_once(list, item);
 }
 
 /* Failures are saved before the revert, or a process that takes the update over would retry the failed
@@ -84,9 +81,9 @@ static void note_failures(Run *run) {
                 const Service *service = step->service;
 
                 if (service->has_failed || step->gave_way_to)
-                        run->has_unsaved |= add_new(&update->progress.failed, service->name);
+                        run_add_progress(run, &update->progress.failed, service->name);
                 if (service->is_blameless || (step->gave_way_to && !service->has_failed))
-                        run->has_unsaved |= add_new(&update->progress.blameless, service->name);
+                        run_add_progress(run, &update->progress.blameless, service->name);
         }
 }
 

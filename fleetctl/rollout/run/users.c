@@ -5,19 +5,16 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 
-enum {
-        READ_RETRY_MS = 10 * 1000,
-        STOP_S = 10 * 60, /* a stop may take at least this long */
-};
+enum { STOP_S = 10 * 60 }; /* a stop may take at least this long */
 
 int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
-        const Deadline deadline = deadline_begin(READ_RETRY_MS);
+        const Deadline deadline = deadline_begin(RUN_READ_RETRY_MS);
         int r;
 
         do {
@@ -27,8 +24,8 @@ int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Dia
         return r;
 }
 
-static int read_services(const Run *run, ListKind kind, const StrList *names, Page *ret_page,
-                         Diag *diag) {
+int run_read_services(const Run *run, ListKind kind, const StrList *names, Page *ret_page,
+                      Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
 
         FOREACH_IN_ARRAY (char *, name, names->items, names->n_items)
@@ -37,14 +34,15 @@ static int read_services(const Run *run, ListKind kind, const StrList *names, Pa
 }
 
 /* The store cannot be searched for the units that need a given one, so whole machines are read. */
-static int read_machines(const Run *run, Page *ret_states, Diag *diag) {
+int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         Client *client = run->cli->client;
 
         FOREACH_STEP (step, &run->rollout) {
-                if (!users_matter(step, run->rollout.policy))
+                if (!step_has_dependents(step, run->rollout.policy))
                         continue;
-                if (step->global.phase != GLOBAL_NONE)
+                if (step->global.phase != GLOBAL_NONE ||
+                    (!step->change->machine && !step->change->current->machine_id))
                         return run_list(client, LIST_STATES, (ListScope){ 0 }, ret_states, diag);
                 xstrlist_add_once(&machines,
                                   step->change->machine ?: step->change->current->machine_id);
@@ -61,13 +59,14 @@ int run_find_users(Run *run, Diag *diag) {
         _cleanup_(page_done) Page beside = { 0 };
         const bool is_whole = run->snapshot->is_whole;
         const Page *states = is_whole ? &run->snapshot->states : &beside;
-        int r = is_whole ? 0 : read_machines(run, &beside, diag);
+        int r = is_whole ? 0 : run_read_neighbours(run, &beside, diag);
 
+        r = r ?: run_find_down_dependents(run, states, diag);
         if (r == 0)
                 rollout_list_needing(&run->rollout, states, &names);
         if (names.n_items > 0 && !is_whole)
-                r = read_services(run, LIST_UNITS_TO_CHANGE, &names, &services.units, diag)
-                            ?: read_services(run, LIST_STATES, &names, &services.states, diag);
+                r = run_read_services(run, LIST_UNITS_TO_CHANGE, &names, &services.units, diag)
+                            ?: run_read_services(run, LIST_STATES, &names, &services.states, diag);
         if (r < 0 || names.n_items == 0)
                 return r;
         rollout_find_users(&run->rollout, states, is_whole ? run->snapshot : &services);
@@ -88,7 +87,7 @@ int run_read_users(const Run *run, Diag *diag) {
                         xstrlist_add_once(&names, user->unit->node.key);
         if (names.n_items == 0)
                 return 0;
-        r = read_services(run, LIST_UNITS_TO_CHANGE, &names, &units, diag);
+        r = run_read_services(run, LIST_UNITS_TO_CHANGE, &names, &units, diag);
         if (r == 0)
                 users_take_records(users, &names, &units);
         return r;
@@ -142,6 +141,13 @@ bool copy_is_stopped(const Unit *unit, const UnitState *state) {
         return state->facts.since_s <= unit->stopped_s + MAX(options.timeout_ms / 1000, STOP_S);
 }
 
+bool run_is_after_stop(const Run *run, const Unit *unit) {
+        const uint64_t began_s = (env_wall_us(env_system()) - (env_system_us() - run->began_us)) /
+                                 US_PER_S;
+
+        return run->began_us > 0 && unit->stopped_s <= began_s;
+}
+
 /* A unit that has failed only when the copy pulled it in is part of that copy's start. So is one that
  * is loaded for this purpose. */
 static Obstacle obstacle_of(const Unit *unit, const UnitState *state, const UnitState *copy) {
@@ -192,12 +198,14 @@ static WaitEnd give_up(const User *user, int error, const Diag *diag) {
 }
 
 /* Returns how the wait for the copy ends without a restart, or WAIT_END_NONE. */
-static WaitEnd try_restart(Client *client, const User *user, Unit request) {
+static WaitEnd try_restart(const Run *run, const User *user, Unit request) {
         const StrList names = { &(char *){ (char *)request.name }, 1 };
         _cleanup_(snapshot_done) Snapshot now = { 0 };
         _cleanup_(page_done) Page beside = { 0 };
         const UnitState *state;
+        Client *client = run->cli->client;
         const Unit *unit;
+        bool is_stopped;
         Diag diag = { 0 };
         int r = run_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names }, &now.units,
                          &diag);
@@ -207,8 +215,13 @@ static WaitEnd try_restart(Client *client, const User *user, Unit request) {
                 return give_up(user, r, &diag);
         unit = snapshot_unit(&now, request.name);
         state = states_find(&now.states, request.name, user->machine);
-        if (!unit || unit_desired(unit) != user->unit->desired)
+        is_stopped = unit && state && copy_is_stopped(unit, state);
+        if (is_stopped && user->must_return && run_is_after_stop(run, unit))
+                return WAIT_END_FAILED;
+        if (!unit || unit_desired(unit) != user->unit->desired || is_stopped) {
+                user->unit->desired = JOB_STATE_INACTIVE;
                 return WAIT_END_UNPLACED;
+        }
         /* If it was running, systemd's own restart has just pulled in all that it needs. */
         if (state && (!user->by || !user->was_running || state->is_stopped) &&
             run_find_obstacle(client, state, &beside, &diag) != OBSTACLE_NONE)
@@ -221,7 +234,7 @@ static WaitEnd try_restart(Client *client, const User *user, Unit request) {
 }
 
 void run_restart_user(const Run *run, const Request *request) {
-        const WaitEnd end = try_restart(run->cli->client, request->user, request->unit);
+        const WaitEnd end = try_restart(run, request->user, request->unit);
         const Copies *awaited = &request->step->others;
 
         FOREACH_IN_ARRAY (Copy, copy, awaited->items, awaited->n_items)

@@ -2,6 +2,8 @@
 
 /* Finds the users of a rollout's steps by what systemd reports, and keeps their health up to date. */
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/rollout.h"
@@ -11,11 +13,6 @@
 #include "lib/unit/oneshot.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
-
-enum {
-        STEADY_S = 60, /* a copy that has crashed, and has been up for this long, is in no loop */
-        REPORT_S = 5,  /* by then a crash has been reported */
-};
 
 void users_done(Users *users) {
         FOREACH_USER (user, &users->copies) {
@@ -32,6 +29,8 @@ void users_done(Users *users) {
                 free(service->copies.items);
         hash_map_free_all(&users->units);
         hash_map_free_all(&users->services);
+        hash_map_free_all(&users->down);
+        strlist_done(&users->failing);
         free(users->copies.items);
 }
 
@@ -128,22 +127,46 @@ static bool has_type(const char *name, const char *suffix) {
         return streq_optional(strrchr(name, '.'), suffix);
 }
 
+/* systemd orders a unit after the one that activates it. */
+static bool is_after(const UnitState *state, const char *suffix) {
+        const size_t n_bytes = strlen(suffix);
+
+        for (const char *at = state->relations.after; at && (at = strstr(at, suffix));
+             at += n_bytes)
+                if (at[n_bytes] == ' ' || at[n_bytes] == '\0')
+                        return true;
+        return false;
+}
+
+bool copy_has_socket(const UnitState *state) {
+        return is_after(state, ".socket");
+}
+
 bool unit_keeps_running(const Unit *unit, const UnitState *state) {
         if (!unit || !unit->options || unit_runs_once(unit->options) ||
             unit_is_remaining_oneshot(unit->options) ||
-            (!has_type(unit->name, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER))
+            quadlet_is_resource(quadlet_kind(unit->name)))
                 return false;
-        /* systemd orders a service after its socket. */
         if (unit_desired(unit) == JOB_STATE_LOADED)
-                return state->relations.after && strstr(state->relations.after, ".socket");
+                return state && (copy_has_socket(state) ||
+                                 (!is_after(state, ".timer") && !is_after(state, ".path")));
         return unit_desired(unit) == JOB_STATE_LAUNCHED;
+}
+
+/* Only the step of a service can begin early (early.c). */
+static bool can_follow(const Unit *unit, const UnitState *state) {
+        return (has_type(unit->name, ".service") ||
+                quadlet_kind(unit->name) == QUADLET_CONTAINER) &&
+               (unit_desired(unit) == JOB_STATE_LAUNCHED || copy_has_socket(state));
 }
 
 /* Not the old copy of a unit that moves, nor a unit that the rollout stops. */
 static bool is_user(const Rollout *rollout, const Unit *unit, const UnitState *state) {
         const Change *change = unit ? changes_search(rollout->changes, unit->name) : NULL;
+        const Step *own = unit ? rollout_find_step(rollout, unit->name) : NULL;
 
         return unit && unit_keeps_running(unit, state) &&
+               (can_follow(unit, state) || !own || own->keeps_running) &&
                (found_is_global(unit) || streq_optional(unit->machine_id, state->machine_id)) &&
                (!change || change->kind == CHANGE_LATER ||
                 (change->kind != CHANGE_PRUNE && change->desired == unit_desired(unit)));
@@ -180,7 +203,6 @@ static UserUnit *add_unit(Rollout *rollout, const Unit *record, const Step *own)
                                                         sizeof(UserService)));
         unit->service = container_of(service, UserService, node);
         unit->desired = unit->found_desired = unit_desired(record);
-        unit->has_condition = file_has_other_condition(record->options, NULL);
         take_record(unit, record);
         unit->is_global = found_is_global(record);
         (void)update_options_read(record->options, &options, NULL);
@@ -239,14 +261,14 @@ bool users_link(Users *users, User *user, Step *step) {
         return true;
 }
 
-static bool is_known(const Users *users, const UnitState *state) {
-        HashNode *node = hash_map_get(&users->units, state->name);
+User *users_find(const Users *users, const char *name, const char *machine) {
+        HashNode *node = hash_map_get(&users->units, name);
         const UserUnit *unit = container_of_optional(node, UserUnit, node);
 
         for (size_t i = 0; unit && i < unit->copies.n_items; i++)
-                if (!unit->is_global || streq(unit->copies.items[i]->machine, state->machine_id))
-                        return true;
-        return false;
+                if (!unit->is_global || streq(unit->copies.items[i]->machine, machine))
+                        return unit->copies.items[i];
+        return NULL;
 }
 
 /* The other copies of their services count for the limit, too. */
@@ -259,7 +281,8 @@ static void add_replicas(const Search *search, const Snapshot *services) {
 
                 if (record && state->machine_id &&
                     hash_map_get(&users->services, service_name(state->name).text) &&
-                    !is_known(users, state) && is_user(search->rollout, record, state))
+                    !users_find(users, state->name, state->machine_id) &&
+                    is_user(search->rollout, record, state))
                         add_user(search->rollout, record, state->machine_id,
                                  find_step(search, state->machine_id, state->name));
         }
@@ -309,13 +332,6 @@ void rollout_find_users(Rollout *rollout, const Page *states, const Snapshot *se
 
 /* --- news --- */
 
-bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s) {
-        const uint64_t period_s = healthy_ms / 1000 + (state->fell ? STEADY_S : REPORT_S);
-
-        return health_is_up(unit_state_health(state, EXPECT_START).health) &&
-               state->facts.since_s > 0 && state->facts.since_s + period_s <= now_s;
-}
-
 /* The restart of a global unit has another step for the user's new machine. */
 static void move(Rollout *rollout, User *user, const char *machine) {
         LeftDown *list = user->unit->left_down;
@@ -350,19 +366,34 @@ static void observe_changes(Rollout *rollout, User *user, const UnitState *state
         user->passed_for = NULL;
 }
 
+/* A state is no older than the change that was seen, whatever its machine's clock says. */
+static UnitState correct_age(User *user, UnitState state, uint64_t now_s) {
+        if (user->facts.since_s > 0 && user->facts.since_s != state.facts.since_s)
+                user->changed_s = (uint32_t)now_s;
+        user->facts = state.facts;
+        state.facts.since_s = MAX(state.facts.since_s, user->changed_s);
+        return state;
+}
+
 static void observe(Rollout *rollout, User *user, const UnitState *state, uint64_t now_s) {
         LeftDown *list = user->unit->left_down;
-        const bool has_lasted = state && user_has_lasted(state, user->unit->pace.healthy_ms, now_s);
+        const UnitState dated = state ? correct_age(user, *state, now_s) : (UnitState){ 0 };
+        const bool has_lasted = state &&
+                                user_has_lasted(&dated, user->unit->pace.healthy_ms, now_s);
 
         user->health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_IDLE;
         user->is_excused &= !has_lasted;
         user->has_failed = health_is_failing(user->health) || (user->has_failed && !has_lasted);
         user->is_steady = has_lasted ||
                           (user->health == HEALTH_UP && !user->has_failed && !user->is_excused);
+        /* A crash loop may also begin during the rollout. */
+        user->is_expected = state && users_expect(&rollout->users, state, now_s) &&
+                            !(user->has_failed && state->facts.n_restarts > 1 &&
+                              user_doubt_s(state, now_s) > 0);
         if (state)
                 observe_changes(rollout, user, state);
         /* In a long rollout, some user is bound to crash for a reason of its own. */
-        if (has_lasted && state->facts.since_s + STEADY_S <= now_s)
+        if (has_lasted && user_has_settled(&dated, now_s))
                 user->passed_for = NULL;
         /* Its machine is lost, or it has recovered by itself. */
         if ((!state && user_is_left_down(user)) ||

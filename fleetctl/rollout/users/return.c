@@ -35,7 +35,8 @@ static void attach(Step *step, User *user, bool is_restarted) {
         if (!user->by) {
                 user->was_running = (is_restarted && user->is_steady) ||
                                     (!user_is_left_down(user) && !user->is_excused);
-                user->must_return = is_restarted && user->is_steady;
+                user->must_return = is_restarted &&
+                                    (user->is_steady || (user->was_running && user->is_expected));
                 set_listed(user, user->was_running ? LEFT_REPLACED : LEFT_AWAITED);
         }
         user->by = step;
@@ -54,13 +55,20 @@ void users_note_request(Step *step, const char *machine) {
 
         if (step->users.n_items > 0)
                 copies_done(&step->others);
-        FOREACH_USER (user, &step->users)
-                if ((!machine || streq(machine, user->machine)) &&
-                    (user_is_left_down(user) ||
-                     (restarts && (health_is_up(user->health) || user->is_excused)))) {
+        FOREACH_USER (user, &step->users) {
+                if (machine && !streq(machine, user->machine))
+                        continue;
+                if (user_is_left_down(user) ||
+                    (restarts &&
+                     (health_is_up(user->health) || user->is_expected || user->is_excused))) {
                         attach(step, user, restarts);
                         user->must_return |= step->change->is_begun && !restarts;
-                }
+                } else if (!user->is_expected)
+                        users_note_down(step->all_users,
+                                        &(UnitState){ user->unit->node.key, user->machine,
+                                                      .facts = user->facts },
+                                        user->health);
+        }
 }
 
 bool users_retry(Step *step) {
@@ -83,6 +91,7 @@ bool users_retry(Step *step) {
 /* Its machine is lost, or somebody has stopped it. */
 static void forget(User *user) {
         user->health = HEALTH_IDLE;
+        user->is_expected = false;
         set_listed(user, LEFT_NONE);
         set_stage(user, USER_IDLE);
 }
@@ -102,9 +111,13 @@ static void pass(User *user, const RolloutPolicy *policy) {
         if (is_required(user, policy) && !global_is_making_way(user->by))
                 user->passed_for = user->by;
         service->proven_at = MAX(service->proven_at, user->started_at);
+        /* Their own steps may yet take them down, and this start says nothing about that. */
+        FOREACH_USER (other, &service->copies)
+                if (other == user || !user_is_left_down(other))
+                        other->ran_at = user->by->all_users->clock;
         forget(user);
         user->health = HEALTH_UP;
-        user->is_steady = true;
+        user->is_steady = user->is_expected = true;
         user->has_failed = user->is_excused = false;
 }
 
@@ -112,7 +125,7 @@ static void leave_down(User *user, const Users *users) {
         if (user->was_running)
                 user->lost_at = users->clock;
         user->health = HEALTH_FAILED;
-        user->is_steady = false;
+        user->is_steady = user->is_expected = false;
         set_listed(user, user->is_excused ? LEFT_NONE : LEFT_TRIED);
 }
 
@@ -157,11 +170,17 @@ static void lose(User *user, const RolloutPolicy *policy) {
         set_stage(user, USER_IDLE);
 }
 
+/* For a user without a machine: is that because the step has moved its unit? */
+static bool is_left_behind(const User *user) {
+        return user->must_return && !user->unit->is_global && user->by->change->may_move;
+}
+
 static void take_end(User *user, const RolloutPolicy *policy, WaitEnd end) {
         /* These say nothing about the step. A copy leaves the list once its machine counts as lost. */
         user->must_return &= end != WAIT_END_SILENT &&
                              (end != WAIT_END_WAITING || user->stage == USER_RESTARTED);
-        if (user->unit->desired == JOB_STATE_INACTIVE || end == WAIT_END_UNPLACED)
+        if (user->unit->desired == JOB_STATE_INACTIVE ||
+            (end == WAIT_END_UNPLACED && !is_left_behind(user)))
                 forget(user);
         else if (end == WAIT_END_REACHED)
                 pass(user, policy);
@@ -317,7 +336,7 @@ static void await_user(Step *step, User *user, Requests *requests) {
                 set_stage(user, USER_RESTARTED);
         copy->user = user;
         copy->healthy_ms = unit->pace.healthy_ms;
-        copy->wait.unit.must_run = !unit->has_condition || unit->desired == JOB_STATE_LOADED;
+        copy->wait.unit.must_run = true;
 }
 
 /* Returns false if no user is left to wait for. */
@@ -339,7 +358,8 @@ static bool await_users(Step *step, Requests *requests) {
  * machines. Or their database has returned since, so they are started once more. */
 static void excuse_lost(Step *step, UserService *service, Requests *requests) {
         FOREACH_USER (user, &service->copies) {
-                if (user->by || user->lost_at >= service->proven_at || !user_is_left_down(user))
+                if (user->by || MAX(user->lost_at, user->ran_at) >= service->proven_at ||
+                    !user_is_left_down(user))
                         continue;
                 set_listed(user, LEFT_NONE);
                 user->is_excused = true;

@@ -45,7 +45,6 @@ struct UserUnit {
         uint32_t watched_ms;        /* Unit.healthy_ms of its record, which a restart must keep */
         char hash[UNIT_HASH_BYTES]; /* of its stored content */
         JobState found_desired;     /* `desired` at the beginning */
-        bool has_condition;         /* systemd may skip its start */
         bool is_global;
 };
 
@@ -61,17 +60,23 @@ struct User {
         Health health;       /* as last seen while it was idle */
         uint64_t started_at; /* Users.clock when a request last started it, or 0 */
         uint64_t lost_at;    /* likewise, when it failed after it had been running */
-        bool is_steady;      /* it is up, and not merely between two crashes */
-        bool has_failed;     /* it was seen failing, and has neither passed nor lasted since */
-        bool must_return;    /* `by` fails if it stays down */
-        bool was_running;    /* when `by` stopped it */
-        bool was_tried;      /* by this rollout */
-        bool is_excused;     /* it was still down when another copy passed */
+        uint64_t ran_at;    /* likewise, when a copy last passed while this one was not left down */
+        UnitFacts facts;    /* as last seen while it was idle */
+        uint32_t changed_s; /* when its state was seen to change, by our clock; or 0 */
+        bool is_expected;   /* users_expect(), as last seen while it was idle */
+        bool is_steady;     /* it is up, and not merely between two crashes */
+        bool has_failed;    /* it was seen failing, and has neither passed nor lasted since */
+        bool must_return;   /* `by` fails if it stays down */
+        bool was_running;   /* when `by` stopped it */
+        bool was_tried;     /* by this rollout */
+        bool is_excused;    /* it was still down when another copy passed */
 };
 
 /* The users of a rollout's steps. A zeroed struct is empty. */
 struct Users {
         HashMap services, units;
+        HashMap down;    /* see users_note_down(); also for the users of single units */
+        StrList failing; /* the services of those that had failed */
         UserList copies; /* owns them */
         uint64_t clock;  /* counts the changes of their stages */
 };
@@ -97,9 +102,12 @@ static inline bool user_has_passed(const User *user) {
 /* Does the rollout look after the step's users? */
 bool users_matter(const Step *step, const RolloutPolicy *policy);
 
-/* Is it a service that is launched, or that a socket starts? Not a oneshot, which may be a migration.
- * `unit` may be NULL; `state` is that of any of its copies. */
+/* Is something missing once the unit has ended? Not for a oneshot, which may be a migration, nor for
+ * what a timer or a path starts. `unit` may be NULL; `state` is that of any of its copies, or NULL. */
 bool unit_keeps_running(const Unit *unit, const UnitState *state);
+
+/* Does a socket start the copy when it is needed? */
+bool copy_has_socket(const UnitState *state);
 
 /* Make the copy a user of the step, unless it is one. Returns false if it cannot be one. */
 bool users_link(Users *users, User *user, Step *step);
@@ -107,11 +115,35 @@ bool users_link(Users *users, User *user, Step *step);
 /* Free everything. */
 void users_done(Users *users);
 
-/* Has the copy been up for so long that its start counts as passed? The state must have facts. */
-bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
+/* The unit's copy on this machine, or NULL if that is no user. */
+User *users_find(const Users *users, const char *name, const char *machine);
 
 /* Note the records of the users in `names`. */
 void users_take_records(const Users *users, const StrList *names, const Page *units);
+
+/* --- expect.c. The states must have facts. `now_s` is in seconds since the epoch. */
+
+/* Has the copy been up for so long that its start counts as passed? */
+bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
+
+/* Is its start so long ago that a crash is not blamed on it any more? */
+bool user_has_settled(const UnitState *state, uint64_t now_s);
+
+/* If the copy is up after a short run, the seconds until it has outlasted that run. Otherwise 0. */
+uint32_t user_doubt_s(const UnitState *state, uint64_t now_s);
+
+/* Note that the copy was down or in a crash loop before the update has restarted it. The state needs
+ * only its name, machine and facts. */
+void users_note_down(Users *users, const UnitState *state, Health health);
+
+/* Does such a note explain this state? Not if the copy was only stopped, and has run since. */
+bool users_was_down(const Users *users, const UnitState *state);
+
+/* Was any copy of the unit's service noted as failing? */
+bool users_was_failing(const Users *users, const char *name);
+
+/* Must the copy run again if it is restarted now? */
+bool users_expect(const Users *users, const UnitState *state, uint64_t now_s);
 
 /* --- limit.c */
 
