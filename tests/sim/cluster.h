@@ -73,7 +73,8 @@ struct Sim {
          * NULL, it takes nothing over. */
         void (*on_takeover)(SimMachine *machine, uint32_t number, uint64_t term);
         void (*on_stop)(SimMachine *machine);
-        char directory[64]; /* holds the files of the daemons; removed at the end */
+        int64_t ctl_ahead_us; /* how far the clock of each fleetctl is ahead of the machines' */
+        char directory[64];   /* holds the files of the daemons; removed at the end */
 };
 
 /* Make machines that are running, with daemons that are starting. With `is_engine_disabled` there

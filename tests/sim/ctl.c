@@ -45,7 +45,8 @@ static uint64_t ctl_now_us(Env *env) {
 }
 
 static uint64_t ctl_wall_us(Env *env) {
-        return ctl_now_us(env) + current->sim->rig.env.wall_offset_us;
+        return ctl_now_us(env) + current->sim->rig.env.wall_offset_us +
+               (uint64_t)current->sim->ctl_ahead_us;
 }
 
 static void ctl_random_bytes(Env *env, void *bytes, size_t n_bytes) {

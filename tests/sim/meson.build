@@ -94,6 +94,11 @@ foreach seed, title : {
   '1085': 'a copy that has only just started is no proof',
   '10171': 'an unwatched start leaves the copy listed',
   '11727': 'a restart beside an update',
+  '21218': 'the canary is the instance that has not passed',
+  '24401': 'instances that a retry has just started go first',
+  '24551': 'a start that has passed excuses no later failure',
+  '26745': 'the service begins before its second proxy',
+  '30430': 'an instance that was just reverted goes first',
 }
   test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
 endforeach
@@ -125,6 +130,7 @@ simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-
   dependencies: sim_ctl, include_directories: root)
 test('sim update stories', simulate_updates, args: ['--seeds', (200 / slowness).to_string()], suite: ['sim', 'slow'], timeout: 240)
 foreach fault, seed : {
+  'an apply reads its folder again': '8621',
   'an instance fails beside the canaries': '459697201',
   'two commands begin the update of a global unit': '459696702',
   'a global copy has recovered before the revert': '459701135',

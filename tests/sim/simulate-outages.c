@@ -438,6 +438,21 @@ static void play_broken_machine(void) {
         require(deploy() == 0, "a broken machine blocks deployments");
 }
 
+/* The service crashes once, or the clocks differ. Neither excuses its failure after the next restart. */
+static void mislead(uint64_t seed) {
+        if (seed % 5 < 2)
+                site->sim.ctl_ahead_us = (seed % 5 ? 600 : -600) * (int64_t)US_PER_S;
+        /* A fake machine would not interrupt the restart that hangs; test_dependents.py has that. */
+        if (seed % 4 != 1 || outage.symptom == SYMPTOM_HANGS)
+                return;
+        for (size_t i = 0; i < outage.n_copies; i++) {
+                fake_machine_unit_fall(site->sim.machines[i].fake, outage.apps[i].unit.text);
+                tick();
+                revive(i, outage.apps[i]);
+        }
+        pass_ms(2000);
+}
+
 /* A build fails in the middle of its rollout or after it, while the former one can start. */
 static void play_bad_build(void) {
         const size_t machine = pick(outage.n_copies);
@@ -468,7 +483,7 @@ static void play_bad_build(void) {
         } else
                 require(finish() == 1, "a bad build is rolled out");
         /* The fake machines ignore After=, so the service may have begun before its proxy's revert.
- * Nor do they restart it with the proxy while it is starting. */
+         * Nor do they restart it with the proxy while it is starting. */
         if (outage.symptom == SYMPTOM_HANGS &&
             (outage.coupling == COUPLING_STRICT || outage.proxy == PROXY_SINGLE))
                 pass_ms(RETRIES_MS);
@@ -551,9 +566,10 @@ static const char *play(uint64_t seed, bool is_traced) {
 
         set_up(seed, is_traced);
         may_break = outage.is_global && outage.n_copies > 1 && outage.symptom <= SYMPTOM_LOOPS;
-        if (outage.proxy != PROXY_NONE && pick(3) == 0)
+        if (outage.proxy != PROXY_NONE && pick(3) == 0) {
+                mislead(seed);
                 play_bad_build();
-        else if (may_break && pick(3) == 0)
+        } else if (may_break && pick(3) == 0)
                 play_broken_machine();
         else {
                 if (may_break && pick(3) == 0)
