@@ -65,6 +65,9 @@ vrrp_instance entry {
     interface $interface
     virtual_router_id $ROUTER
     advert_int 0.5
+    # Two machines may take the address at the same moment, and the LAN may hear last from the one that then yields. Only the next ARP corrects that.
+    garp_master_delay 1
+    garp_lower_prio_delay 1
     # A machine that returns does not take the address back, which would break its connections.
     state BACKUP
     nopreempt
