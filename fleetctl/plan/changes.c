@@ -499,8 +499,9 @@ static int compare_templates(const Change *a, const Change *b) {
 
 static int compare_changes(const void *left, const void *right) {
         const Change *a = *(Change *const *)left, *b = *(Change *const *)right;
+        const int latest_first = (a->since_s < b->since_s) - (a->since_s > b->since_s);
 
-        return compare_templates(a, b) ?: (a->since_s < b->since_s) - (a->since_s > b->since_s) ?: strcmp(a->name, b->name);
+        return compare_templates(a, b) ?: latest_first ?: strcmp(a->name, b->name);
 }
 
 void canaries_choose(Changes *changes, size_t n_canaries) {
