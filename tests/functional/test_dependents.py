@@ -212,6 +212,19 @@ class OfASingleUnit(DependentsTest):
         self.assertIn("app.service is down since", self.apply_proxy(2, service=["ExecStartPre=/bin/false"], code=1))
         self.assert_alive([("proxy", 1)])
 
+    def test_the_proxy_fails_while_the_app_is_awaited(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[SLOW], fleet=QUICK))
+        self.apply_proxy(1)
+        for command in (["apply", "--var=V=2", FOLDER], ["deploy", "--set=site", "V=3"]):
+            self.mark("slow")
+            update = self.begin(*command)
+            wait_for(lambda: "launched on" in update.said(), 30)
+            self.kill(*self.processes())
+            self.unmark("slow")
+            self.assertEqual(1, update.wait(), update.said())
+            self.assert_alive([("app", 0), ("proxy", 1)])
+
     def test_an_app_that_systemd_stops_as_unneeded(self):
         self.apply_proxy(1, service=["[Unit]", "Wants=app.service"])
         self.apply_others(app=server(0, unit=[*NEEDS_PROXY, "StopWhenUnneeded=yes"], fleet=QUICK))
@@ -396,6 +409,49 @@ class OfAGlobalUnit(DependentsTest):
             self.assertIn("is complete, and the leader keeps trying", self.deploy_site(argument))
         self.assert_returns([("app", 0)] * 2 + [("proxy", 1)] * 2)
         self.assert_untouched(survivor)
+
+
+class OnALostMachine(DependentsTest):
+    n_machines = 2
+
+    def begin_on_last(self):
+        self.fleetctl("drain", self.desk.id)
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[SLOW, NEEDS_DATABASE], fleet=[*QUICK, "MachineOf=proxy.service"]))
+        self.fleetctl("undrain", self.desk.id)
+        self.assert_alive([("app", 0), ("proxy", 1)], self.machines[1:])
+
+    def test_while_the_app_is_awaited(self):
+        self.begin_on_last()
+        self.mark("slow", self.machines[1:])
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: "launched on" in deployment.said(), 30)
+        self.machines[1].power_off()
+        self.assertEqual(1, deployment.wait(), deployment.said())
+        wait_for(lambda: not self.retried(), RETRIES_S, "the end of the retries")
+        self.assert_alive([("app", 0), ("proxy", 1)], timeout_s=30)
+
+    def test_while_the_app_is_retried(self):
+        self.begin_on_last()
+        self.mark("down")
+        self.deploy_site("V=2", code=1)
+        self.machines[1].power_off()
+        wait_for(lambda: ("proxy", 1) in self.starts(), 30, "the failover")
+        self.deploy_site("V=1", code=1)
+        self.machines[1].power_on()
+        self.assert_returns([("app", 0), ("proxy", 1)])
+
+    def test_a_copy_of_a_global_unit_blocks_no_deployment(self):
+        self.apply_proxy(1, fleet=GLOBAL)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=GLOBAL))
+        self.mark("down", self.machines[1:])
+        self.deploy_site("V=2", code=1)
+        self.unmark("down")
+        self.machines[1].power_off()
+        self.cluster.wait_for_machines([self.desk], 30)
+        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
+        self.machines[1].power_on()
+        self.assert_alive([("app", 0)] * 2 + [("proxy", 3)] * 2, timeout_s=60)
 
 
 class OfAUnitThatMoves(DependentsTest):
