@@ -92,6 +92,7 @@ foreach seed, title : {
   '911': 'a crash after a restart with the proxy is reported in time',
   '1004': 'a former owner gives no verdict',
   '1085': 'a copy that has only just started is no proof',
+  '1344': 'a copy has just started on the broken machine',
   '10171': 'an unwatched start leaves the copy listed',
   '11727': 'a restart beside an update',
   '21218': 'the canary is the instance that has not passed',

@@ -500,9 +500,16 @@ static void finish_or_kill(void) {
                 ctl_kill(&outage.ctl);
 }
 
+/* Until it has failed, a copy that has just started on the broken machine looks like a working one. */
+static void await_broken_copy(void) {
+        while (outage.broken != NO_MACHINE && outage.apps[outage.broken].event <= FAKE_READY)
+                tick();
+}
+
 static void apply_as_advised(void) {
         const char *flag;
 
+        await_broken_copy();
         start_verb(VERB_APPLY_NEW);
         flag = finish() != 0 ? strstr(outage.ctl.output.data, "--parallel=") : NULL;
         if (!flag || (outage.least_tag == 1 && outage.coupling != COUPLING_STRICT))
