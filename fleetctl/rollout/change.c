@@ -187,9 +187,13 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                 change->health = change_health(change, best);
         else
                 change->health = expectation == EXPECT_NOTHING ? HEALTH_IDLE : HEALTH_WAITING;
-        for (size_t i = 0; !change->machine && i < n_states; i++)
-                change->has_failed |= health_is_failing(
-                        unit_state_health(&states[i], expectation).health);
+        for (size_t i = 0; !change->machine && i < n_states; i++) {
+                if (!health_is_failing(unit_state_health(&states[i], expectation).health))
+                        continue;
+                change->has_failed = true;
+                change->may_recover |= !STREQ_ANY(states[i].active ?: "inactive", "failed",
+                                                  "inactive");
+        }
 }
 
 static bool does_its_work(const Change *change, bool was_global) {

@@ -56,6 +56,7 @@ typedef struct Change {
         bool has_state;           /* a machine reports it */
         bool has_needs;           /* systemd restarts it with another unit of fleet */
         bool has_failed;          /* a copy has failed on some machine */
+        bool may_recover;         /* a copy is failing, but systemd runs or retries it */
         bool is_stopped;          /* systemd has stopped a launched copy on some machine */
         bool is_skipped;          /* a copy is a oneshot whose former content has failed */
         bool is_marked;           /* the last update to its present content has failed */

@@ -356,6 +356,9 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
             unit_desired(change->current) == JOB_STATE_LAUNCHED && !change->is_marked &&
             !change->is_unconfirmed)
                 return is_wanted;
+        /* The former content might have worked again. A copy that has passed is better than that. */
+        if (change->may_recover && step->failure != WAIT_END_NONE)
+                return is_wanted;
         return is_wanted && (step->service->is_replaced || step->is_early || change->runs ||
                              change->desired == JOB_STATE_LOADED);
 }

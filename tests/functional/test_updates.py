@@ -62,6 +62,31 @@ class BadVersions(UpdateTest):
                 self.assertEqual(self.stored_version(name), 2)
                 self.assert_alive([])
 
+    def test_apply_reverts_a_service_that_could_have_recovered(self):
+        def files(version, fault="true"):
+            return {"waits.service": server(version, fault, service=["Restart=always", "RestartSec=1h"]),
+                    "sick.service": server(version, fault, fleet=[f"HealthCheck=exec test ! -e {SCRATCH}/sick", "HealthCheckAction=mark",
+                                                                  "HealthCheckInterval=200ms", "UpdateTimeout=10s"]),
+                    "failed.service": server(version, fault)}
+
+        self.deploy(files(1))
+        failed, _, waits = self.assert_alive([("failed", 1), ("sick", 1), ("waits", 1)])
+        self.kill(failed)
+        self.kill(waits)
+        self.mark("sick")
+        wait_for(lambda: "its health check fails" in self.desk.fleetctl("why", "sick").out, 30)
+        self.apply(files(2, f"test %N != sick || rm {SCRATCH}/sick; exit 1"), code=1)
+        self.assert_alive([("sick", 1), ("waits", 1)])
+        self.assertEqual(self.stored_version("failed"), 2)
+
+    def test_apply_leaves_a_fix_on_the_instance_where_it_works(self):
+        restarts = ["Restart=always", "RestartSec=1h"]
+        self.deploy(web(1, n=2, service=restarts))
+        for process in self.assert_alive(replicas(1, 1)):
+            self.kill(process)
+        self.apply(web(2, "test %i = 1 || exit 1", n=2, service=restarts), code=1)
+        self.assert_alive(replicas(2, 1))
+
     def test_start_replace_tries_a_missing_program_on_the_replica_that_is_down(self):
         before = self.deploy_three()
         self.kill(before[2])
@@ -380,6 +405,20 @@ class AcrossMachines(UpdateTest):
         self.kill(*self.processes([first]))
         self.apply({"agent.service": server(2, fault, fleet=["Global=true"])}, "--healthy-for=1", code=1)
         self.assert_alive([("agent", 2)] * 2)
+
+    def test_a_global_service_that_could_have_recovered_is_reverted(self):
+        def files(version, fault):
+            return {"agent.service": server(version, fault, service=["Restart=always", "RestartSec=1h"], fleet=["Global=true", "HealthyFor=1s"])}
+
+        self.deploy(files(1, if_marked("down", EXITS_1)))
+        for process in self.assert_alive([("agent", 1)] * 3):
+            self.kill(process)
+        self.mark("down")
+        self.assertIn("the former one does not run there either", self.apply(files(2, EXITS_1), code=1))
+        self.assertEqual(self.stored_version("agent"), 1)
+        self.unmark("down")
+        self.assertIn("the former one runs again", self.apply(files(3, EXITS_1), code=1))
+        self.assert_alive([("agent", 1)] * 3)
 
     def test_a_replica_without_a_machine_holds_up_no_other(self):
         self.deploy(web(1, fleet=["Conflicts=web@*"]))

@@ -171,15 +171,20 @@ static void advance_new(Step *step, const RolloutPolicy *policy, Requests *reque
         }
 }
 
-static void conclude(Step *step, const RolloutPolicy *policy) {
+static void conclude(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const bool has_excused = copies_find(&step->copies, STAGE_EXCUSED);
+        const bool is_down = has_excused && !copies_find(&step->copies, STAGE_PASSED);
+
         if (global_is_revert(step)) {
-                step->state = STEP_REVERTED;
+                step->state = is_down ? STEP_FAILED : STEP_REVERTED;
                 return;
         }
-        step->state = copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED : STEP_DONE;
+        step->state = has_excused ? STEP_EXCUSED : STEP_DONE;
         /* A deployment succeeds despite excused copies. */
         if (policy->is_deployment)
                 global_require_pass(step);
+        else if (is_down && step->change->may_recover)
+                global_revert_excused(step, policy, requests);
 }
 
 /* Takes one decision. */
@@ -200,7 +205,7 @@ static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outco
         else if (global->phase == GLOBAL_BEGUN)
                 take_turn(step, policy, 0, requests);
         else if (global->phase != GLOBAL_ADVANCING && global->phase != GLOBAL_ENDING)
-                conclude(step, policy);
+                conclude(step, policy, requests);
         else if (global->n_reached < count_wanted(step, policy))
                 take_turn(step, policy, global->n_reached, requests);
         else
