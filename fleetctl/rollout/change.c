@@ -169,6 +169,7 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         size_t n_states;
         const UnitState *states = states_of_unit(&snapshot->states, change->name, &n_states);
 
+        change->listed = listed;
         change->is_marked = listed && listed->has_failed;
         change->is_unconfirmed = listed && listed->healthy_ms > 0;
         for (size_t i = 0; listed && i < listed->left_down.n_items; i++)

@@ -71,6 +71,7 @@ typedef struct Change {
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */
         StrList left_down;        /* owned; as in Unit, without machines that have gone */
+        const Unit *listed;       /* the snapshot's record, which has those too; or NULL */
 
         /* Found by apply. */
         const char *unfinished_job; /* an unfinished job in its After= that has no change */

@@ -27,6 +27,7 @@ static void append(LeftDown *list, const char *machine, LeftState state) {
 
         *XARRAY_APPEND(list->states, n_states) = state;
         xstrlist_add(&list->machines, machine);
+        xstrlist_add_once(&list->known, machine);
 }
 
 static LeftState *find(const LeftDown *list, const char *machine) {
@@ -41,7 +42,18 @@ void left_down_init(LeftDown *list, const StrList *stored) {
                 append(list, *machine, LEFT_UNTRIED);
 }
 
+void left_down_adopt(LeftDown *list, const StrList *stored) {
+        FOREACH_IN_ARRAY (char *, machine, stored->items, stored->n_items)
+                if (!strlist_has(&list->known, *machine))
+                        append(list, *machine, LEFT_UNTRIED);
+        strlist_done(&list->known);
+        must(strlist_copy(&list->machines, &list->known));
+        FOREACH_IN_ARRAY (char *, machine, stored->items, stored->n_items)
+                xstrlist_add_once(&list->known, *machine);
+}
+
 void left_down_done(LeftDown *list) {
+        strlist_done(&list->known);
         strlist_done(&list->machines);
         free(list->states);
         *list = (LeftDown){ 0 };

@@ -23,6 +23,7 @@ typedef enum LeftState {
 struct LeftDown {
         StrList machines;  /* owned IDs */
         LeftState *states; /* owned array, in the same order */
+        StrList known;   /* owned: what the record had when last read, and what was listed since */
         size_t n_needed; /* if the update has ended for these copies, the --parallel that it lacked */
 };
 
@@ -34,6 +35,10 @@ bool change_has_left_down(const Change *change);
 
 /* Fill an empty list with the stored machines. */
 void left_down_init(LeftDown *list, const StrList *stored);
+
+/* Add the machines that another command has put into the record meanwhile. A `restart` does not end a
+ * running update, and each request replaces the whole list. */
+void left_down_adopt(LeftDown *list, const StrList *stored);
 
 /* Free everything and zero the struct. */
 void left_down_done(LeftDown *list);

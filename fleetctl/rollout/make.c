@@ -105,6 +105,8 @@ static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
 
 /* Restarts of a global unit's copies are adjacent steps, which share one list. */
 static void find_left_down(const Rollout *rollout, Step *step) {
+        const Unit *listed = step->change->listed;
+
         if (!left_down_applies(step->change) || !step_restarts_by_machine(step) ||
             rollout->policy->no_block || !rollout->policy->is_update)
                 return;
@@ -114,6 +116,8 @@ static void find_left_down(const Rollout *rollout, Step *step) {
         }
         step->left_down = &rollout->lists[step - rollout->steps];
         left_down_init(step->left_down, &step->change->left_down);
+        for (size_t i = 0; listed && i < listed->left_down.n_items; i++)
+                xstrlist_add_once(&step->left_down->known, listed->left_down.items[i]);
 }
 
 static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {

@@ -100,6 +100,7 @@ foreach seed, title : {
   '24551': 'a start that has passed excuses no later failure',
   '26745': 'the service begins before its second proxy',
   '30430': 'an instance that was just reverted goes first',
+  '40521': 'an update keeps what a restart has listed meanwhile',
 }
   test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
 endforeach

@@ -217,14 +217,18 @@ int run_observe(Run *run, Diag *diag) {
 
         /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. */
         if (has_failure_to_handle(&run->rollout)) {
-                if (poll_states(run, NULL, &(Diag){ 0 }) >= 0)
-                        (void)run_read_users(run, &(Diag){ 0 });
+                if (poll_states(run, NULL, &(Diag){ 0 }) >= 0 &&
+                    run_read_users(run, &(Diag){ 0 }) >= 0)
+                        run_read_left_down(run);
                 return 0;
         }
         do
                 r = poll_states(run, NULL, diag);
         while (deadline_retries(&deadline, r));
-        return r < 0 ? r : run_read_users(run, diag);
+        if (r < 0)
+                return r;
+        run_read_left_down(run);
+        return run_read_users(run, diag);
 }
 
 void run_find_unsteady(Run *run) {

@@ -108,6 +108,9 @@ int run_read_services(const Run *run, ListKind kind, const StrList *names, Page 
 /* Read all states of the machines on which the steps may restart other units. Returns as run_send(). */
 int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
 
+/* Call left_down_adopt() for the steps that are under way, and for their users. Errors are ignored. */
+void run_read_left_down(const Run *run);
+
 /* Store the users' lists of copies that are left down. A server that keeps none is no error. */
 void run_store_users(const Run *run);
 

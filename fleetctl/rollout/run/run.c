@@ -124,6 +124,8 @@ static int answer_questions(Run *run, Diag *diag) {
                 any |= step->question != QUESTION_NONE;
                 if (step->question == QUESTION_RECORD)
                         r = answer_record(run, step, diag);
+                if (step->question == QUESTION_MACHINES && step->global.phase == GLOBAL_NEW)
+                        run_read_left_down(run);
                 if (r == 0 && step->question == QUESTION_MACHINES)
                         r = run_locate(run, step, diag);
                 if (r == 0 && step->question == QUESTION_FORMER) {
