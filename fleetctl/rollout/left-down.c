@@ -53,6 +53,7 @@ void left_down_adopt(LeftDown *list, const StrList *stored) {
 }
 
 void left_down_done(LeftDown *list) {
+        strlist_done(&list->unproven);
         strlist_done(&list->known);
         strlist_done(&list->machines);
         free(list->states);
@@ -103,6 +104,10 @@ size_t left_down_count(const Step *step) {
         for (size_t i = 0; list && i < list->machines.n_items; i++)
                 n += list->states[i] > LEFT_REPLACED;
         return n;
+}
+
+bool left_down_can_rely_on(const Step *step, const char *machine) {
+        return !step->left_down || !strlist_has(&step->left_down->unproven, machine);
 }
 
 void left_down_note_request(const Step *step, const Copy *copy) {

@@ -23,7 +23,8 @@ typedef enum LeftState {
 struct LeftDown {
         StrList machines;  /* owned IDs */
         LeftState *states; /* owned array, in the same order */
-        StrList known;   /* owned: what the record had when last read, and what was listed since */
+        StrList known;    /* owned: what the record had when last read, and what was listed since */
+        StrList unproven; /* owned: machines whose copy may have been up only for a moment */
         size_t n_needed; /* if the update has ended for these copies, the --parallel that it lacked */
 };
 
@@ -53,6 +54,9 @@ void left_down_set(const Step *step, const char *machine, LeftState state);
 bool left_down_has(const Step *step, const char *machine);
 size_t left_down_count(const Step *step);
 
+/* Does a copy that is up show that the service works? One that has only just started does not. */
+bool left_down_can_rely_on(const Step *step, const char *machine);
+
 /* Note that a request replaces or restarts the copy. */
 void left_down_note_request(const Step *step, const Copy *copy);
 
@@ -63,7 +67,7 @@ void left_down_note_outcomes(const Step *step);
 /* A wish to stop running copies. */
 typedef struct LeftStop {
         size_t n_stopped;
-        size_t n_running; /* including those */
+        size_t n_running; /* those, and the others for which left_down_can_rely_on() holds */
         size_t n_copies;
 } LeftStop;
 

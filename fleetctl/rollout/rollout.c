@@ -294,12 +294,16 @@ static bool is_due(Step *step, const RolloutPolicy *policy) {
                find_room(step, policy) == USERS_FIT;
 }
 
-static LeftStop count_copies(const Rollout *rollout, const LeftDown *list) {
+static LeftStop count_copies(const Rollout *rollout, const Step *next) {
         LeftStop stop = { .n_stopped = 1 };
 
         FOREACH_STEP (step, rollout) {
-                stop.n_copies += step->left_down == list;
-                stop.n_running += step->left_down == list && is_up(step);
+                if (step->left_down != next->left_down)
+                        continue;
+                stop.n_copies++;
+                stop.n_running += is_up(step) &&
+                                  (step == next ||
+                                   left_down_can_rely_on(step, step->change->machine));
         }
         return stop;
 }
@@ -315,7 +319,7 @@ static void spare_running_copies(Rollout *rollout) {
                     policy->names_machines || left_down_count(step) == 0 ||
                     rank_of(step, policy) != RANK_AT_STAKE || !has_turn(step, policy))
                         continue;
-                n_least = left_down_least_parallel(step, count_copies(rollout, step->left_down));
+                n_least = left_down_least_parallel(step, count_copies(rollout, step));
                 if (n_least > step->n_parallel) {
                         step->left_down->n_needed = n_least;
                         step->state = STEP_LEFT;

@@ -20,12 +20,14 @@ static size_t count_running(const Step *step, size_t begin, size_t end) {
 }
 
 size_t global_least_parallel(const Step *step, size_t begin, size_t end) {
-        const size_t n_machines = step_count_machines(step);
+        LeftStop stop = { .n_stopped = count_running(step, begin, end),
+                          .n_copies = step_count_machines(step) };
 
-        return left_down_least_parallel(step,
-                                        (LeftStop){ .n_stopped = count_running(step, begin, end),
-                                                    .n_running = count_running(step, 0, n_machines),
-                                                    .n_copies = n_machines });
+        stop.n_running = stop.n_stopped;
+        for (size_t i = 0; i < stop.n_copies; i++)
+                stop.n_running += (i < begin || i >= end) && global_is_running(step, i) &&
+                                  left_down_can_rely_on(step, global_machine_id(step, i));
+        return left_down_least_parallel(step, stop);
 }
 
 static bool has_wanted_content(const Step *step, size_t i_machine) {

@@ -96,6 +96,10 @@ void trace_add(const Cli *cli, const Rollout *rollout);
 /* data-warnings.c: print the machines' warnings about the data of the units that were brought up. */
 void run_warn_of_data(const Run *run);
 
+/* left-down.c: for the steps that are under way, and for their users, call left_down_adopt(); and set
+ * LeftDown.unproven. Errors are ignored. */
+void run_read_left_down(const Run *run);
+
 /* users.c: find the users of the steps. Read the records of those that may be restarted next, since
  * somebody may have stopped them. Both return as run_send(). */
 int run_find_users(Run *run, Diag *diag);
@@ -107,9 +111,6 @@ int run_read_services(const Run *run, ListKind kind, const StrList *names, Page 
 
 /* Read all states of the machines on which the steps may restart other units. Returns as run_send(). */
 int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
-
-/* Call left_down_adopt() for the steps that are under way, and for their users. Errors are ignored. */
-void run_read_left_down(const Run *run);
 
 /* Store the users' lists of copies that are left down. A server that keeps none is no error. */
 void run_store_users(const Run *run);

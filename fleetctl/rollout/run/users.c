@@ -93,34 +93,6 @@ int run_read_users(const Run *run, Diag *diag) {
         return r;
 }
 
-static void adopt(LeftDown *list, const Unit *record) {
-        if (list && record)
-                left_down_adopt(list, &record->left_down);
-}
-
-void run_read_left_down(const Run *run) {
-        _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(page_done) Page units = { 0 };
-
-        FOREACH_STEP (step, &run->rollout) {
-                if (!step_is_under_way(step))
-                        continue;
-                if (step->left_down)
-                        xstrlist_add_once(&names, step->change->name);
-                FOREACH_USER (user, &step->users)
-                        if (user->unit->is_global)
-                                xstrlist_add_once(&names, user->unit->node.key);
-        }
-        if (names.n_items == 0 ||
-            client_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names },
-                        &units, &(Diag){ 0 }) < 0)
-                return;
-        FOREACH_STEP (step, &run->rollout)
-                adopt(step->left_down, page_find_unit(&units, step->change->name));
-        FOREACH_IN_MAP (UserUnit, unit, &run->rollout.users.units, node)
-                adopt(unit->left_down, page_find_unit(&units, unit->node.key));
-}
-
 /* Returns false if another try may help. */
 static bool store_list(Client *client, const char *name, StrList machines) {
         const StrList names = { &(char *){ (char *)name }, 1 };

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The reads that keep a rollout's lists of copies that are left down up to date (../left-down.h). */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/run/private.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
+
+static void adopt(LeftDown *list, const Unit *record) {
+        if (list && record)
+                left_down_adopt(list, &record->left_down);
+}
+
+/* A copy on a broken machine looks well until it fails again, and must not pass for the one that is
+ * left to serve. */
+static void find_unproven(Client *client, const Step *step) {
+        const StrList names = { &(char *){ (char *)step->change->name }, 1 };
+        _cleanup_(page_done) Page states = { 0 };
+        LeftDown *list = step->left_down;
+
+        client_want_facts(client);
+        if (client_list(client, LIST_STATES, (ListScope){ .units = &names }, &states,
+                        &(Diag){ 0 }) < 0)
+                return;
+        strlist_done(&list->unproven);
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
+                if (streq_optional(state->name, step->change->name) && state->machine_id &&
+                    state->facts.since_s > 0 &&
+                    !user_has_lasted(state, step->healthy_ms, env_system_wall_s()))
+                        xstrlist_add(&list->unproven, state->machine_id);
+}
+
+void run_read_left_down(const Run *run) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page units = { 0 };
+
+        FOREACH_STEP (step, &run->rollout) {
+                if (!step_is_under_way(step))
+                        continue;
+                if (step->left_down)
+                        xstrlist_add_once(&names, step->change->name);
+                FOREACH_USER (user, &step->users)
+                        if (user->unit->is_global)
+                                xstrlist_add_once(&names, user->unit->node.key);
+        }
+        if (names.n_items == 0 ||
+            client_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names },
+                        &units, &(Diag){ 0 }) < 0)
+                return;
+        FOREACH_STEP (step, &run->rollout)
+                adopt(step->left_down, page_find_unit(&units, step->change->name));
+        FOREACH_IN_MAP (UserUnit, unit, &run->rollout.users.units, node)
+                adopt(unit->left_down, page_find_unit(&units, unit->node.key));
+        FOREACH_STEP (step, &run->rollout)
+                if (step_is_under_way(step) && left_down_count(step) > 0)
+                        find_unproven(run->cli->client, step);
+}
