@@ -339,6 +339,13 @@ static void append_other_machines(const Step *step, Buf *out) {
                         n_new, n_new == 1 ? "" : "s", n_machines - global->n_failed - n_new);
 }
 
+static bool has_copy_that_fails_anyway(const Step *step) {
+        for (size_t i = 0; i < step_count_machines(step); i++)
+                if (step_copy(step, i)->was_deferred && step_copy(step, i)->stage != STAGE_PASSED)
+                        return true;
+        return false;
+}
+
 static void describe_global_failure(const Step *step, MachineNames *names, Buf *out) {
         const char *there = " and was left there";
 
@@ -370,6 +377,10 @@ static void describe_global_failure(const Step *step, MachineNames *names, Buf *
                 there = ", and the former one does not run there either";
         xbuf_append_string(out, "the new version failed on ");
         append_failed_machines(step, names, out);
+        if (step->state == STEP_REVERTED && step->former && has_copy_that_fails_anyway(step)) {
+                xbuf_append_string(out, "; all machines have the former one again");
+                return;
+        }
         xbuf_append_string(out, there);
         append_other_machines(step, out);
 }

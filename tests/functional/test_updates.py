@@ -420,6 +420,37 @@ class AcrossMachines(UpdateTest):
         self.assertIn("the former one runs again", self.apply(files(3, EXITS_1), code=1))
         self.assert_alive([("agent", 1)] * 3)
 
+    def test_a_global_version_that_passes_nowhere_has_failed(self):
+        def files(version, fault="true"):
+            return {"agent.service": server(version, fault, unit=["StartLimitIntervalSec=0"], fleet=["Global=true", "HealthyFor=1s"])}
+
+        self.deploy(files(1))
+        for process in self.assert_alive([("agent", 1)] * 3):
+            self.kill(process)
+        for version in 2, 3:
+            self.apply(files(version, EXITS_1), code=1)
+        self.fleetctl("rollback", "--set=site")
+        for process in self.assert_alive([("agent", 1)] * 3):
+            self.kill(process)
+        self.apply(files(4, EXITS_1), code=1)
+        self.apply(files(5))
+        self.fleetctl("rollback", "agent")
+        self.assert_alive([("agent", 1)] * 3)
+
+    def test_a_secret_that_works_on_no_machine_is_reverted(self):
+        def set_secret(value):
+            return self.desk.exec("sh", "-c", f"echo {value} | fleetctl secret set agent-key")
+
+        self.desk.exec("fleetd", "secrets-key", "create").ok()
+        set_secret("good").ok()
+        self.addCleanup(wait_for, lambda: self.desk.fleetctl("secret", "remove", "agent-key").rc == 0, 60, "the secret is removed")
+        self.addCleanup(self.fleetctl, "destroy", "agent")
+        self.deploy({"agent.service": server(1, "grep -qx good $$CREDENTIALS_DIRECTORY/agent-key || exit 1",
+                                             fleet=["Global=true", "MachineMetadata=hostname=m1", "Secret=agent-key", "HealthyFor=1s"])})
+        self.kill(*self.assert_alive([("agent", 1)]))
+        self.assertEqual(1, set_secret("typo").rc)
+        self.assert_alive([("agent", 1)])
+
     def test_a_replica_without_a_machine_holds_up_no_other(self):
         self.deploy(web(1, fleet=["Conflicts=web@*"]))
         homeless = next(process for process in self.assert_alive(replicas(1, 1, 1)) if process.machine != self.desk.name)

@@ -183,8 +183,8 @@ static void conclude(Step *step, const RolloutPolicy *policy, Requests *requests
         /* A deployment succeeds despite excused copies. */
         if (policy->is_deployment)
                 global_require_pass(step);
-        else if (is_down && step->change->may_recover)
-                global_revert_excused(step, policy, requests);
+        else if (is_down && step->global.phase == GLOBAL_ENDED)
+                global_fail_everywhere(step, policy, requests);
 }
 
 /* Takes one decision. */

@@ -69,9 +69,9 @@ void global_spare(Step *step, const RolloutPolicy *policy, size_t begin, size_t 
 /* Ends the step as failed if a copy was excused, and no start has passed. */
 void global_require_pass(Step *step);
 
-/* The new content has reached all machines, and has passed on none. Begins the revert if the policy
- * allows one. */
-void global_revert_excused(Step *step, const RolloutPolicy *policy, Requests *requests);
+/* The new content has reached all machines, and has passed on none. Ends the step as failed, or begins
+ * its revert if a copy could have recovered. */
+void global_fail_everywhere(Step *step, const RolloutPolicy *policy, Requests *requests);
 
 /* Ends the step as failed, or begins its revert. */
 void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests);

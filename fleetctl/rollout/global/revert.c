@@ -82,16 +82,12 @@ void global_follow_failure(Step *step, const RolloutPolicy *policy, Requests *re
         give_back(step, policy, requests);
 }
 
-static bool can_revert_all(const Step *step, const RolloutPolicy *policy) {
-        return policy->on_failure == FAILURE_REVERTS && !step->change->current->former &&
-               step->global.n_reached >= step_count_machines(step);
-}
-
 /* All machines already have the failed content, so the old content is rolled out like an update. */
 static void revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
 
-        if (!can_revert_all(step, policy))
+        if (policy->on_failure != FAILURE_REVERTS || change->current->former ||
+            step->global.n_reached < step_count_machines(step))
                 return;
 
         for (size_t i = 0; i < step_count_machines(step); i++)
@@ -162,12 +158,10 @@ void global_require_pass(Step *step) {
         global->n_failed = global->n_touched = step_count_machines(step);
 }
 
-void global_revert_excused(Step *step, const RolloutPolicy *policy, Requests *requests) {
-        if (step->global.phase != GLOBAL_ENDED || step->change->workload == WORKLOAD_JOB ||
-            !can_revert_all(step, policy))
-                return;
+void global_fail_everywhere(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global_require_pass(step);
-        if (step->state == STEP_FAILED)
+        if (step->state == STEP_FAILED && step->change->may_recover &&
+            step->change->workload != WORKLOAD_JOB)
                 revert_all(step, policy, requests);
 }
 
