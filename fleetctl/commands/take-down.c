@@ -10,10 +10,13 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/access.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/lost.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"
 
@@ -183,8 +186,44 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         return conclude(&sorted, how, r, &diag);
 }
 
+static bool was_restored(Client *client) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+
+        return client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 && cluster.epoch > 0;
+}
+
+/* A unit that was created after a backup outlives the restore, although the store lacks it. Returns
+ * EXIT_FAILED if one of the missing units runs like that, and otherwise `code`. Only the list of all
+ * states has such units, so a cluster that was never restored is spared that read. */
+static int check_missing(const Cli *cli, const Found *found, int code) {
+        _cleanup_(machine_names_done) MachineNames names = { .client = cli->client };
+        _cleanup_(page_done) Page states = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (found->missing.n_items == 0 || !was_restored(cli->client))
+                return code;
+        r = client_list(cli->client, LIST_STATES, (ListScope){ 0 }, &states, &diag);
+        if (r < 0)
+                return cli_fail_because("Cannot check that the unknown units do not run", r, &diag);
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
+                _cleanup_(buf_done) Buf machine = xbuf_make();
+
+                if (!state->is_differing || !state->name || !state->machine_id ||
+                    !strlist_has(&found->missing, state->name) ||
+                    STREQ_ANY(state->active ?: "inactive", "inactive", "failed"))
+                        continue;
+                machine_names_append(&names, state->machine_id, &machine);
+                code = cli_fail(
+                        "Unit %s keeps running on %s, since the restored store lacks it. Stop it there with systemctl.",
+                        state->name, machine.data);
+        }
+        return code;
+}
+
 static int take_down(Cli *cli, const TakeDown *how) {
         _cleanup_(found_done) Found found = { 0 };
+        int code;
 
         if (found_look_up(cli, &found) < 0)
                 return EXIT_FAILED;
@@ -192,7 +231,8 @@ static int take_down(Cli *cli, const TakeDown *how) {
         for (size_t i = 0; i < found.n_units; i++)
                 if (!found.is_match[i] && unit_name_is_template(found.units[i].name))
                         service_name_note_miss(cli->client, found.units[i].name);
-        return found.n_units > 0 ? take_down_found(cli, &found, how) : found_fail_empty();
+        code = found.n_units > 0 ? take_down_found(cli, &found, how) : found_fail_empty();
+        return check_missing(cli, &found, code);
 }
 
 static int run_stop(Cli *cli) {
@@ -263,13 +303,13 @@ static int run_destroy(Cli *cli) {
         if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
         if (found.n_units == 0)
-                return found_fail_empty();
+                return check_missing(cli, &found, found_fail_empty());
         if (!cli->options.no_block)
                 lost_list_machines(cli->client, &found, &machines);
         code = remove_units(cli, found.units, found.n_units, 0);
         if (code == EXIT_OK && !cli->options.no_block)
                 lost_warn(cli->client, &found, &machines);
-        return code;
+        return check_missing(cli, &found, code);
 }
 
 const Command cmd_destroy = {

@@ -189,6 +189,7 @@ void found_done(Found *found) {
                 unit_done(&found->units[i]);
         free(found->units);
         free(found->is_match);
+        strlist_done(&found->missing);
         *found = (Found){ 0 };
 }
 
@@ -203,6 +204,7 @@ static int take_known(const Cli *cli, Resolved *resolved, Found *ret_found, Diag
                         ret_found->is_match[ret_found->n_units++] = ret_found->is_match[i];
                         continue;
                 }
+                xstrlist_add(&ret_found->missing, resolved->names.items[i]);
                 service_name_note_miss(cli->client, resolved->names.items[i]);
                 if (is_strict)
                         (void)cli_fail("Unit %s does not exist.", resolved->names.items[i]);

@@ -40,6 +40,7 @@ typedef struct Found {
         Unit *units;    /* owned array, each with a name */
         bool *is_match; /* owned, parallel: did only a pattern match it? */
         size_t n_units;
+        StrList missing; /* owned: the names that the cluster does not have */
 } Found;
 
 /* Free everything and zero the struct. */

@@ -66,6 +66,10 @@ class Restore(JoinedTest):
         for finding in "machine m1 has not followed", "later.service.*lacks it":
             wait_for(lambda finding=finding: re.search(finding, second.fleetctl("doctor").out), WAIT_S, f"doctor says: {finding}")
         self.assertIn("later.service runs, but the restored store lacks it", second.fleetctl("--request-timeout=30", "export", "/root/out").err)
+        for command_line in ["stop", "later"], ["unload", "later"], ["destroy", "later", "unknown"]:
+            refusal = second.fleetctl(*command_line)
+            self.assertEqual(refusal.rc, 1, refusal)
+            self.assertIn("later.service keeps running on m3", refusal.err)
 
         first.power_on()
         wait_for(lambda: "the one here is closed" in first.journal(), WAIT_S, "the former store is closed")

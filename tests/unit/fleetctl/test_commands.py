@@ -336,7 +336,8 @@ class Words(CommandTest):
             self.cluster.add("u%d.service" % i, PLAIN)
         rc, out, err = self.run_words("destroy", "--no-block", "u{0..1199}")
         self.assertEqual((rc, out, err), (0, "".join("Destroyed u%d.service\n" % i for i in range(0, 1200, 2)), ""))
-        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"], ["/fleet/v1/units?pages=large&unitPrefix=u"])
+        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"],
+                         ["/fleet/v1/units?pages=large&unitPrefix=u", "/fleet/v1/cluster"])
 
     def test_pattern_without_a_match(self):
         """A pattern without a match is reported. Otherwise it is treated like an unknown name: ignored or an error."""
