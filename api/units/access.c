@@ -73,7 +73,9 @@ void write_log(ApiCall *call) {
                 LogSubject subject = { .action = actions[k], .units = units };
 
                 for (size_t i = 0; i < write->n_changes; i++) {
-                        if (streq_optional(write->changes[i].sent_action, subject.action))
+                        const SentUnit *sent = write->changes[i].sent;
+
+                        if (sent && streq_optional(sent->action, subject.action))
                                 units[subject.n_units++] = write->changes[i].asked.name;
                         if (subject.n_units == LOG_UNITS_MAX ||
                             (subject.n_units > 0 && i + 1 == write->n_changes)) {

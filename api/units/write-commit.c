@@ -151,11 +151,11 @@ static void write_unit(RegistryWrite *txn, UnitWrite *change) {
         if (change->puts_versions)
                 registry_write_put(txn, &(Record){ { RECORD_VERSIONS, .unit = change->asked.name },
                                                    .versions = change->versions });
-        change->sent_action = unit_write_action(change);
-        unit_record_done(change->sent);
-        *change->sent = change->record;
+        change->sent->action = unit_write_action(change);
+        unit_record_done(&change->sent->record);
+        change->sent->record = change->record;
         change->record = (UnitRecord){ 0 };
-        change->sent_mod_revision = change->mod_revision;
+        change->sent->mod_revision = change->mod_revision;
         change->sent_status = change->status;
 }
 

@@ -24,7 +24,7 @@ static void unit_write_done(UnitWrite *change) {
         unit_done(&change->asked);
         unit_record_done(&change->record);
         if (change->sent)
-                unit_record_done(change->sent);
+                unit_record_done(&change->sent->record);
         free(change->sent);
         versions_record_done(&change->versions);
         domain_claims_done(&change->domains);
@@ -61,7 +61,7 @@ static void write_compare_with_sent(WriteCall *write, const UnitWrite *change,
         if (change->is_no_request)
                 return;
         if (record && !record->is_bad && change->sent &&
-            unit_record_same_request(&record->unit, change->sent))
+            unit_record_same_request(&record->unit, &change->sent->record))
                 write->n_as_sent++;
         else
                 write->n_otherwise++;
@@ -90,8 +90,8 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
                 return -ENOMEM;
         /* The earlier transaction may still be applied: send an identical record, so that it does not
          * matter which of the two wins. */
-        if (write->maybe_made && change->mod_revision == change->sent_mod_revision)
-                change->record.generation = change->sent->generation;
+        if (write->maybe_made && change->mod_revision == change->sent->mod_revision)
+                change->record.generation = change->sent->record.generation;
         if (refusal != 0 && (write->refusal == 0 || i < write->i_refused)) {
                 write->refusal = refusal;
                 write->refusal_diag = diag;

@@ -16,7 +16,14 @@
 #include "lib/unit/outline.h"
 #include "lib/unit/quadlet.h"
 
-/* One unit of a request. */
+/* What the last transaction has sent for a unit. */
+typedef struct SentUnit {
+        UnitRecord record;    /* owned */
+        int64_t mod_revision; /* that this record was to replace */
+        const char *action;   /* unit_write_action(), or NULL */
+} SentUnit;
+
+/* One unit of a request. A batch has thousands, so its size counts (docs/reference/limits.md). */
 typedef struct UnitWrite {
         Unit asked;           /* owned: the request as decoded; the name is set */
         Buf text;             /* owned: canonical text of the options; empty without options */
@@ -25,30 +32,28 @@ typedef struct UnitWrite {
         UnitRecord record;    /* owned: the record to write */
         int64_t mod_revision; /* of the stored record that was read; 0 = there is none */
         int64_t create_revision; /* of the stored record that was read */
-        int status;              /* the answer on success: 201 or 204 */
-        UnitScope scope;         /* as the options say */
-        int sent_status;         /* `status` of the last transaction */
+        uint16_t status;         /* the answer on success: 201 or 204 */
+        uint16_t sent_status;    /* `status` of the last transaction */
+        UnitScope scope : 3;     /* as the options say */
         bool puts_file : 1;      /* the text must be written */
         /* Of the changes in the request that have this text, this is the first, which writes it. */
         bool carries_file : 1;
-        bool changes_content : 1;   /* the unit is new, or its record gets another `file` */
-        bool was_unconfirmed : 1;   /* the stored request still waits for its verdict */
-        bool is_no_request : 1;     /* at most its set changes; the unit's record is not written */
-        char hash[UNIT_HASH_BYTES]; /* of the text */
+        bool changes_content : 1; /* the unit is new, or its record gets another `file` */
+        bool was_unconfirmed : 1; /* the stored request still waits for its verdict */
+        bool is_no_request : 1;   /* at most its set changes; the unit's record is not written */
         bool puts_versions : 1;
-        bool changes_set : 1;    /* the request puts it into another set, or into none */
-        bool was_launched : 1;   /* the stored desired state was launched */
-        VersionsRecord versions; /* owned: the unit's versions */
-        DomainClaims domains;    /* owned: the Domain= values of its new content */
-        StrList data_names;      /* owned: of its data, if it may be a renamed unit */
-        const char *former;      /* owned: hash of the content that is replaced, or NULL */
-        const char *former_set;  /* owned: with `changes_set`, the set it leaves, or NULL */
-        char *template;          /* owned: see unit_write_find_template() */
-        char *origin;            /* owned: a new instance's template, for domain-check.c */
-        UnitRecord *sent;        /* owned: what the last transaction sent; NULL before the first */
-        int64_t sent_mod_revision; /* mod_revision that this record was to replace */
-        const char *sent_action;   /* unit_write_action() of the last transaction */
-        HashNode node;             /* key: hash; used to find changes with the same text */
+        bool changes_set : 1;       /* the request puts it into another set, or into none */
+        bool was_launched : 1;      /* the stored desired state was launched */
+        char hash[UNIT_HASH_BYTES]; /* of the text */
+        VersionsRecord versions;    /* owned: the unit's versions */
+        DomainClaims domains;       /* owned: the Domain= values of its new content */
+        StrList data_names;         /* owned: of its data, if it may be a renamed unit */
+        const char *former;         /* owned: hash of the content that is replaced, or NULL */
+        const char *former_set;     /* owned: with `changes_set`, the set it leaves, or NULL */
+        char *template;             /* owned: see unit_write_find_template() */
+        char *origin;               /* owned: a new instance's template, for domain-check.c */
+        SentUnit *sent;             /* owned; NULL before the first transaction */
+        HashNode node;              /* key: hash; used to find changes with the same text */
 } UnitWrite;
 
 /* The content as machines will read it, or NULL. Use this, not `asked.options`: a value with a line
