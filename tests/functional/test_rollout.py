@@ -2,6 +2,7 @@
 """New versions of units on three machines: a broken one costs one replica, and fleetctl says so."""
 
 import re
+import time
 
 from harness import ClusterTest, service, wait_for
 
@@ -161,6 +162,8 @@ class ReplaceGlobal(ClusterTest):
         self.cluster.fleetctl("start", self.UNIT).ok()
         self.by_id = sorted(self.machines, key=lambda machine: machine.id)
         last = self.pids()[2]
+        states = self.cluster.api("GET", f"/fleet/v1/state?facts=true&unitName={self.UNIT}").body["states"]
+        wait_for(lambda: time.time() > max(state["since"] for state in states) + 8, 20, "the copies have run long enough to be relied on")
         marks = [machine.root / "var/tmp/down" for machine in self.by_id]
         for mark in marks:
             mark.touch()
