@@ -376,27 +376,34 @@ static void on_limit(LoopTimer *timer) {
         agent_give_up_start(unit);
 }
 
-/* The unit has begun to run: enters FORMER_RUNNING if it is a oneshot with a former content. */
-static void watch_former(AgentUnit *unit) {
+/* Is the unit a oneshot with a former content? If so, sets `ret_options`. */
+static bool is_former_oneshot(AgentUnit *unit, UpdateOptions *ret_options) {
         const bool is_former = unit->assignment.has_run || unit->assignment.skips_jobs ||
                                once_of(unit)->is_retried;
         /* A start by hand must not leave the users of a skipped oneshot down at the next boot. */
         const bool was_former = unit->assignment.has_returned && once_of(unit)->is_new;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        UpdateOptions options;
-        RunLimit *limit;
 
         if ((!is_former && !was_former) || unit->agent->is_closing || !agent_unit_is_to_run(unit) ||
             !agent_unit_has_content(unit) || agent_unit_read(unit, &file) != 0)
-                return;
+                return false;
         if (unit->job_kind == AGENT_JOB_NONE && unit_runs_once(file))
                 (void)agent_needs_read(unit);
         if (!unit->assignment.has_run && !(is_former && unit->job_kind == AGENT_JOB_GLOBAL) &&
             !unit_is_remaining_oneshot(file))
-                return;
+                return false;
+        (void)update_options_read(file, ret_options, NULL);
+        return true;
+}
 
+/* The unit has begun to run: enters FORMER_RUNNING if it is a oneshot with a former content. */
+static void watch_former(AgentUnit *unit) {
+        UpdateOptions options;
+        RunLimit *limit;
+
+        if (!is_former_oneshot(unit, &options))
+                return;
         once_of(unit)->former = FORMER_RUNNING;
-        (void)update_options_read(file, &options, NULL);
         limit = options.timeout_ms > 0 ? malloc(sizeof(*limit)) : NULL;
         if (!limit)
                 return;
@@ -529,6 +536,16 @@ static void excuse_failure(AgentUnit *job) {
         }
 }
 
+/* Does a former content run, or has it just failed? systemd may report the failures of its users
+ * before a short run has been seen. */
+static bool is_trying_former(AgentUnit *unit) {
+        const OnceFormer former = once_of(unit)->former;
+
+        if (former == FORMER_NONE && unit->op && agent_step_starts(unit->op->step))
+                return is_former_oneshot(unit, &(UpdateOptions){ 0 });
+        return former >= FORMER_RUNNING && former < FORMER_SKIPPED;
+}
+
 /* Leaves the request open if the unit may have failed only because of a returned job. */
 static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         Once *once = once_of(unit);
@@ -545,8 +562,8 @@ static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
                 excuse_failure(job);
                 once->may_retry |= (counts_as_run(job) && job->op) ||
-                                   (once_of(job)->former >= FORMER_RUNNING &&
-                                    once_of(job)->former < FORMER_SKIPPED);
+                                   ((job != unit || once_of(job)->former != FORMER_NONE) &&
+                                    is_trying_former(job));
         }
         if (once->may_retry)
                 agent_retry_later(unit);
