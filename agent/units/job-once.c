@@ -536,14 +536,11 @@ static void excuse_failure(AgentUnit *job) {
         }
 }
 
-/* Does a former content run, or has it just failed? systemd may report the failures of its users
- * before a short run has been seen. */
-static bool is_trying_former(AgentUnit *unit) {
-        const OnceFormer former = once_of(unit)->former;
-
-        if (former == FORMER_NONE && unit->op && agent_step_starts(unit->op->step))
-                return is_former_oneshot(unit, &(UpdateOptions){ 0 });
-        return former >= FORMER_RUNNING && former < FORMER_SKIPPED;
+/* Has a former content been started, but not yet been seen to run? systemd may report the failures of
+ * its users first. */
+static bool is_former_starting(AgentUnit *unit) {
+        return once_of(unit)->former == FORMER_NONE && unit->op &&
+               agent_step_starts(unit->op->step) && is_former_oneshot(unit, &(UpdateOptions){ 0 });
 }
 
 /* Leaves the request open if the unit may have failed only because of a returned job. */
@@ -562,8 +559,9 @@ static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
                 excuse_failure(job);
                 once->may_retry |= (counts_as_run(job) && job->op) ||
-                                   ((job != unit || once_of(job)->former != FORMER_NONE) &&
-                                    is_trying_former(job));
+                                   (once_of(job)->former >= FORMER_RUNNING &&
+                                    once_of(job)->former < FORMER_SKIPPED) ||
+                                   (job != unit && is_former_starting(job));
         }
         if (once->may_retry)
                 agent_retry_later(unit);
