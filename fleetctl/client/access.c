@@ -85,6 +85,14 @@ int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag) {
         return get(client, "cluster", NULL, &cluster_record_schema, ret_cluster, diag);
 }
 
+bool client_may_be_restored(Client *client) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        const int r = client_get_cluster(client, &cluster, &(Diag){ 0 });
+
+        /* A server without this route cannot restore. */
+        return r < 0 ? r != -EOPNOTSUPP : cluster.epoch > 0;
+}
+
 int client_take_out(Client *client, const char *machine, Diag *diag) {
         return call_run(client, &(ClientCall){ "DELETE", "members", machine }, diag);
 }

@@ -36,5 +36,8 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 /* Read the record `cluster`. */
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
+/* Returns false only if the store is known never to have been restored, so true after an error. */
+bool client_may_be_restored(Client *client);
+
 /* Ask the replicated store to drop this machine as a member, if it is one. */
 int client_take_out(Client *client, const char *machine, Diag *diag);

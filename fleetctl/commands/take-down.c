@@ -18,6 +18,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/active-state.h"
 #include "lib/unit/unit-name.h"
 
 enum { REQUEST_MAX_UNITS = 4096 }; /* docs/reference/api.md */
@@ -186,12 +187,6 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         return conclude(&sorted, how, r, &diag);
 }
 
-static bool was_restored(Client *client) {
-        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-
-        return client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 && cluster.epoch > 0;
-}
-
 /* A unit that was created after a backup outlives the restore, although the store lacks it. Returns
  * EXIT_FAILED if one of the missing units runs like that, and otherwise `code`. Only the list of all
  * states has such units, so a cluster that was never restored is spared that read. */
@@ -201,7 +196,7 @@ static int check_missing(const Cli *cli, const Found *found, int code) {
         Diag diag = { 0 };
         int r;
 
-        if (found->missing.n_items == 0 || !was_restored(cli->client))
+        if (found->missing.n_items == 0 || !client_may_be_restored(cli->client))
                 return code;
         r = client_list(cli->client, LIST_STATES, (ListScope){ 0 }, &states, &diag);
         if (r < 0)
@@ -211,7 +206,7 @@ static int check_missing(const Cli *cli, const Found *found, int code) {
 
                 if (!state->is_differing || !state->name || !state->machine_id ||
                     !strlist_has(&found->missing, state->name) ||
-                    STREQ_ANY(state->active ?: "inactive", "inactive", "failed"))
+                    active_state_is_down(state->active))
                         continue;
                 machine_names_append(&names, state->machine_id, &machine);
                 code = cli_fail(

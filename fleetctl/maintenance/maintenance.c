@@ -106,15 +106,14 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         return r < 0 ? maintenance_fail(maintenance, "looking for the machines", NULL, r) : EXIT_OK;
 }
 
-/* Lists the unit states, which is expensive, only if the store has ever been restored (epoch > 0). */
+/* Lists the unit states, which is expensive, only if the store may have been restored. */
 void maintenance_warn_of_newer(Maintenance *maintenance) {
-        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(page_done) Page page = { 0 };
         const StrList *chosen = &maintenance->chosen;
         Client *client = maintenance->operations.client;
         Diag ignored = { 0 };
 
-        if (client_get_cluster(client, &cluster, &ignored) < 0 || cluster.epoch == 0 ||
+        if (!client_may_be_restored(client) ||
             client_list(client, LIST_STATES, (ListScope){ .machines = chosen }, &page, &ignored) <
                     0)
                 return;

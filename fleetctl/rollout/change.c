@@ -8,6 +8,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/active-state.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/options/domain.h"
@@ -192,8 +193,7 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                 if (!health_is_failing(unit_state_health(&states[i], expectation).health))
                         continue;
                 change->has_failed = true;
-                change->may_recover |= !STREQ_ANY(states[i].active ?: "inactive", "failed",
-                                                  "inactive");
+                change->may_recover |= !active_state_is_down(states[i].active);
         }
 }
 

@@ -85,17 +85,10 @@ static int check_pins(const Change *change, const Snapshot *snapshot, const Secr
 
 /* After a restore, any unit may hold a newer value of a secret, not only those that were read. */
 static bool needs_all_states(Client *client, const Changes *changes) {
-        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        bool uses_secrets = false;
-        int r;
-
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                uses_secrets |= is_requested(change) && secret_is_used(change->file);
-        if (!uses_secrets)
-                return false;
-        r = client_get_cluster(client, &cluster, &(Diag){ 0 });
-        /* A server without this route cannot restore. After other errors, read all states. */
-        return r < 0 ? r != -ENOENT : cluster.epoch > 0;
+                if (is_requested(change) && secret_is_used(change->file))
+                        return client_may_be_restored(client);
+        return false;
 }
 
 static int check_secrets(Client *client, const Changes *changes, const Snapshot *snapshot,

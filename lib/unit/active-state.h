@@ -9,3 +9,8 @@
 static inline bool active_state_is_up(const char *state) {
         return STREQ_ANY(state, "active", "reloading", "refreshing");
 }
+
+/* Does the unit neither run nor wait for its restart? True for NULL. */
+static inline bool active_state_is_down(const char *state) {
+        return !state || STREQ_ANY(state, "inactive", "failed");
+}

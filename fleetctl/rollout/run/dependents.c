@@ -150,12 +150,8 @@ static bool needs_any(Graph *graph, const UnitState *state, const StrList *names
 
 /* --- before the first request --- */
 
-static Health health_of(const UnitState *state) {
-        return unit_state_health(state, EXPECT_START).health;
-}
-
 static void note_down(Run *run, const UnitState *state) {
-        users_note_down(&run->rollout.users, state, health_of(state));
+        users_note_down(&run->rollout.users, state, user_health(state));
 }
 
 /* Only another crash shows that a copy which is up is in a loop. A deployment's way back does not wait
@@ -193,7 +189,7 @@ int run_find_down_dependents(Run *run, const Page *states, Diag *diag) {
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
                 if (needs_step(&neighbours, state, NULL)) {
                         run->has_dependents = true;
-                        needs_facts |= health_of(state) != HEALTH_UP;
+                        needs_facts |= user_health(state) != HEALTH_UP;
                 }
         if (!needs_facts)
                 return 0;
@@ -308,7 +304,7 @@ static bool is_unjudged(Run *run, const UnitState *state) {
                 : policy->is_deployment &&
                             strlist_has(&policy->update->services, service_name(state->name).text))
                 return false;
-        return !(user && user->was_tried) && health_of(state) != HEALTH_WAITING &&
+        return !(user && user->was_tried) && user_health(state) != HEALTH_WAITING &&
                !users_was_down(users, state) && !users_was_failing(users, state->name) &&
                !is_listed(&run_progress(run)->awaited, state);
 }
@@ -318,7 +314,7 @@ static bool must_return(const Unit *unit, const UnitState *state) {
         if (!unit || !unit_keeps_running(unit, state) || unit->has_failed || unit->healthy_ms > 0)
                 return false;
         return unit_desired(unit) == JOB_STATE_LAUNCHED ||
-               (copy_has_socket(state) && health_of(state) != HEALTH_ENDED);
+               (copy_has_socket(state) && user_health(state) != HEALTH_ENDED);
 }
 
 /* Of a global unit's copies that have been up for a minute, one stands for all. */
@@ -331,7 +327,7 @@ static void await_late(Run *run, const UnitState *const *copies, size_t n_copies
                 _cleanup_(freep) char *entry = format_entry(state);
 
                 if (!must_return(page_find_unit(units, state->name), state) ||
-                    (streq(last, state->name) && health_of(state) == HEALTH_UP &&
+                    (streq(last, state->name) && user_health(state) == HEALTH_UP &&
                      user_has_settled(state, env_system_wall_s())))
                         continue;
                 last = state->name;

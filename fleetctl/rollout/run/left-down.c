@@ -15,18 +15,15 @@ static void adopt(LeftDown *list, const Unit *record) {
 /* A copy on a broken machine looks well until it fails again, and must not pass for the one that is
  * left to serve. */
 static void find_unproven(Client *client, const Step *step) {
-        const StrList names = { &(char *){ (char *)step->change->name }, 1 };
         _cleanup_(page_done) Page states = { 0 };
         LeftDown *list = step->left_down;
 
         client_want_facts(client);
-        if (client_list(client, LIST_STATES, (ListScope){ .units = &names }, &states,
-                        &(Diag){ 0 }) < 0)
+        if (client_get_states(client, step->change->name, &states, &(Diag){ 0 }) < 0)
                 return;
         strlist_done(&list->unproven);
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
-                if (streq_optional(state->name, step->change->name) && state->machine_id &&
-                    state->facts.since_s > 0 &&
+                if (state->machine_id && state->facts.since_s > 0 &&
                     !user_has_lasted(state, step->healthy_ms, env_system_wall_s()))
                         xstrlist_add(&list->unproven, state->machine_id);
 }

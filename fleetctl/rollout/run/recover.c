@@ -72,10 +72,6 @@ static void round_done(Round *round) {
 
 /* --- decisions --- */
 
-static Health health_of(const UnitState *state) {
-        return unit_state_health(state, EXPECT_START).health;
-}
-
 /* A unit that has moved is judged on its new machine. */
 static Dependent find_copy(Recovery *recovery, const Round *round, const char *entry) {
         const DependentName name = dependent_name(entry);
@@ -102,7 +98,7 @@ static const char *machine_of(const Dependent *copy) {
 /* A wait would take a crash from before, however long ago, for a failure of this start. A stopped
  * copy of a global unit is awaited first, since a restart would cut short a start by systemd. */
 static bool needs_restart(const Dependent *copy) {
-        const Health health = health_of(copy->state);
+        const Health health = user_health(copy->state);
 
         if (copy->tried->attempt != ATTEMPT_BY_SYSTEMD)
                 return copy->tried->attempt == ATTEMPT_DUE;
@@ -112,7 +108,7 @@ static bool needs_restart(const Dependent *copy) {
 
 /* A loaded unit may end. Without a socket it may be a batch job, so nobody retries it later. */
 static bool is_idle(const Recovery *recovery, const Dependent *copy) {
-        const bool has_ended = health_of(copy->state) == HEALTH_ENDED;
+        const bool has_ended = user_health(copy->state) == HEALTH_ENDED;
 
         if (unit_desired(copy->unit) == JOB_STATE_LOADED)
                 return has_ended ||
@@ -146,7 +142,7 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
         if (is_stopped(recovery->run, copy) || is_idle(recovery, copy))
                 return true;
         return (user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
-                (health_is_up(health_of(copy->state)) && needs_restart(copy) &&
+                (health_is_up(user_health(copy->state)) && needs_restart(copy) &&
                  recovery->scope != RECOVER_ALL)) &&
                stays_up(recovery, round, copy->state, copy->pace.healthy_ms);
 }
@@ -185,7 +181,7 @@ static bool has_other_content(const Dependent *copy) {
 
 static bool may_restart(const Recovery *recovery, const Dependent *copy) {
         const UpdateRecord *update = recovery->run->rollout.policy->update;
-        const Health health = health_of(copy->state);
+        const Health health = user_health(copy->state);
 
         /* It may be serving again, and the next retry can see that without stopping it. */
         if (recovery->scope == RECOVER_ALL &&
@@ -203,7 +199,7 @@ static bool may_restart(const Recovery *recovery, const Dependent *copy) {
 /* The restart takes other copies along, too. Returns 0, or a negative errno with a message. */
 static int send_restart(Run *run, const Dependent *copy, const Page *beside, Diag *diag) {
         const Unit *unit = copy->unit;
-        const Health health = health_of(copy->state);
+        const Health health = user_health(copy->state);
         Unit request = user_restart_request(unit->name, machine_of(copy), unit_desired(unit));
 
         request.healthy_ms = unit->healthy_ms;

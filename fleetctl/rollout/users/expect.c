@@ -23,14 +23,10 @@ typedef struct DownCopy {
         uint32_t ended_s;
 } DownCopy;
 
-static Health health_of(const UnitState *state) {
-        return unit_state_health(state, EXPECT_START).health;
-}
-
 bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s) {
         const uint64_t period_s = healthy_ms / 1000 + (state->fell ? STEADY_S : REPORT_S);
 
-        return health_is_up(health_of(state)) && state->facts.since_s > 0 &&
+        return health_is_up(user_health(state)) && state->facts.since_s > 0 &&
                state->facts.since_s + period_s <= now_s;
 }
 
@@ -45,7 +41,7 @@ uint32_t user_doubt_s(const UnitState *state, uint64_t now_s) {
         /* As when the last update has ended that run. */
         if (state->facts.result == UNIT_RESULT_SUCCESS && state->facts.run_ms >= QUICK_RUN_MS)
                 return 0;
-        if (health_of(state) != HEALTH_RECOVERED || run_s >= STEADY_S || age_s >= span_s)
+        if (user_health(state) != HEALTH_RECOVERED || run_s >= STEADY_S || age_s >= span_s)
                 return 0;
         return span_s - (uint32_t)age_s;
 }
@@ -82,8 +78,8 @@ bool users_was_failing(const Users *users, const char *name) {
 bool users_was_down(const Users *users, const UnitState *state) {
         const DownCopy *down = find_down(users, state);
 
-        return was_failing(down) ||
-               (down && down->health == health_of(state) && down->ended_s == state->facts.ended_s);
+        return was_failing(down) || (down && down->health == user_health(state) &&
+                                     down->ended_s == state->facts.ended_s);
 }
 
 /* For a copy that is not up. One crash after a good run is no such sign. */
@@ -92,12 +88,12 @@ static bool fails_to_start(const UnitState *state, uint64_t now_s) {
 
         if (facts->since_s > 0 && (uint64_t)facts->since_s + HUNG_S <= now_s)
                 return true;
-        return (state->fell || health_of(state) == HEALTH_RESTARTING) &&
+        return (state->fell || user_health(state) == HEALTH_RESTARTING) &&
                facts->run_ms < (facts->n_restarts > 1 ? SLOW_START_MS : QUICK_RUN_MS);
 }
 
 bool users_expect(const Users *users, const UnitState *state, uint64_t now_s) {
-        const Health health = health_of(state);
+        const Health health = user_health(state);
 
         if (health == HEALTH_STARTING || health == HEALTH_STOPPING || health == HEALTH_RESTARTING)
                 return !fails_to_start(state, now_s) && !was_failing(find_down(users, state));

@@ -87,6 +87,11 @@ struct Users {
              user##_at && user##_at < (list)->items + (list)->n_items && ((user) = *user##_at); \
              user##_at++)
 
+/* The health of a copy that is meant to run. */
+static inline Health user_health(const UnitState *state) {
+        return unit_state_health(state, EXPECT_START).health;
+}
+
 /* Is the copy in its unit's list, and not merely being restarted? */
 static inline bool user_is_left_down(const User *user) {
         return left_down_list_get(user->unit->left_down, user->machine) > LEFT_REPLACED;

@@ -903,6 +903,13 @@ class Stop(CommandTest):
     def test_stop_not_found(self):
         self.check("stop zz", err="Units not found in registry\n" + SEE_UNITS)
 
+    def test_stop_not_found_if_a_restore_cannot_be_ruled_out(self):
+        for path in "/fleet/v1/cluster", "/fleet/v1/state":
+            self.cluster.refuse[("GET", path)] = (500, "disk full")
+        done = self.run_raw("stop", "zz")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("Cannot check that the unknown units do not run", done.stderr)
+
     def test_stop_global_and_no_block(self):
         self.cluster.add("g.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
         self.cluster.add("a.service", PLAIN, "launched")
