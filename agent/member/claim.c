@@ -136,6 +136,8 @@ void claim_lapse(Claim *claim) {
 }
 
 void claim_give_way(Claim *claim) {
+        if (claim->state != CLAIM_REFUSED)
+                claim->refused_us = now_us(claim);
         claim->state = CLAIM_REFUSED;
         timer_clear(&claim->deadline);
 }

@@ -35,6 +35,7 @@ struct Claim {
         int64_t other_lease;    /* lease that the record was found on */
         int64_t asked_revision; /* of the record before it was moved */
         uint64_t ttl_us;        /* assumed for the other lease if the store does not say */
+        uint64_t refused_us;    /* when the state became CLAIM_REFUSED (env_now_us()) */
         uint64_t alone_us;      /* until then (env_now_us()), another machine may have believed
                                    itself a member under this ID; 0 = there was none */
 };

@@ -44,6 +44,8 @@
 
 enum {
         MEMBERSHIP_RETRY_US = 750 * US_PER_MS,
+        /* The store removes an expired lease, and we hear of that, within this time. */
+        EXPIRY_DELAY_US = 3 * US_PER_S,
         /* Machines move to a longer TTL within that TTL. A shorter one is not urgent, so the move
          * waits: a daemon restarted while there was no leader must first learn the cluster's TTL. */
         SHORTER_DELAY_US = 180 * US_PER_S,
@@ -253,7 +255,7 @@ static void membership_complain(Membership *membership) {
         membership->logged_revision = membership->revision;
         log_about(
                 LOG_ERR, &subject,
-                "Another machine, %s, is in the cluster with this machine's ID %s: this one (host name %s, address %s) stays out until it is gone. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND,
+                "Another machine, %s, is in the cluster with this machine's ID %s: this one (host name %s, address %s) stays out. If both were made from one image, give the clone an ID of its own: " MACHINE_NEW_ID_COMMAND,
                 membership_id_conflict(membership), membership->machine,
                 membership->record.hostname ?: "-", membership->record.address ?: "-");
 }
@@ -283,12 +285,16 @@ MembershipPlace membership_place(const Membership *membership) {
         return MEMBERSHIP_PLACE_UNKNOWN;
 }
 
-static void membership_claim(Membership *membership) {
+/* The longest TTL that the unknown lease of our ID's record may have. */
+static uint64_t other_ttl_us(const Membership *membership) {
         const int64_t own_s = membership->lease.ttl_s, other_s = membership->other.ttl_s;
-        uint64_t ttl_us = (uint64_t)(own_s > other_s ? own_s : other_s) * US_PER_S;
 
+        return (uint64_t)(own_s > other_s ? own_s : other_s) * US_PER_S;
+}
+
+static void membership_claim(Membership *membership) {
         if (claim_ask(&membership->claim, &membership->other, membership->revision,
-                      membership->record_lease, membership->lease.id, ttl_us) < 0)
+                      membership->record_lease, membership->lease.id, other_ttl_us(membership)) < 0)
                 membership_retry_later(membership);
 }
 
@@ -533,6 +539,18 @@ const char *membership_id_conflict(const Membership *membership) {
         if (membership->claim.state != CLAIM_REFUSED)
                 return NULL;
         return membership->other_name ?: "(unknown)";
+}
+
+/* A refusal alone is no proof: it may be due to a late write from before this machine's last boot. But
+ * nobody renews the lease of that boot. Only time in which the store has answered us counts. */
+bool membership_is_clone(const Membership *membership) {
+        const uint64_t ttl_us = (uint64_t)membership->lease.ttl_s * US_PER_S;
+
+        return membership->claim.state == CLAIM_REFUSED &&
+               membership->view == MEMBERSHIP_VIEW_COMPLETE &&
+               membership->lease.valid_until_us > membership->claim.refused_us +
+                                                          other_ttl_us(membership) +
+                                                          EXPIRY_DELAY_US + ttl_us;
 }
 
 bool membership_is_set_back(const Membership *membership) {

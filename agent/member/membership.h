@@ -80,6 +80,10 @@ int64_t membership_held_lease(const Membership *membership);
  * people; NULL if there is none. Borrowed, valid until control returns to the loop. */
 const char *membership_id_conflict(const Membership *membership);
 
+/* Has that machine kept this one out for longer than its lease lasts without a renewal? Then it
+ * certainly runs. This one still joins once the other is gone, unless membership_stop() is called. */
+bool membership_is_clone(const Membership *membership);
+
 /* Does this machine stay out because the store was emptied or restored? */
 bool membership_is_set_back(const Membership *membership);
 

@@ -114,7 +114,7 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
         else if (report->why)
                 findings_add(
                         findings, id,
-                        "if both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        "if both were made from one image, give the clone an ID of its own: " MACHINE_NEW_ID_COMMAND
                         "; else look at journalctl -u fleet there",
                         "%s is kept out of the cluster: %s", label.text, report->why);
         if (report->lacks_address)

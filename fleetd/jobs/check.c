@@ -158,12 +158,21 @@ static uint64_t stamp_files(void) {
         return stamp;
 }
 
+/* Should the check note on disk that this machine is a clone? Not on one with the authorities: the
+ * cluster may depend on it, so it stays out for good only if it has reached its original directly. */
+static bool is_found_clone(const Daemon *daemon) {
+        return daemon->membership && membership_is_clone(daemon->membership) &&
+               !daemon_has_authority(daemon);
+}
+
 static int check_words(Periodic *periodic, StrList *words) {
         DiskState *state = container_of(periodic, DiskState, check);
         const char *address = daemon_address(state->daemon) ?: state->daemon->config->public_ip;
-        const int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "check");
+        int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "check");
 
         state->stamp = stamp_files();
+        if (r == 0 && is_found_clone(state->daemon))
+                r = strlist_add(words, "--clone");
         return r ?: strlist_add(words, address);
 }
 
@@ -185,8 +194,8 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);
-        /* Restart in two cases. A clone that was detected only after it joined, because its network
-         * came up late, must stay out. A store whose keys have been repaired can now be served. */
+        /* Restart in two cases. A clone that was detected only after it had begun to join must
+         * stay out. A store whose keys have been repaired can now be served. */
         if ((verdict == VERDICT_OTHER_MACHINE && state->daemon->membership &&
              state_has(STATE_CLONE)) ||
             (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))
@@ -236,8 +245,9 @@ int daemon_start_state(Daemon *daemon) {
 
         state->cluster = digest_cluster(daemon);
         state->has_joined = daemon_has_joined(daemon->config);
-        state->may_join = !state->has_joined || (!daemon_has_authority(daemon) &&
-                                                 (is_restart || state_has_witness(&state->facts)));
+        state->may_join = !state->has_joined ||
+                          (!daemon_has_authority(daemon) && !state_has(STATE_CLONE) &&
+                           (is_restart || state_has_witness(&state->facts)));
         daemon_check_state(daemon, true);
         if (!keeps_witness(daemon) && witness->revision > 0)
                 (void)state_remove(STATE_WITNESS, NULL);
@@ -257,7 +267,8 @@ static void poll_files(DiskState *state, bool is_urgent) {
                 state->facts.has_builtin = builtin_is_gone(daemon->sqlite);
                 state->facts.file = 0;
         }
-        if (state->has_joined && (is_urgent || stamp_files() != state->stamp))
+        if (state->has_joined &&
+            (is_urgent || stamp_files() != state->stamp || is_found_clone(daemon)))
                 periodic_run_in(&state->check, 0);
 }
 

@@ -54,7 +54,7 @@ ApiObstacle daemon_obstacle(void *userdata) {
                                membership_id_conflict(daemon->membership));
                 return (ApiObstacle){
                         daemon->status.why_out,
-                        "it joins when the other one is gone. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        "if both were made from one image, give the clone an ID of its own: " MACHINE_NEW_ID_COMMAND
                 };
         case PHASE_FULL:
                 return (ApiObstacle){ "the store is full", full_remedy(daemon) };

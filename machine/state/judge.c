@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
+#include "lib/model/record/machine.h"
 
 static_assert(_STATE_FILE_MAX <= 64, "StateFiles has a bit for each");
 
@@ -40,8 +41,10 @@ static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
         if (facts->holder && !streq(facts->holder, facts->machine))
                 return facts->has_schedule || state_has_witness(facts) ? VERDICT_SHARED_KEY
                                                                        : VERDICT_OTHER_MACHINE;
-        if (facts->has_original)
+        if (facts->has_original) {
+                *ret_file = STATE_CLONE;
                 return VERDICT_OTHER_MACHINE;
+        }
         if (facts->has_expired)
                 return VERDICT_EXPIRED;
         return facts->is_premature ? VERDICT_CLOCK_BEHIND : VERDICT_SOUND;
@@ -135,12 +138,23 @@ static const struct Explanation lost_config = {
         "bring that file back and restart fleet; or run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints"
 };
 
+static const struct Explanation same_id = {
+        "it is a clone: another machine was in the cluster with its ID",
+        "give it an ID of its own: " MACHINE_NEW_ID_COMMAND
+        "; or, if this is the original, stop fleet on the other. Then " JOIN_AGAIN,
+        CLONE_OR_INIT
+};
+
+static const struct Explanation *find_explanation(StateJudgement judgement) {
+        if (judgement.verdict == VERDICT_STORE_LOST && judgement.lacks_config)
+                return &lost_config;
+        if (judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_CLONE)
+                return &same_id;
+        return &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict : VERDICT_SOUND];
+}
+
 const char *state_explain(StateJudgement judgement, char ret_why[static STATE_WHY_BYTES]) {
-        const StateVerdict verdict = judgement.verdict < VERDICT_SOUND ? judgement.verdict
-                                                                       : VERDICT_SOUND;
-        const struct Explanation *found = verdict == VERDICT_STORE_LOST && judgement.lacks_config
-                                                  ? &lost_config
-                                                  : &explanations[verdict];
+        const struct Explanation *found = find_explanation(judgement);
         const char *cause = found->cause ?: "";
 
         (void)snprintf(ret_why, STATE_WHY_BYTES, "%.160s%s",

@@ -56,7 +56,7 @@ typedef struct StateFacts {
         StateFiles damaged; /* files that are missing, unreadable, or do not match the others */
         const char *holder; /* the machine ID in this machine's certificate */
         bool has_schedule;  /* a schedule is saved on disk for the ID `machine` */
-        bool has_original;  /* a clone: its ID and key are in use at its former address */
+        bool has_original;  /* a clone: another machine was found with its ID */
         bool has_expired, is_premature;
 
         /* The built-in store on this machine. */
@@ -85,7 +85,7 @@ typedef struct StateFacts {
 /* A verdict, and what it is about. */
 typedef struct StateJudgement {
         StateVerdict verdict;
-        StateFile file; /* the damaged file, if the verdict is about one */
+        StateFile file; /* the damaged file, or STATE_CLONE, if the verdict is about one */
         bool has_authority;
         bool lacks_config; /* with VERDICT_STORE_LOST: fleet.conf no longer names the store */
 } StateJudgement;

@@ -15,6 +15,7 @@ from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_co
 TTL_S = 5
 DAY_S = 24 * 60 * 60
 REFUSED = 3
+SAME_ID = 6
 
 
 def blocks():
@@ -28,6 +29,16 @@ def blocks():
 
 def fleetd(machine, *arguments):
     return machine.exec("fleetd", *arguments, timeout_s=240)
+
+
+def reboot(machine):
+    machine.power_off()
+    machine.power_on()
+
+
+def copy_disk(original, clone):
+    image = original.exec("sh", "-c", f"tar -c /etc/fleet {STATE} /etc/machine-id /etc/systemd/system/*.wants/fleet* | base64").ok()
+    clone.exec("sh", "-c", "base64 -d | tar -C / -x --overwrite", stdin=image).ok()
 
 
 class RecoveryTest(unittest.TestCase):
@@ -194,6 +205,40 @@ class AdmittedClone(RecoveryTest):
         self.await_finding(m1, "it is a clone.*'fleetd join --force'")
 
 
+class ClonedMember(RecoveryTest):
+    def test_a_clone_with_the_same_id_stays_out_while_its_original_is_away(self):
+        m1, m2, m3 = self.use(Cluster(ClusterTest.install_root, 3, n_etcd=0, configured=False))
+        write_config(m1, f"agent_ttl={TTL_S}s")
+        arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
+        fleetd(m2, "join", *arguments).ok()
+        self.start_units(m2)
+        self.await_schedules(m2)
+        copy_disk(m2, m3)
+        reboot(m3)
+        self.await_finding(m3, "it is a clone: another machine was in the cluster with its ID.*if this is the original")
+        self.assertEqual(self.files(m3, "schedule"), [])
+
+        # The original is away, and the clone even boots meanwhile.
+        m2.power_off()
+        wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
+        reboot(m3)
+        self.await_finding(m3, "it is a clone")
+        self.assertEqual(self.cluster.machine_ids(m1), {m1.id})
+        m2.power_on()
+        wait_for(lambda: all(self.processes(m2)), 30)
+        self.assertEqual(self.processes(m3), [{}])
+
+        # A new key is not enough while the other runs.
+        self.assertEqual(fleetd(m3, "join", "--force", *arguments).rc, SAME_ID)
+        self.await_finding(m3, "it is a clone: another machine")
+
+        # The advice for an original that has lost its place.
+        m2.exec("systemctl", "disable", "--now", "fleet").ok()
+        self.follow_manual("Joining again", m2=m3)
+        wait_for(lambda: all(self.processes(m3)), 30)
+        self.await_content(m3)
+
+
 class ClonedStore(RecoveryTest):
     def test_a_clone_of_the_machine_with_the_store_stays_out(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
@@ -201,29 +246,24 @@ class ClonedStore(RecoveryTest):
         self.units = {"one.service": service(fleet_lines=["Exclusive=true"])}
         self.cluster.start(self.units, m1).ok()
         processes = self.processes(m1)
-        image = m1.exec("sh", "-c", f"tar -c /etc/fleet {STATE} /etc/machine-id /etc/systemd/system/*.wants/fleet* | base64").ok()
-        m2.exec("sh", "-c", "base64 -d | tar -C / -x --overwrite", stdin=image).ok()
-        self.boot(m2)
+        copy_disk(m1, m2)
+        reboot(m2)
         self.await_finding(m2, "it is a clone.*'fleetd join --force'")
         self.assertEqual(fleetd(m2, "init").rc, REFUSED)
         self.assertIn("--force on a clone", fleetd(m2, "join", *arguments).err)
 
         m1.exec("systemctl", "stop", "fleet-authority.socket", "fleet-authority.service").ok()
-        self.boot(m2)
+        reboot(m2)
         self.await_finding(m2, "it is a clone")
         self.assertEqual(self.processes(m1, m2), [*processes, {}])
 
         m1.exec("systemctl", "start", "fleet-authority.socket").ok()
         m2.exec("sh", "-c", "echo 0123456789abcdef0123456789abcdef >/etc/machine-id").ok()
-        self.boot(m2)
+        reboot(m2)
         fleetd(m2, "join", "--force", *arguments).ok()
         self.assertIn(m2.address, m1.fleetctl("list-machines").ok())
         self.await_content(m2)
         self.assertEqual(self.processes(m1, m2), [*processes, {}])
-
-    def boot(self, machine):
-        machine.power_off()
-        machine.power_on()
 
 
 class TwoLost(RecoveryTest):

@@ -29,7 +29,7 @@ typedef enum StateFile {
         STATE_PEERS,        /* addresses of machines that may have restored the store */
         STATE_RESTORE_PLAN, /* the plan of the last `fleetd restore` */
         STATE_BACKUP_DUE,   /* exists from a restore or similar change until the next backup */
-        STATE_CLONE,        /* fingerprint of our key, if another machine was found to use it too */
+        STATE_CLONE,        /* fingerprint of our key, if another machine was found with our ID */
         STATE_SECRETS_KEY,
         STATE_BACKUPS,
 

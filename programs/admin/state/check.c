@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* `fleet-admin check`: judges the files of the state directory, together with what only the network
- * and the store can tell. It repairs what a renewal of the certificate can repair. */
+ * and the store can tell. It repairs what a renewal of the certificate can repair.
+ *
+ *   fleet-admin check [--clone] ADDRESS     --clone: a member of the cluster has this machine's ID */
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -20,7 +22,13 @@
 
 enum { STORE_WAIT_US = 5 * US_PER_S };
 
-/* The result is saved on disk; otherwise the clone would take over whenever the original reboots. */
+/* The note is saved on disk; otherwise the clone would take over whenever the original reboots. The
+ * schedule goes, or it would start the original's units when it boots without the store. */
+static void note_clone(const PkiCertificate *own) {
+        (void)state_remove(STATE_SCHEDULE, NULL);
+        (void)state_write(STATE_CLONE, own->fingerprint, NULL);
+}
+
 void state_look_for_original(const char *machine) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
@@ -37,7 +45,7 @@ void state_look_for_original(const char *machine) {
         (void)peers_ask(&peers, text_trim(pin));
         for (size_t i = 0; i < peers.n_items; i++)
                 if (peers.items[i].is_same_machine && !address_is_here(peers.items[i].host))
-                        (void)state_write(STATE_CLONE, own.fingerprint, NULL);
+                        note_clone(&own);
 }
 
 /* Can a renewal repair the files? It needs only the key and the certificate, and rewrites the rest. It
@@ -83,11 +91,12 @@ int command_check(int argc, char **argv, Diag *diag) {
         _cleanup_(identity_done) Identity identity = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
+        const bool is_clone = argc == 3 && streq(argv[1], "--clone");
         StateJudgement judgement;
         StateSurvey survey;
         int r;
 
-        if (argc != 2)
+        if (argc != 2 + is_clone)
                 return diag_set(diag, -EINVAL, "fleet-admin check is run by fleetd");
         if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
                 return 0;
@@ -97,8 +106,11 @@ int command_check(int argc, char **argv, Diag *diag) {
 
         state_look_for_original(identity.machine);
         state_survey(&survey, identity.machine, &config, NULL);
-        if (is_repairable(&survey)) {
-                (void)state_renew(identity.machine, argv[1], diag);
+        if (is_clone && *survey.own.fingerprint) {
+                note_clone(&survey.own);
+                state_survey(&survey, identity.machine, &config, NULL);
+        } else if (is_repairable(&survey)) {
+                (void)state_renew(identity.machine, argv[argc - 1], diag);
                 state_survey(&survey, identity.machine, &config, NULL);
         }
         fd_closep(&lock_fd);

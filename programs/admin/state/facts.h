@@ -23,7 +23,7 @@ void state_survey(StateSurvey *ret_survey, const char *machine, const Config *co
 /* Do both files exist, and has `a` changed later than `b`? */
 bool state_was_changed_after(StateFile a, StateFile b);
 
-/* Has state_look_for_original() found another machine with this certificate's key? */
+/* Was another machine found with this one's ID, while this one had the certificate's key? */
 bool state_is_known_clone(const PkiCertificate *own);
 
 /* On a machine with the authorities, find out whether it is a clone: ask whether the original runs

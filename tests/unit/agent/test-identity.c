@@ -46,6 +46,8 @@ START_TEST(test_clone) {
                 ck_assert(!is_member(&sim, 1));
         }
         ck_assert_ptr_nonnull(membership_id_conflict(sim.machines[1].membership));
+        ck_assert(membership_is_clone(sim.machines[1].membership));
+        ck_assert(!membership_is_clone(sim.machines[0].membership));
         ck_assert_uint_eq(sim.machines[0].n_changes, n_changes);
         ck_assert_uint_eq(sim.machines[1].n_changes, 0);
 
@@ -54,6 +56,31 @@ START_TEST(test_clone) {
         ck_assert(is_member(&sim, 1));
         ck_assert_ptr_null(membership_id_conflict(sim.machines[1].membership));
         sim_done(&sim);
+}
+END_TEST
+
+/* A machine counts as a clone only if the other has renewed its lease since the refusal. That is not
+ * proven by time in which this machine could not see the record. */
+START_TEST(test_refused_by_a_lease_that_expires) {
+        for (int is_cut = 0; is_cut < 2; is_cut++) {
+                Sim sim;
+
+                sim_init(&sim, 1, 2, true);
+                make_clone(&sim);
+                sim_start(&sim, 1);
+                while (!membership_id_conflict(sim.machines[1].membership))
+                        rig_run_ms(&sim.rig, 10);
+                sim_power_off(&sim, 0);
+                sim_cut(&sim, 1, is_cut);
+                for (unsigned ms = 0; ms < 120000; ms += 10) {
+                        if (ms == 60000)
+                                sim_cut(&sim, 1, false);
+                        rig_run_ms(&sim.rig, 10);
+                        ck_assert(!membership_is_clone(sim.machines[1].membership));
+                }
+                ck_assert(is_member(&sim, 1));
+                sim_done(&sim);
+        }
 }
 END_TEST
 
@@ -264,6 +291,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_clone,
+                test_refused_by_a_lease_that_expires,
                 test_clones_at_once,
                 test_late_word,
                 test_exclusive_of_a_clone,
