@@ -137,7 +137,8 @@ void agent_leave(Agent *agent, void (*left)(Agent *agent, void *userdata), void 
 /* The machine is shutting down: do not wait for units that systemd stops only after this daemon. */
 void agent_expect_shutdown(Agent *agent);
 
-/* Stop and unload all units now, without waiting until they run elsewhere. Follows agent_leave(). */
+/* Stop and unload all units now, without waiting until they run elsewhere. Follows agent_leave(), or
+ * replaces it on a machine that will get no lease. */
 void agent_leave_now(Agent *agent);
 
 /* Start closing. Pending reports are sent first, for at most a second; no unit is touched. The host

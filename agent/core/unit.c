@@ -129,8 +129,9 @@ void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {
 }
 
 bool agent_can_decide(const Agent *agent) {
-        return ((agent->was_synced && agent->was_member) || agent->recall) &&
-               host_is_ready(agent->host);
+        const bool may_act = agent->was_member || agent->stay == AGENT_EMPTIES;
+
+        return ((agent->was_synced && may_act) || agent->recall) && host_is_ready(agent->host);
 }
 
 bool agent_view_is_current(const Agent *agent) {

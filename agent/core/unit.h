@@ -264,7 +264,7 @@ void agent_wake(LoopTimer *timer);
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why);
 
 /* May decisions be made? Only once the schedule and the host's units are known, and the machine has
- * been a member or runs from the schedule on disk. */
+ * been a member, runs from the schedule on disk, or gives up all its units. */
 bool agent_can_decide(const Agent *agent);
 
 /* Is the machine a member, and is its schedule known at the revision at which it became one, or

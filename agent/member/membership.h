@@ -81,7 +81,8 @@ int64_t membership_held_lease(const Membership *membership);
 const char *membership_id_conflict(const Membership *membership);
 
 /* Has that machine kept this one out for longer than its lease lasts without a renewal? Then it
- * certainly runs. This one still joins once the other is gone, unless membership_stop() is called. */
+ * certainly runs. False if this one has been a member since its boot, as it may have the only data.
+ * It still joins once the other is gone, unless membership_stop() is called. */
 bool membership_is_clone(const Membership *membership);
 
 /* Does this machine stay out because the store was emptied or restored? */

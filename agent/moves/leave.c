@@ -36,8 +36,6 @@ static bool unit_has_no_successor(const AgentUnit *unit) {
 }
 
 void agent_leave_now(Agent *agent) {
-        assert(agent->stay != AGENT_STAYS);
-
         if (agent->stay == AGENT_EMPTIES)
                 return;
 

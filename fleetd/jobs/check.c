@@ -176,6 +176,14 @@ static int check_words(Periodic *periodic, StrList *words) {
         return r ?: strlist_add(words, address);
 }
 
+/* A clone's agent has given up its units, so only another run of the daemon can join. */
+static void check_clone_again(DiskState *state, bool has_answer, StateVerdict verdict) {
+        if (has_answer && verdict != VERDICT_OTHER_MACHINE)
+                daemon_close(state->daemon, DAEMON_EXIT_AGAIN);
+        else
+                periodic_run_in(&state->check, AGAIN_US);
+}
+
 /* With no verdict the machine joins anyway: `fleetd join` blocks the check while it waits for that. */
 static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         DiskState *state = container_of(periodic, DiskState, check);
@@ -184,6 +192,10 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         const StateVerdict verdict = has_answer ? (StateVerdict)strtoul(rest, &rest, 10)
                                                 : VERDICT_SOUND;
 
+        if (state_is_same_id(state->keys) && !state->daemon->membership) {
+                check_clone_again(state, has_answer, verdict);
+                return;
+        }
         state->keys.verdict = verdict;
         state->keys.file = (StateFile)(strtoul(rest, &rest, 10) % _STATE_FILE_MAX);
         state->keys.has_authority = strtoul(rest, NULL, 10);
@@ -200,6 +212,8 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
              state_has(STATE_CLONE)) ||
             (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))
                 daemon_close(state->daemon, DAEMON_EXIT_AGAIN);
+        else if (state_is_same_id(state->keys)) /* it may have started units from its disk */
+                agent_leave_now(state->daemon->agent);
         if (state->may_join || verdict == VERDICT_OTHER_MACHINE)
                 return;
         state->may_join = true;

@@ -178,6 +178,9 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const StateDisk disk = daemon_store_disk(daemon);
         const ApiObstacle judged = daemon_explain(daemon, false);
+        /* A clone reads the schedule of its original, but gives up the units. */
+        const bool is_clone = state_is_same_id(daemon_judge(daemon));
+        const AgentStats stats = agent_stats(daemon->agent);
 
         *ret_report = (ReportRecord){
                 .hostname = daemon->identity->hostname,
@@ -193,7 +196,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .etcdctl = etcdctl(daemon),
                 .lacks_address = address_is_elsewhere(daemon->config->public_ip),
                 .is_host_lost = !host_is_ready(daemon->host),
-                .n_units = agent_stats(daemon->agent).n_units,
+                .n_units = is_clone ? stats.n_leaving : stats.n_units,
                 .n_late = agent_count_late(daemon->agent),
         };
         if (disk.size_bytes > 0)

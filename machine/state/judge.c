@@ -88,6 +88,10 @@ StateJudgement state_judge(const StateFacts *facts) {
         return judgement;
 }
 
+bool state_is_same_id(StateJudgement judgement) {
+        return judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_CLONE;
+}
+
 #define DAMAGED " is missing, damaged, or of another cluster"
 #define CLONED  "its key belongs to another machine: it is a clone, or its ID has changed"
 #define JOIN_AGAIN \
@@ -138,17 +142,19 @@ static const struct Explanation lost_config = {
         "bring that file back and restart fleet; or run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints"
 };
 
+#define NEW_ID "give it an ID of its own: " MACHINE_NEW_ID_COMMAND
+
 static const struct Explanation same_id = {
         "it is a clone: another machine was in the cluster with its ID",
-        "give it an ID of its own: " MACHINE_NEW_ID_COMMAND
-        "; or, if this is the original, stop fleet on the other. Then " JOIN_AGAIN,
-        CLONE_OR_INIT
+        NEW_ID "; or, if this is the original, stop fleet on the other. Then " JOIN_AGAIN,
+        NEW_ID ". Then " JOIN_AGAIN
+               ". If the other machine is gone for good, run 'fleetd init --force' instead"
 };
 
 static const struct Explanation *find_explanation(StateJudgement judgement) {
         if (judgement.verdict == VERDICT_STORE_LOST && judgement.lacks_config)
                 return &lost_config;
-        if (judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_CLONE)
+        if (state_is_same_id(judgement))
                 return &same_id;
         return &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict : VERDICT_SOUND];
 }

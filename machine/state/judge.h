@@ -95,6 +95,9 @@ enum { STATE_WHY_BYTES = 256 /* for state_explain() */ };
 /* Find the first thing that is wrong; VERDICT_SOUND if nothing is. */
 StateJudgement state_judge(const StateFacts *facts);
 
+/* Is the verdict that this machine is a clone, which still has the ID of its original? */
+bool state_is_same_id(StateJudgement judgement);
+
 /* Is there a witness (witness.h) that this machine wrote, in the present epoch or a later one? */
 bool state_has_witness(const StateFacts *facts);
 

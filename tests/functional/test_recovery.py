@@ -214,15 +214,21 @@ class ClonedMember(RecoveryTest):
         self.start_units(m2)
         self.await_schedules(m2)
         copy_disk(m2, m3)
+
+        # Without the store, the clone cannot know what it is.
+        self.cluster.lab.call("part", m3.name, m1.name).ok()
         reboot(m3)
+        wait_for(lambda: all(self.processes(m3)), 40, "the clone starts the unit from its disk")
+        self.cluster.lab.call("join", m3.name, m1.name).ok()
         self.await_finding(m3, "it is a clone: another machine was in the cluster with its ID.*if this is the original")
-        self.assertEqual(self.files(m3, "schedule"), [])
+        wait_for(lambda: not any(self.processes(m3)) and not self.files(m3, "schedule"))
 
         # The original is away, and the clone even boots meanwhile.
         m2.power_off()
         wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
         reboot(m3)
-        self.await_finding(m3, "it is a clone")
+        self.await_finding(m3, "it is a clone.*Its 0 units")
+        self.assertEqual(fleetd(m3, "join", *arguments).rc, SAME_ID)
         self.assertEqual(self.cluster.machine_ids(m1), {m1.id})
         m2.power_on()
         wait_for(lambda: all(self.processes(m2)), 30)
@@ -248,7 +254,7 @@ class ClonedStore(RecoveryTest):
         processes = self.processes(m1)
         copy_disk(m1, m2)
         reboot(m2)
-        self.await_finding(m2, "it is a clone.*'fleetd join --force'")
+        self.await_finding(m2, "it is a clone.*systemd-machine-id-setup.*'fleetd join --force'")
         self.assertEqual(fleetd(m2, "init").rc, REFUSED)
         self.assertIn("--force on a clone", fleetd(m2, "join", *arguments).err)
 

@@ -15,7 +15,7 @@ MUTATIONS = [
      "return agent->lease != 0 && agent->view_revision >= agent->member_revision;", "return true;",
      "tests/sim/simulate", "stop runs to its end before a successor starts elsewhere"),
     ("agent-acts-before-synced", "agent/core/unit.c",
-     "(agent->was_synced && agent->was_member)", "agent->was_member",
+     "(agent->was_synced && may_act)", "may_act",
      "tests/sim/simulate", "a daemon that starts touches nothing that runs"),
     ("agent-adopts-nothing", "agent/core/state.c",
      "                unit->done_generation = state->generation;\n                unit->reached",

@@ -10,11 +10,13 @@
 
 #include "lib/builtin-store/builtin.h"
 #include "lib/model/record/history.h"
+#include "lib/model/record/machine.h"
 #include "machine/address.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/join/ports.h"
 #include "programs/admin/pki/machine.h"
+#include "programs/admin/state/facts.h"
 
 enum { TOKEN_FILE_MAX_BYTES = 4096 };
 
@@ -114,6 +116,14 @@ static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
                 return diag_set(
                         diag, -EALREADY,
                         "this machine belongs to another cluster than the token, or the authorities were replaced. --force joins the token's cluster, and stops the units that it does not have");
+        /* With a new key, it would take the place of its original whenever that is away. */
+        if (state_is_known_clone(&join->certificate) &&
+            streq(join->certificate.name, setup->identity.machine))
+                return diag_set(
+                        diag, -ENOTUNIQ,
+                        "a member of the cluster has had this machine's ID, %s. If this is the clone, give it an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        ". If it is the original, stop fleet on the clone, and give --force",
+                        setup->identity.machine);
         if (join->uses_builtin && setup->config.store_listen.n_items > 0)
                 return diag_set(
                         diag, -EALREADY,

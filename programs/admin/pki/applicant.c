@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/model/record/machine.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/pki/signer.h"
 
@@ -101,6 +102,6 @@ int applicant_read(Applicant *ret_applicant, const PkiMessage *request, const ch
         if (streq(applicant->name, issuer->machine_id))
                 return diag_set(
                         diag, -EKEYREJECTED,
-                        "the authority's own machine has this machine ID. If both were made from one image, give this one an ID of its own (machine-id(5))");
+                        "the authority's own machine has this machine ID. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND);
         return read_addresses(applicant, request, issuer);
 }

@@ -22,10 +22,8 @@
 
 enum { STORE_WAIT_US = 5 * US_PER_S };
 
-/* The note is saved on disk; otherwise the clone would take over whenever the original reboots. The
- * schedule goes, or it would start the original's units when it boots without the store. */
+/* The note is saved on disk; otherwise the clone would take over whenever the original reboots. */
 static void note_clone(const PkiCertificate *own) {
-        (void)state_remove(STATE_SCHEDULE, NULL);
         (void)state_write(STATE_CLONE, own->fingerprint, NULL);
 }
 

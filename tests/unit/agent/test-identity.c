@@ -125,6 +125,27 @@ START_TEST(test_late_word) {
 }
 END_TEST
 
+/* A member whose place was taken while it was cut off does not count as a clone, even after a restart. */
+START_TEST(test_former_member_is_no_clone) {
+        Sim sim;
+
+        sim_init(&sim, 1, 2, true);
+        make_clone(&sim);
+        sim_cut(&sim, 0, true);
+        sim_start(&sim, 1);
+        rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
+        sim_cut(&sim, 0, false);
+        for (int run = 0; run < 2; run++) {
+                rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
+                ck_assert_ptr_nonnull(membership_id_conflict(sim.machines[0].membership));
+                ck_assert(!membership_is_clone(sim.machines[0].membership));
+                sim_stop(&sim, 0);
+                sim_start(&sim, 0);
+        }
+        sim_done(&sim);
+}
+END_TEST
+
 /* An Exclusive unit that another machine with our ID may still be stopping starts here only after
  * it has stopped there. One that no machine had starts at once. */
 START_TEST(test_exclusive_of_a_clone) {
@@ -294,6 +315,7 @@ int main(void) {
                 test_refused_by_a_lease_that_expires,
                 test_clones_at_once,
                 test_late_word,
+                test_former_member_is_no_clone,
                 test_exclusive_of_a_clone,
                 test_new_id,
                 test_new_id_after_a_long_time,
