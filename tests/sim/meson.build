@@ -25,8 +25,8 @@ endforeach
 story = static_library('story', 'mirror.c', 'story.c', 'story-boot.c', 'story-calm.c', 'story-check.c', 'story-endpoints.c', 'story-events.c', 'story-hand.c', 'story-history.c', 'story-jobs.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c', 'story-wait-for.c',
   dependencies: check, link_with: [sim_cluster, fleetd_parts], include_directories: root)
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
-# A story takes four times as long with sanitizers.
-slowness = get_option('b_sanitize') == 'none' ? 1 : 4
+# A story takes four times as long with sanitizers, and CI has time for half as many.
+slowness = get_option('b_sanitize') == 'none' ? 1 : 8
 test('sim stories', simulate, args: ['--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow', 'twice'], timeout: 120)
 # Seeds of stories that once broke a promise.
 foreach seed : ['366', '373', '1958', '5230', '6172', '9391', '81781', '107119', '202550', '504677', '1221062523', '1566074156', '5000001295', '5000002017', '5000003178', '5000003788', '5000005018', '5000012812', '5000013196', '5000014268', '20261222258', '1003237747922', '1271828191665', '2002769172476', '3000000010609', '10000000000751']
@@ -74,9 +74,11 @@ sim_ctl = declare_dependency(
   link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure'],
   dependencies: check)
 
+# All rows without sanitizers, and one in so many with them: a prime, so that each column varies.
+stride = '-DCASE_STRIDE=@0@'.format(slowness == 1 ? 1 : 11)
 test('sim update-table',
-  executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
+  executable('test-update-table', 'test-update-table.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
+  suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: 240)
 
 foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
   test('sim ' + name,

@@ -4,7 +4,7 @@
  * The real fleetctl runs against the real API; replicas are counted on the machines.
  *
  * `test-update-table apply/pod/exits-1/all-up` prints what happens in the rows whose names contain
- * that text. Otherwise it plays all. */
+ * that text. Otherwise it plays one row in CASE_STRIDE (meson.build). */
 
 #include <check.h>
 
@@ -363,7 +363,7 @@ START_TEST(test_table) {
 
                 (void)snprintf(name, sizeof(name), "%s/%s/%s/%s", verbs[row.verb], kinds[row.kind],
                                versions[row.flaw].name, downs[row.down]);
-                if (!has_meaning(row) || (wanted && !strstr(name, wanted)))
+                if (!has_meaning(row) || (wanted ? !strstr(name, wanted) : i % CASE_STRIDE != 0))
                         continue;
                 site_init(&site, i, wanted);
                 site_trace(&site, "row %s", name);
