@@ -125,8 +125,10 @@ void claim_on_record(Claim *claim, int64_t revision, bool is_own_lease) {
 
 bool claim_must_yield(Claim *claim, int64_t lease) {
         if (claim->state == CLAIM_GRANTED && lease == claim->other_lease &&
-            now_us(claim) < claim->alone_us)
+            now_us(claim) < claim->alone_us) {
+                claim->has_yielded = true;
                 claim_give_way(claim);
+        }
         return claim->state == CLAIM_REFUSED;
 }
 

@@ -545,11 +545,9 @@ const char *membership_id_conflict(const Membership *membership) {
  * nobody renews the lease of that boot. Only time in which the store has answered us counts. */
 bool membership_is_clone(const Membership *membership) {
         const uint64_t ttl_us = (uint64_t)membership->lease.ttl_s * US_PER_S;
-        const EarlierRun *run = &membership->identity_change.run;
+        const bool has_had_id = membership->up_lease != 0 && !membership->claim.has_yielded;
 
-        if (membership->up_lease != 0 || (run->lease != 0 && !run->is_foreign))
-                return false;
-        return membership->claim.state == CLAIM_REFUSED &&
+        return !has_had_id && membership->claim.state == CLAIM_REFUSED &&
                membership->view == MEMBERSHIP_VIEW_COMPLETE &&
                membership->lease.valid_until_us > membership->claim.refused_us +
                                                           other_ttl_us(membership) +

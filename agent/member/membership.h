@@ -81,7 +81,7 @@ int64_t membership_held_lease(const Membership *membership);
 const char *membership_id_conflict(const Membership *membership);
 
 /* Has that machine kept this one out for longer than its lease lasts without a renewal? Then it
- * certainly runs. False if this one has been a member since its boot, as it may have the only data.
+ * certainly runs. False if this one has had the ID to itself, as it may have the only data.
  * It still joins once the other is gone, unless membership_stop() is called. */
 bool membership_is_clone(const Membership *membership);
 

@@ -27,6 +27,7 @@ typedef struct DiskState {
         StateVerdict logged;
         bool has_joined; /* caches daemon_has_joined(), which needs too much stack when idle */
         bool may_join;   /* this machine is no clone, or the store would notice */
+        bool was_member; /* of this cluster, in an earlier run of the daemon since the boot */
         Periodic check;
         uint64_t stamp, polled_us; /* digest of the files' ctimes; time of the last poll */
         LoopTimer save;            /* set while the witness file is out of date */
@@ -162,7 +163,7 @@ static uint64_t stamp_files(void) {
  * cluster may depend on it, so it stays out for good only if it has reached its original directly. */
 static bool is_found_clone(const Daemon *daemon) {
         return daemon->membership && membership_is_clone(daemon->membership) &&
-               !daemon_has_authority(daemon);
+               !daemon->state->was_member && !daemon_has_authority(daemon);
 }
 
 static int check_words(Periodic *periodic, StrList *words) {
@@ -259,6 +260,8 @@ int daemon_start_state(Daemon *daemon) {
 
         state->cluster = digest_cluster(daemon);
         state->has_joined = daemon_has_joined(daemon->config);
+        /* The lease may be of the machine's own store, from before `fleetd join`. */
+        state->was_member = is_restart && witness->cluster == state->cluster;
         state->may_join = !state->has_joined ||
                           (!daemon_has_authority(daemon) && !state_has(STATE_CLONE) &&
                            (is_restart || state_has_witness(&state->facts)));

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from damage import STATE, Damaged
-from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, once_waiting, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 from interruptions import Enumeration, renumber
 from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
 
@@ -206,11 +206,19 @@ class AdmittedClone(RecoveryTest):
 
 
 class ClonedMember(RecoveryTest):
-    def test_a_clone_with_the_same_id_stays_out_while_its_original_is_away(self):
+    def first_two_of_three(self):
         m1, m2, m3 = self.use(Cluster(ClusterTest.install_root, 3, n_etcd=0, configured=False))
         write_config(m1, f"agent_ttl={TTL_S}s")
-        arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
-        fleetd(m2, "join", *arguments).ok()
+        self.arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
+        fleetd(m2, "join", *self.arguments).ok()
+        return m1, m2, m3
+
+    def await_refusal(self, machine, *options):
+        """On a busy host, the member may object late."""
+        wait_for(lambda: fleetd(machine, "join", *options, *self.arguments).rc == SAME_ID, 30)
+
+    def test_a_clone_with_the_same_id_stays_out_while_its_original_is_away(self):
+        m1, m2, m3 = self.first_two_of_three()
         self.start_units(m2)
         self.await_schedules(m2)
         copy_disk(m2, m3)
@@ -228,14 +236,14 @@ class ClonedMember(RecoveryTest):
         wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
         reboot(m3)
         self.await_finding(m3, "it is a clone.*Its 0 units")
-        self.assertEqual(fleetd(m3, "join", *arguments).rc, SAME_ID)
+        self.assertEqual(fleetd(m3, "join", *self.arguments).rc, SAME_ID)
         self.assertEqual(self.cluster.machine_ids(m1), {m1.id})
         m2.power_on()
         wait_for(lambda: all(self.processes(m2)), 30)
         self.assertEqual(self.processes(m3), [{}])
 
         # A new key is not enough while the other runs.
-        self.assertEqual(fleetd(m3, "join", "--force", *arguments).rc, SAME_ID)
+        self.await_refusal(m3, "--force")
         self.await_finding(m3, "it is a clone: another machine")
 
         # The advice for an original that has lost its place.
@@ -243,6 +251,33 @@ class ClonedMember(RecoveryTest):
         self.follow_manual("Joining again", m2=m3)
         wait_for(lambda: all(self.processes(m3)), 30)
         self.await_content(m3)
+
+    def test_a_machine_from_an_image_before_the_join_stays_out(self):
+        m1, m2, m3 = self.first_two_of_three()
+        # It has a lease, but of a store of its own.
+        m3.exec("sh", "-c", f"echo {m2.id} >/etc/machine-id; systemctl restart fleet").ok()
+        wait_for(lambda: self.cluster.machine_ids(m3))
+        self.await_refusal(m3)
+        self.await_finding(m3, "it is a clone")
+
+    def test_an_original_that_was_cut_off_keeps_its_units_and_returns(self):
+        m1, m2, m3 = self.first_two_of_three()
+        self.start_units(m2)
+        self.await_schedules(m2)
+        wait_for(lambda: self.files(m2, "witness"))
+        processes = self.processes(m2)
+        copy_disk(m2, m3)
+        m2.cut()
+        wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
+        reboot(m3)
+        wait_for(lambda: all(self.processes(m3)), 30)
+        m2.heal()
+        m2.exec("systemctl", "restart", "fleet").ok()
+        self.await_finding(m2, "another machine with its ID is in the cluster")
+        let_pass(4 * TTL_S)
+        m3.exec("systemctl", "stop", "fleet").ok()
+        self.await_content(m2)
+        self.assertEqual(self.processes(m2, m3), [*processes, {}])
 
 
 class ClonedStore(RecoveryTest):

@@ -121,11 +121,13 @@ START_TEST(test_late_word) {
         rig_run_ms(&sim.rig, 10000);
         ck_assert(is_member(&sim, 0));
         ck_assert(!is_member(&sim, 1));
+        rig_run_ms(&sim.rig, 2 * SIM_TTL_S * 1000);
+        ck_assert(membership_is_clone(sim.machines[1].membership));
         sim_done(&sim);
 }
 END_TEST
 
-/* A member whose place was taken while it was cut off does not count as a clone, even after a restart. */
+/* A member whose place was taken while it was cut off does not count as a clone. */
 START_TEST(test_former_member_is_no_clone) {
         Sim sim;
 
@@ -135,13 +137,9 @@ START_TEST(test_former_member_is_no_clone) {
         sim_start(&sim, 1);
         rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
         sim_cut(&sim, 0, false);
-        for (int run = 0; run < 2; run++) {
-                rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
-                ck_assert_ptr_nonnull(membership_id_conflict(sim.machines[0].membership));
-                ck_assert(!membership_is_clone(sim.machines[0].membership));
-                sim_stop(&sim, 0);
-                sim_start(&sim, 0);
-        }
+        rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
+        ck_assert_ptr_nonnull(membership_id_conflict(sim.machines[0].membership));
+        ck_assert(!membership_is_clone(sim.machines[0].membership));
         sim_done(&sim);
 }
 END_TEST
