@@ -542,6 +542,9 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         r = r ?: state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
         r = r ?: state_remove(STATE_JOIN_NEW_SETTINGS, diag);
         r = r ?: service_start_fleet(setup, diag);
+        /* fleetd would take two TTLs to note that, and join if the other machine left meanwhile. */
+        if (r == -ENOTUNIQ && join->key && !authority_is_here())
+                (void)state_write(STATE_CLONE, join->certificate.fingerprint, NULL);
         return r < 0 ? r : check_key(setup, join, diag);
 }
 
