@@ -118,6 +118,7 @@ void claim_on_record(Claim *claim, int64_t revision, bool is_own_lease) {
                 if (claim->state == CLAIM_REFUSED)
                         claim->alone_us = now_us(claim);
                 claim->state = CLAIM_NONE;
+                claim->has_yielded = false;
                 timer_clear(&claim->deadline);
         } else if (has_asked && !is_own_lease && revision > claim->asked_revision)
                 claim_give_way(claim);

@@ -36,7 +36,7 @@ struct Claim {
         int64_t asked_revision; /* of the record before it was moved */
         uint64_t ttl_us;        /* assumed for the other lease if the store does not say */
         uint64_t refused_us;    /* when the state became CLAIM_REFUSED (env_now_us()) */
-        bool has_yielded;       /* it was once granted, and then refused by a late reaction */
+        bool has_yielded;       /* the present refusal came late, after it was granted */
         uint64_t alone_us;      /* until then (env_now_us()), another machine may have believed
                                    itself a member under this ID; 0 = there was none */
 };

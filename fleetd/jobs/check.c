@@ -177,6 +177,12 @@ static int check_words(Periodic *periodic, StrList *words) {
         return r ?: strlist_add(words, address);
 }
 
+/* The machine may have started its original's units from the schedule on disk. */
+static void stay_out_as_clone(DiskState *state) {
+        state->may_join = false;
+        agent_leave_now(state->daemon->agent);
+}
+
 /* A clone's agent has given up its units, so only another run of the daemon can join. */
 static void check_clone_again(DiskState *state, bool has_answer, StateVerdict verdict) {
         if (has_answer && verdict != VERDICT_OTHER_MACHINE)
@@ -209,12 +215,11 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
                 daemon_check_backups(state->daemon);
         /* Restart in two cases. A clone that was detected only after it had begun to join must
          * stay out. A store whose keys have been repaired can now be served. */
-        if ((verdict == VERDICT_OTHER_MACHINE && state->daemon->membership &&
-             state_has(STATE_CLONE)) ||
+        if ((state_is_same_id(state->keys) && state->daemon->membership) ||
             (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))
                 daemon_close(state->daemon, DAEMON_EXIT_AGAIN);
-        else if (state_is_same_id(state->keys)) /* it may have started units from its disk */
-                agent_leave_now(state->daemon->agent);
+        else if (state_is_same_id(state->keys))
+                stay_out_as_clone(state);
         if (state->may_join || verdict == VERDICT_OTHER_MACHINE)
                 return;
         state->may_join = true;

@@ -544,7 +544,7 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         r = r ?: service_start_fleet(setup, diag);
         /* fleetd would take two TTLs to note that, and join if the other machine left meanwhile. */
         if (r == -ENOTUNIQ && join->key && !authority_is_here())
-                (void)state_write(STATE_CLONE, join->certificate.fingerprint, NULL);
+                state_note_clone(&join->certificate);
         return r < 0 ? r : check_key(setup, join, diag);
 }
 

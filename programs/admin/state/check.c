@@ -22,11 +22,6 @@
 
 enum { STORE_WAIT_US = 5 * US_PER_S };
 
-/* The note is saved on disk; otherwise the clone would take over whenever the original reboots. */
-static void note_clone(const PkiCertificate *own) {
-        (void)state_write(STATE_CLONE, own->fingerprint, NULL);
-}
-
 void state_look_for_original(const char *machine) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
@@ -43,7 +38,7 @@ void state_look_for_original(const char *machine) {
         (void)peers_ask(&peers, text_trim(pin));
         for (size_t i = 0; i < peers.n_items; i++)
                 if (peers.items[i].is_same_machine && !address_is_here(peers.items[i].host))
-                        note_clone(&own);
+                        state_note_clone(&own);
 }
 
 /* Can a renewal repair the files? It needs only the key and the certificate, and rewrites the rest. It
@@ -105,7 +100,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         state_look_for_original(identity.machine);
         state_survey(&survey, identity.machine, &config, NULL);
         if (is_clone && *survey.own.fingerprint) {
-                note_clone(&survey.own);
+                state_note_clone(&survey.own);
                 state_survey(&survey, identity.machine, &config, NULL);
         } else if (is_repairable(&survey)) {
                 (void)state_renew(identity.machine, argv[argc - 1], diag);

@@ -193,6 +193,10 @@ static bool is_restore_unfinished(uint64_t epoch) {
         return !done && planned && strtoull(planned, NULL, 10) == epoch;
 }
 
+void state_note_clone(const PkiCertificate *own) {
+        (void)state_write(STATE_CLONE, own->fingerprint, NULL);
+}
+
 bool state_is_known_clone(const PkiCertificate *own) {
         _cleanup_(freep) char *fingerprint = NULL;
 

@@ -23,7 +23,11 @@ void state_survey(StateSurvey *ret_survey, const char *machine, const Config *co
 /* Do both files exist, and has `a` changed later than `b`? */
 bool state_was_changed_after(StateFile a, StateFile b);
 
-/* Was another machine found with this one's ID, while this one had the certificate's key? */
+/* Note on disk that another machine has this one's ID; otherwise this one would take over whenever that
+ * reboots. A failure is ignored: the next check tries again. */
+void state_note_clone(const PkiCertificate *own);
+
+/* Was that noted while this machine had the certificate's key? */
 bool state_is_known_clone(const PkiCertificate *own);
 
 /* On a machine with the authorities, find out whether it is a clone: ask whether the original runs

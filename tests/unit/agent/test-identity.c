@@ -144,6 +144,34 @@ START_TEST(test_former_member_is_no_clone) {
 }
 END_TEST
 
+/* Nor does one that has once given way to a late reaction, and has had the ID to itself since. */
+START_TEST(test_giving_way_is_forgotten) {
+        Sim sim;
+
+        sim_init(&sim, 1, 2, true);
+        make_clone(&sim);
+        sim_cut(&sim, 0, true);
+        sim_start(&sim, 1);
+        rig_run_ms(&sim.rig, 5000);
+        sim_cut(&sim, 0, false);
+        rig_run_ms(&sim.rig, 10000);
+        ck_assert(!is_member(&sim, 1));
+        sim_power_off(&sim, 0);
+        rig_run_ms(&sim.rig, 2 * SIM_TTL_S * 1000);
+        ck_assert(is_member(&sim, 1));
+
+        sim_cut(&sim, 1, true);
+        rig_run_ms(&sim.rig, 2 * SIM_TTL_S * 1000);
+        sim_start(&sim, 0);
+        rig_run_ms(&sim.rig, 5000);
+        sim_cut(&sim, 1, false);
+        rig_run_ms(&sim.rig, 4 * SIM_TTL_S * 1000);
+        ck_assert_ptr_nonnull(membership_id_conflict(sim.machines[1].membership));
+        ck_assert(!membership_is_clone(sim.machines[1].membership));
+        sim_done(&sim);
+}
+END_TEST
+
 /* An Exclusive unit that another machine with our ID may still be stopping starts here only after
  * it has stopped there. One that no machine had starts at once. */
 START_TEST(test_exclusive_of_a_clone) {
@@ -314,6 +342,7 @@ int main(void) {
                 test_clones_at_once,
                 test_late_word,
                 test_former_member_is_no_clone,
+                test_giving_way_is_forgotten,
                 test_exclusive_of_a_clone,
                 test_new_id,
                 test_new_id_after_a_long_time,
