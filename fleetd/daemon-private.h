@@ -15,6 +15,7 @@
 #include "fleetd/daemon-jobs.h"
 #include "fleetd/daemon.h"
 #include "fleetd/jobs/renewal.h"
+#include "fleetd/member/hardware.h"
 #include "fleetd/member/member.h"
 #include "fleetd/memory.h"
 #include "fleetd/status/status.h"
@@ -68,6 +69,7 @@ struct Daemon {
         List updates;           /* updates that this machine has taken over */
 
         /* The daemon's own state, by concern */
+        DaemonHardware hardware;
         DaemonBackend backend;
         DaemonConnection connection;
         DaemonAddress address;

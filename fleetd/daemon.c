@@ -96,6 +96,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         timer_clear(&daemon->health);
         idle_memory_stop(&daemon->memory);
         daemon_stop_address(daemon);
+        daemon_stop_hardware(daemon);
         daemon->monitor = http_server_free(daemon->monitor);
         daemon_stop_keys(daemon);
         daemon_stop_succession(daemon);
@@ -327,6 +328,7 @@ static void daemon_done(Daemon *daemon) {
         notify_stop(&daemon->notify);
         timer_clear(&daemon->deadline);
         timer_clear(&daemon->leave.beat);
+        daemon_stop_hardware(daemon);
         for (size_t i = 0; i < ELEMENTSOF(daemon->signals); i++)
                 loop_signal_free(daemon->signals[i]);
         membership_free(daemon->membership);

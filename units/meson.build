@@ -52,7 +52,8 @@ foreach name : ['fleet-transfers.service', 'fleet-transfer@.service']
   configure_file(input: name + '.in', output: name, configuration: { 'transfer': guard_dir / 'fleet-transfer' }, install: true, install_dir: unitdir)
 endforeach
 install_data('fleet-transfers.path', install_dir: unitdir)
-configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service', configuration: { 'architecture': etcd_architecture },
+configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service',
+  configuration: { 'admin': guard_dir / 'fleet-admin', 'architecture': etcd_architecture },
   install: true, install_dir: unitdir)
 configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true, install_dir: unitdir)

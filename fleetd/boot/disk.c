@@ -125,6 +125,8 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
                 (void)state_remove(STATE_SCHEDULE, NULL);
                 return 0;
         }
+        if (daemon->hardware.has_changed)
+                return 0;
 
         disk = malloc(sizeof(*disk));
         if (!disk)

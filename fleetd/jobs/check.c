@@ -154,7 +154,7 @@ static uint64_t stamp_files(void) {
         struct stat st;
 
         for (StateFile file = STATE_RESTORE_PLAN; file < _STATE_FILE_MAX; file++)
-                if (file != STATE_BACKUPS && stat(state_path(file).text, &st) == 0)
+                if (file != STATE_BACKUPS && file != STATE_HARDWARE && stat(state_path(file).text, &st) == 0)
                         stamp = text_digest(stamp, &st.st_ctim, sizeof(st.st_ctim));
         return stamp;
 }
@@ -236,7 +236,8 @@ int daemon_make_state(Daemon *daemon) {
                 return -ENOMEM;
         *state = (DiskState){ daemon,
                               .facts = { daemon->identity->machine,
-                                         .epoch = daemon->backend.cluster.epoch },
+                                         .epoch = daemon->backend.cluster.epoch,
+.has_other_hardware = daemon->hardware.has_changed },
                               .keys.verdict = VERDICT_SOUND,
                               .logged = VERDICT_SOUND,
                               .check = { daemon->loop, &kind },
@@ -350,7 +351,7 @@ ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles) {
 }
 
 bool daemon_may_join(const Daemon *daemon) {
-        return daemon->state->may_join;
+        return daemon->state->may_join && !daemon->hardware.has_changed;
 }
 
 void daemon_stop_state(Daemon *daemon) {

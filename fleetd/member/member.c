@@ -64,6 +64,7 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
 
         if (daemon->is_closing)
                 return;
+        daemon_note_hardware(daemon);
         agent_set_alone_from(daemon->agent, membership_alone_us(daemon->membership));
         agent_set_lease(daemon->agent, lease, revision);
         if (membership_was_set_back(daemon->membership))

@@ -274,6 +274,7 @@ int daemon_make_store(Daemon *daemon) {
 
         load_cluster(daemon);
         choice = choose_store(daemon->config, remembered);
+        daemon_check_hardware(daemon, choice.is_builtin);
         r = daemon_make_state(daemon);
         if (r == 0)
                 r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);

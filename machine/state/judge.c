@@ -41,8 +41,8 @@ static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
         if (facts->holder && !streq(facts->holder, facts->machine))
                 return facts->has_schedule || state_has_witness(facts) ? VERDICT_SHARED_KEY
                                                                        : VERDICT_OTHER_MACHINE;
-        if (facts->has_original) {
-                *ret_file = STATE_CLONE;
+        if (facts->has_original || facts->has_other_hardware) {
+                *ret_file = facts->has_original ? STATE_CLONE : STATE_HARDWARE;
                 return VERDICT_OTHER_MACHINE;
         }
         if (facts->has_expired)
@@ -151,11 +151,19 @@ static const struct Explanation same_id = {
                ". If the other machine is gone for good, run 'fleetd init --force' instead"
 };
 
+static const struct Explanation other_hardware = {
+        "it is a clone, or its disk was moved: it was a member on other hardware",
+        "if it is a clone, " NEW_ID
+        ". If it replaces the former machine, which must never start again, run 'rm /var/lib/fleet/hardware'"
+};
+
 static const struct Explanation *find_explanation(StateJudgement judgement) {
         if (judgement.verdict == VERDICT_STORE_LOST && judgement.lacks_config)
                 return &lost_config;
         if (state_is_same_id(judgement))
                 return &same_id;
+        if (judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_HARDWARE)
+                return &other_hardware;
         return &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict : VERDICT_SOUND];
 }
 

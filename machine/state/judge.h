@@ -47,6 +47,7 @@ typedef struct StateFacts {
         const char *machine; /* this machine's ID */
         Witness witness;
         bool is_witness_damaged;
+        bool has_other_hardware; /* see hardware_has_changed() */
         uint64_t epoch; /* from the local copy of the record `cluster`; a restore raises it */
 
         /* The keys and certificates. */
@@ -85,7 +86,7 @@ typedef struct StateFacts {
 /* A verdict, and what it is about. */
 typedef struct StateJudgement {
         StateVerdict verdict;
-        StateFile file; /* the damaged file, or STATE_CLONE, if the verdict is about one */
+        StateFile file; /* the damaged file, or the one that shows a clone, if there is one */
         bool has_authority;
         bool lacks_config; /* with VERDICT_STORE_LOST: fleet.conf no longer names the store */
 } StateJudgement;

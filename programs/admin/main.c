@@ -29,6 +29,7 @@ static const struct {
         { "replace-authorities", command_replace },
         { "serve", command_serve },
         { "check", command_check },
+        { "check-hardware", command_check_hardware },
         { "ports", command_ports },
 };
 

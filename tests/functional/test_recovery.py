@@ -8,14 +8,13 @@ import unittest
 from pathlib import Path
 
 from damage import STATE, Damaged
-from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, once_waiting, service, wait_for
 from interruptions import Enumeration, renumber
 from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
 
 TTL_S = 5
 DAY_S = 24 * 60 * 60
 REFUSED = 3
-SAME_ID = 6
 
 
 def blocks():
@@ -29,16 +28,6 @@ def blocks():
 
 def fleetd(machine, *arguments):
     return machine.exec("fleetd", *arguments, timeout_s=240)
-
-
-def reboot(machine):
-    machine.power_off()
-    machine.power_on()
-
-
-def copy_disk(original, clone):
-    image = original.exec("sh", "-c", f"tar -c /etc/fleet {STATE} /etc/machine-id /etc/systemd/system/*.wants/fleet* | base64").ok()
-    clone.exec("sh", "-c", "base64 -d | tar -C / -x --overwrite", stdin=image).ok()
 
 
 class RecoveryTest(unittest.TestCase):
@@ -98,7 +87,7 @@ class RecoveryTest(unittest.TestCase):
 
 class Manual(unittest.TestCase):
     def test_every_block_of_the_manual_is_run(self):
-        tests = Path(__file__).read_text() + Path(__file__).with_name("test_quorum.py").read_text()
+        tests = "".join(Path(__file__).with_name(f"test_{name}.py").read_text() for name in ("recovery", "quorum", "clones"))
         calls = re.findall(r'self\.follow_manual\("([^"]+)"(?:, (\d))?', tests)
         self.assertEqual({(heading, int(number or 0)) for heading, number in calls}, set(blocks()))
 
@@ -189,119 +178,6 @@ class ByHand(RecoveryTest):
         fleetd(m1, "store", "restore", "--empty").ok()
         self.await_content(m1)
         self.assertEqual(self.cluster.units(m1), {})
-
-
-class AdmittedClone(RecoveryTest):
-    def test_a_clone_that_is_a_member_stays_one_and_is_named(self):
-        m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
-        self.start_units(m2)
-        self.await_schedules(m2)
-        clone = "0123456789abcdef0123456789abcdef"
-        # As if it had been a member under its new ID.
-        m2.exec("sh", "-c", f"systemctl kill -s STOP fleet; sed -i s/{m2.id}/{clone}/ /etc/machine-id {STATE}/witness").ok()
-        m2.power_off()
-        m2.power_on()
-        wait_for(lambda: clone in self.cluster.machine_ids(m1), 30)
-        self.await_finding(m1, "it is a clone.*'fleetd join --force'")
-
-
-class ClonedMember(RecoveryTest):
-    def first_two_of_three(self):
-        m1, m2, m3 = self.use(Cluster(ClusterTest.install_root, 3, n_etcd=0, configured=False))
-        write_config(m1, f"agent_ttl={TTL_S}s")
-        self.arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
-        fleetd(m2, "join", *self.arguments).ok()
-        return m1, m2, m3
-
-    def test_a_clone_with_the_same_id_stays_out_while_its_original_is_away(self):
-        m1, m2, m3 = self.first_two_of_three()
-        self.start_units(m2)
-        self.await_schedules(m2)
-        copy_disk(m2, m3)
-
-        # Without the store, the clone cannot know what it is.
-        self.cluster.lab.call("part", m3.name, m1.name).ok()
-        reboot(m3)
-        wait_for(lambda: all(self.processes(m3)), 40, "the clone starts the unit from its disk")
-        self.cluster.lab.call("join", m3.name, m1.name).ok()
-        self.await_finding(m3, "it is a clone: another machine was in the cluster with its ID.*if this is the original")
-        wait_for(lambda: not any(self.processes(m3)) and not self.files(m3, "schedule"))
-
-        # The original is away, and the clone even boots meanwhile.
-        m2.power_off()
-        wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
-        reboot(m3)
-        self.await_finding(m3, "it is a clone.*Its 0 units")
-        self.assertEqual(fleetd(m3, "join", *self.arguments).rc, SAME_ID)
-        self.assertEqual(self.cluster.machine_ids(m1), {m1.id})
-        m2.power_on()
-        wait_for(lambda: all(self.processes(m2)), 30)
-        self.assertEqual(self.processes(m3), [{}])
-
-        # A new key is not enough while the other runs.
-        wait_for(lambda: fleetd(m3, "join", "--force", *self.arguments).rc == SAME_ID, 30)
-        self.await_finding(m3, "it is a clone: another machine")
-
-        # The advice for an original that has lost its place.
-        m2.exec("systemctl", "disable", "--now", "fleet").ok()
-        self.follow_manual("Joining again", m2=m3)
-        wait_for(lambda: all(self.processes(m3)), 30)
-        self.await_content(m3)
-
-    def test_a_machine_from_an_image_before_the_join_stays_out(self):
-        m1, m2, m3 = self.first_two_of_three()
-        # It has a lease, but of a store of its own.
-        m3.exec("sh", "-c", f"echo {m2.id} >/etc/machine-id; systemctl restart fleet").ok()
-        wait_for(lambda: self.cluster.machine_ids(m3))
-        if fleetd(m3, "join", *self.arguments).rc == SAME_ID:  # on a busy host, the member may object late
-            self.assertTrue(self.files(m3, "clone"))
-        self.await_finding(m3, "it is a clone")
-
-    def test_an_original_that_was_cut_off_keeps_its_units_and_returns(self):
-        m1, m2, m3 = self.first_two_of_three()
-        self.start_units(m2)
-        self.await_schedules(m2)
-        wait_for(lambda: self.files(m2, "witness"))
-        processes = self.processes(m2)
-        copy_disk(m2, m3)
-        m2.cut()
-        wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 30)
-        reboot(m3)
-        wait_for(lambda: all(self.processes(m3)), 30)
-        m2.heal()
-        m2.exec("systemctl", "restart", "fleet").ok()
-        self.await_finding(m2, "another machine with its ID is in the cluster")
-        let_pass(4 * TTL_S)
-        m3.exec("systemctl", "stop", "fleet").ok()
-        self.await_content(m2)
-        self.assertEqual(self.processes(m2, m3), [*processes, {}])
-
-
-class ClonedStore(RecoveryTest):
-    def test_a_clone_of_the_machine_with_the_store_stays_out(self):
-        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
-        arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
-        self.units = {"one.service": service(fleet_lines=["Exclusive=true"])}
-        self.cluster.start(self.units, m1).ok()
-        processes = self.processes(m1)
-        copy_disk(m1, m2)
-        reboot(m2)
-        self.await_finding(m2, "it is a clone.*systemd-machine-id-setup.*'fleetd join --force'")
-        self.assertEqual(fleetd(m2, "init").rc, REFUSED)
-        self.assertIn("--force on a clone", fleetd(m2, "join", *arguments).err)
-
-        m1.exec("systemctl", "stop", "fleet-authority.socket", "fleet-authority.service").ok()
-        reboot(m2)
-        self.await_finding(m2, "it is a clone")
-        self.assertEqual(self.processes(m1, m2), [*processes, {}])
-
-        m1.exec("systemctl", "start", "fleet-authority.socket").ok()
-        m2.exec("sh", "-c", "echo 0123456789abcdef0123456789abcdef >/etc/machine-id").ok()
-        reboot(m2)
-        fleetd(m2, "join", "--force", *arguments).ok()
-        self.assertIn(m2.address, m1.fleetctl("list-machines").ok())
-        self.await_content(m2)
-        self.assertEqual(self.processes(m1, m2), [*processes, {}])
 
 
 class TwoLost(RecoveryTest):

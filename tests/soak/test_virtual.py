@@ -87,6 +87,36 @@ class Boot(VirtualTest):
         self.assertEqual((vm.daemon_pid(), vm.main_pid("staying.service")), (daemon, process))
 
 
+class Hardware(VirtualTest):
+    def boot_on(self, **hardware):
+        self.vm.sh("sync")
+        self.vm.power_off()
+        self.vm.power_on(**hardware)
+
+    def await_note(self):
+        hardware = self.vm.sh("cat /etc/machine-id /sys/class/dmi/id/product_uuid /sys/class/net/eth?/address").split()
+        wait_for(lambda: sorted(self.vm.sh("cat /var/lib/fleet/hardware").split()) == sorted(hardware), 3 * WAIT_S, pause_s=2)
+
+    def test_a_new_uuid_keeps_a_member_out_only_with_a_new_card(self):
+        vm = self.set_up()
+        vm.power_on()
+        self.install()
+        vm.sh("cat >/etc/systemd/network/lab.network; systemctl restart systemd-networkd", stdin=f"[Match]\nName=eth0\n[Network]\nAddress={vm.address}/16\n")
+        wait_for(lambda: vm.address in vm.sh("ip address"), WAIT_S)
+        vm.exec("fleetd", "init", "--replicated", "--address", vm.address).ok()
+        self.await_note()
+        self.boot_on(hardware=1)
+        self.await_note()
+
+        self.boot_on(hardware=2, card=1)
+        for unit in "fleet", "fleet-etcd":
+            wait_for(lambda u=unit: "on other hardware" in vm.sh(f"journalctl -b -u {u}"), 3 * WAIT_S, pause_s=2)
+        self.assertFalse(vm.is_active("fleet-etcd.service"))
+        vm.sh("rm /var/lib/fleet/hardware")
+        self.await_note()
+        self.assertEqual([machine["id"] for machine in vm.get("machines")["machines"]], [vm.id])
+
+
 class PowerCuts(VirtualTest):
     """A command is cut at a random moment, or just after it has succeeded. After the boot, what it had acknowledged must be there, and
     repeating it must succeed."""

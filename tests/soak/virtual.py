@@ -75,15 +75,17 @@ class VirtualMachine(Machine):
         self.dhcp.kill()
         self.dhcp.wait()
 
-    def power_on(self, *kernel_options: str, clock: str = "utc") -> None:
-        """Return when it takes commands. `clock` is the time of its hardware clock, as for QEMU's -rtc base=."""
+    def power_on(self, *kernel_options: str, clock: str = "utc", hardware: int = 0, card: int = 0) -> None:
+        """Return when it takes commands. `clock` is the time of its hardware clock, as for QEMU's -rtc base=.
+        With another `hardware` it has another UUID, and with another `card` another MAC address on the lab's network."""
         options = f"root=/dev/nvme0n1 rw rootwait quiet console={CONSOLE[self.architecture]} net.ifnames=0 mitigations=off cryptomgr.notests"
         options += f" systemd.hostname={self.name}"
-        cards = [word for kind, cable in ((2, "v"), (3, "c")) for word in (
+        cards = [word for kind, cable in ((2 + 16 * card, "v"), (3, "c")) for word in (
             "-netdev", f"tap,id={cable},ifname={cable}{self.name},script=no,downscript=no",
             "-device", f"virtio-net-pci,netdev={cable},romfile=,mac=02:00:00:00:{kind:02x}:{self.number:02x}")]
         self.qemu = self._in_lab(*QEMU[self.architecture], "-accel", "tcg", "-m", "1536", "-nodefaults", "-display", "none", "-serial", "stdio", "-no-reboot",
                                  "-rtc", f"base={clock}", "-kernel", self.installed / "kernel", "-append", " ".join([options, *kernel_options]),
+                                 "-uuid", f"00000000-0000-4000-8000-{hardware:06x}{self.number:06x}",
                                  "-drive", f"file={self.folder}/disk,if=none,id=disk,cache=writeback,l2-cache-size=16M",
                                  "-device", "nvme,drive=disk,serial=lab", *cards)
         wait_for(lambda: not self.is_on() or self.exec("true", timeout_s=120).rc == 0, BOOT_S, f"{self.name} boots; see {self.folder}/console", pause_s=2)

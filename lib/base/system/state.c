@@ -36,6 +36,7 @@ static const struct {
         [STATE_RESTORE_PLAN] = { "restore", 0600 },
         [STATE_BACKUP_DUE] = { "backup-due", 0600 },
         [STATE_CLONE] = { "clone", 0600 },
+        [STATE_HARDWARE] = { "hardware", 0600 },
         [STATE_SECRETS_KEY] = { "secrets.key", 0600, true },
         [STATE_BACKUPS] = { "backups", 0700, true },
 

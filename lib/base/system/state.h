@@ -30,6 +30,7 @@ typedef enum StateFile {
         STATE_RESTORE_PLAN, /* the plan of the last `fleetd restore` */
         STATE_BACKUP_DUE,   /* exists from a restore or similar change until the next backup */
         STATE_CLONE,        /* fingerprint of our key, if another machine was found with our ID */
+        STATE_HARDWARE,     /* the hardware on which this machine was last a member */
         STATE_SECRETS_KEY,
         STATE_BACKUPS,
 

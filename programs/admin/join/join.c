@@ -12,6 +12,7 @@
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "machine/address.h"
+#include "machine/state/hardware.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/join/ports.h"
@@ -585,10 +586,15 @@ static int check_member_address(const Setup *setup, const Join *join, Diag *diag
                 host, setup->options.address);
 }
 
+/* Are the keys and the member on this disk those of another machine, of which this one is a clone? */
+static bool is_copied(const Join *join) {
+        return hardware_has_changed("", join->certificate.name);
+}
+
 static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
         int r = etcd_check_machine(join->version, diag) ?: check_member_address(setup, join, diag);
 
-        if (r == 0 && authority_is_here() && !join->has_member &&
+        if (r == 0 && authority_is_here() && !join->has_member && !is_copied(join) &&
             join->credentials >= CREDENTIALS_UNUSABLE)
                 return diag_set(
                         diag, -EINVAL,
@@ -616,7 +622,8 @@ int command_join(Setup *setup, Diag *diag) {
         if (r < 0)
                 return r;
         join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
-        join.has_member = peer_is_here() && join.credentials >= CREDENTIALS_UNUSABLE;
+        join.has_member = peer_is_here() && join.credentials >= CREDENTIALS_UNUSABLE &&
+                          !is_copied(&join);
         r = setup->options.wants_store ? prepare_store(setup, &join, diag) : 0;
         if (r < 0)
                 return r;

@@ -52,6 +52,7 @@ int setup_open(Setup *setup, Diag *diag) {
 
         if (r == 0 && identity_read(&setup->identity, "", diag) < 0)
                 r = -EIO;
+        r = r ?: state_check_hardware(setup->identity.machine, diag);
         r = r ?: read_config(setup, diag);
         if (r == 0 && setup->config.etcd_servers.n_items > 0 &&
             config_names_fleet_store(&setup->config) &&

@@ -114,3 +114,14 @@ int command_check(int argc, char **argv, Diag *diag) {
         (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
         return 0;
 }
+
+/* Asks about the ID in the certificate: a clone with a new ID still has its original's member. */
+int command_check_hardware(int argc, char **argv, Diag *diag) {
+        PkiCertificate own;
+
+        (void)argc;
+        (void)argv;
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) < 0)
+                return 0;
+        return state_check_hardware(own.name, diag);
+}

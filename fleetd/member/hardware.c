@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "machine/state/hardware.h"
+
+#include <unistd.h>
+
+#include "fleetd/daemon-private.h"
+
+enum { RECHECK_US = 2 * US_PER_S };
+
+/* A copy of a machine that shares its store with nobody takes nothing from its original. */
+static bool is_alone(const Daemon *daemon, bool has_builtin) {
+        return has_builtin && daemon->config->store_listen.n_items == 0;
+}
+
+/* The admin may have removed the note, or a network interface may have appeared late. */
+static void on_recheck(LoopTimer *timer) {
+        Daemon *daemon = container_of(timer, Daemon, hardware.recheck);
+
+        if (hardware_has_changed("", daemon->identity->machine)) {
+                timer_set_in(daemon->loop, timer, RECHECK_US);
+                return;
+        }
+        log_line(LOG_NOTICE, "This machine's hardware is accepted now; restarting to join");
+        daemon_close(daemon, DAEMON_EXIT_AGAIN);
+}
+
+void daemon_check_hardware(Daemon *daemon, bool has_builtin) {
+        /* A version that keeps no note may have joined since the boot, and a restart stops no unit. */
+        const bool was_member = access(daemon->runtime->lease_path, F_OK) == 0;
+        DaemonHardware *hardware = &daemon->hardware;
+
+        hardware->has_changed = !was_member && !is_alone(daemon, has_builtin) &&
+                                hardware_has_changed("", daemon->identity->machine);
+        hardware->recheck.fn = on_recheck;
+        if (hardware->has_changed)
+                timer_set_in(daemon->loop, &hardware->recheck, RECHECK_US);
+}
+
+/* After a failure, the next lease or run of the daemon tries again. */
+static void writer_run(int fd, void *userdata) {
+        const Daemon *daemon = userdata;
+
+        (void)fd;
+        if (is_alone(daemon, daemon->sqlite))
+                (void)state_remove(STATE_HARDWARE, NULL);
+        else
+                (void)hardware_note("", daemon->identity->machine, NULL);
+}
+
+static void writer_on_end(size_t n_bytes, void *userdata) {
+        Daemon *daemon = userdata;
+
+        (void)n_bytes;
+        daemon->hardware.writer = child_free(daemon->hardware.writer);
+}
+
+void daemon_note_hardware(Daemon *daemon) {
+        if (!daemon->hardware.writer)
+                (void)child_new(&daemon->hardware.writer, daemon->loop,
+                                &(ChildWork){ writer_run, writer_on_end, daemon });
+}
+
+void daemon_stop_hardware(Daemon *daemon) {
+        timer_clear(&daemon->hardware.recheck);
+        daemon->hardware.writer = child_free(daemon->hardware.writer);
+}
