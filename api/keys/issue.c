@@ -10,7 +10,9 @@
 #include <stdio.h>
 
 #include "api/keys/routes.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/revoked.h"
+#include "lib/model/record/machine.h"
 
 typedef struct IssueCall {
         ApiCall call;
@@ -62,7 +64,34 @@ static int write_key(ApiCall *call, int64_t revision) {
         return api_call_save(call, on_written);
 }
 
+/* The host name of another machine that has joined with the request's ID, or NULL. Under the same name,
+ * it is taken for the same machine, installed again. */
+static const char *find_other_holder(const KeyRequest *request, const RegistryPage *page) {
+        const char *other = NULL;
+
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
+                const KeyRecord *key = &record->public_key;
+
+                if (record->is_bad || key->kind != HOLDER_MACHINE || key->revoked_s > 0 ||
+                    !key->hostname || !streq_optional(key->name, request->name))
+                        continue;
+                if (streq_optional(key->hostname, request->hostname))
+                        return NULL;
+                other = key->hostname;
+        }
+        return other;
+}
+
 static int on_all_keys(ApiCall *call, const RegistryPage *page) {
+        const KeyRequest *request = &issue_of(call)->request;
+        const char *other = request->is_new ? find_other_holder(request, page) : NULL;
+
+        if (other)
+                return api_call_error(
+                        call, 412,
+                        "%s has this machine's ID. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        ". If this one replaces it, give --force",
+                        other);
         if (page->n_records >= KEYS_MAX)
                 return api_call_error(call, 409,
                                       "the cluster has recorded %d keys, which is the limit",
@@ -98,8 +127,9 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
 }
 
 static int on_key(ApiCall *call, const Record *stored) {
-        static const RegistryRange all_keys = { .key.kind = RECORD_KEY, .keys_only = true };
         const IssueCall *issue = issue_of(call);
+        const RegistryRange all_keys = { .key.kind = RECORD_KEY,
+                                         .keys_only = !issue->request.is_new };
         const char *refusal = key_refusal(issue, stored);
 
         if (refusal)

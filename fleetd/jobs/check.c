@@ -154,7 +154,8 @@ static uint64_t stamp_files(void) {
         struct stat st;
 
         for (StateFile file = STATE_RESTORE_PLAN; file < _STATE_FILE_MAX; file++)
-                if (file != STATE_BACKUPS && file != STATE_HARDWARE && stat(state_path(file).text, &st) == 0)
+                if (file != STATE_BACKUPS && file != STATE_HARDWARE &&
+                    stat(state_path(file).text, &st) == 0)
                         stamp = text_digest(stamp, &st.st_ctim, sizeof(st.st_ctim));
         return stamp;
 }
@@ -237,7 +238,7 @@ int daemon_make_state(Daemon *daemon) {
         *state = (DiskState){ daemon,
                               .facts = { daemon->identity->machine,
                                          .epoch = daemon->backend.cluster.epoch,
-.has_other_hardware = daemon->hardware.has_changed },
+                                         .has_other_hardware = daemon->hardware.has_changed },
                               .keys.verdict = VERDICT_SOUND,
                               .logged = VERDICT_SOUND,
                               .check = { daemon->loop, &kind },

@@ -179,7 +179,8 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
         const StateDisk disk = daemon_store_disk(daemon);
         const ApiObstacle judged = daemon_explain(daemon, false);
         /* A clone reads the schedule of its original, but gives up the units. */
-        const bool is_clone = state_is_same_id(daemon_judge(daemon)) || daemon->hardware.has_changed;
+        const bool is_clone = state_is_same_id(daemon_judge(daemon)) ||
+                              daemon->hardware.has_changed;
         const AgentStats stats = agent_stats(daemon->agent);
 
         *ret_report = (ReportRecord){

@@ -194,6 +194,8 @@ static int refusal_error(const char *code, const char *message) {
         const bool is_revoked = code ? streq(code, PKI_CODE_REVOKED)
                                      : refusal_is_revocation(message);
 
+        if (streq_optional(code, PKI_CODE_SAME_ID))
+                return -ENOTUNIQ;
         return is_revoked ? -EKEYREVOKED : -EKEYREJECTED;
 }
 
@@ -319,6 +321,7 @@ static int client_prepare(Client *client) {
         pki_message_add(&client->message, "kind", pki_kind_name(request->kind));
         pki_message_add(&client->message, "machine", request->machine_id);
         pki_message_add(&client->message, "hostname", request->hostname);
+        pki_message_add(&client->message, "new", request->is_new ? "true" : NULL);
         pki_message_add(&client->message, "store", request->etcd_version);
         pki_message_add_all(&client->message, "address", request->addresses);
         if (request->token) {

@@ -10,6 +10,7 @@ enum { PKI_PORT = 4444 }; /* the port of fleet-authority.socket */
 
 /* Values of a reply's field `code`, which accompanies the field `refused`. */
 #define PKI_CODE_REVOKED "revoked"
+#define PKI_CODE_SAME_ID "same-id"
 #define PKI_CODE_OTHER   "other"
 
 /* A request for a first certificate (with a token) or for a renewal. All pointers are borrowed. */
@@ -26,6 +27,7 @@ typedef struct PkiRequest {
         uint64_t attempt_us;      /* timeout for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;    /* how long to try again after -EAGAIN; 0 = one round */
         const char *etcd_version; /* set, with a token, to become a store member; else NULL */
+        bool is_new; /* with `machine_id`: refuse if that has joined under another host name */
         /* If set, read this backup from `offset` on, instead of renewing a certificate. The grant
          * then has only `reply` and `authorities`. */
         const char *backup;
@@ -54,8 +56,9 @@ void pki_grant_done(PkiGrant *grant);
 /* Ask for a certificate. Nothing is sent until the server has proved that it has the pinned key. It
  * is safe to repeat with the same key. Returns 0, or with a message (lower case, no full stop):
  * -EINVAL for a bad address, key or certificate; -ENOKEY for a false server; -EKEYREVOKED if the
- * key is revoked; -EKEYREJECTED if the authority refuses for another reason; -ETIME if the clocks
- * differ too much; -EAGAIN if no authority could be reached or answer; -EBADMSG; -ENOMEM. */
+ * key is revoked; -ENOTUNIQ for `is_new`; -EKEYREJECTED if the authority refuses for another reason;
+ * -ETIME if the clocks differ too much; -EAGAIN if no authority could be reached or answer; -EBADMSG;
+ * -ENOMEM. */
 int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag);
 
 /* Split HOST, HOST:PORT, IPV6 or [IPV6]:PORT; the caller frees the host. The default is PKI_PORT;

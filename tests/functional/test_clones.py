@@ -184,7 +184,14 @@ class ClonedMember(CloneTest):
         # It has a lease, but of a store of its own.
         m3.exec("sh", "-c", f"echo {m2.id} >/etc/machine-id; systemctl restart fleet").ok()
         wait_for(lambda: self.cluster.machine_ids(m3))
-        if fleetd(m3, "join", *self.arguments).rc == SAME_ID:  # on a busy host, the member may object late
+        m2.power_off()
+        refused = fleetd(m3, "join", *self.arguments)
+        self.assertEqual((refused.rc, self.files(m3, "pki/*")), (SAME_ID, []))
+        self.assertIn("m2 has this machine's ID", refused.err)
+
+        m2.power_on()
+        wait_for(lambda: self.cluster.machine_ids(m2), 30)
+        if fleetd(m3, "join", "--force", *self.arguments).rc == SAME_ID:  # on a busy host, the member may object late
             self.assertTrue(self.files(m3, "clone"))
         self.await_finding(m3, "it is a clone")
 

@@ -124,6 +124,7 @@ static const Field key_request_fields[] = {
         { "kind", MEMBER_WORD(KeyRequest, kind) },
         { "lifetime", MEMBER(KeyRequest, lifetime_s) },
         { "name", MEMBER(KeyRequest, name) },
+        { "new", MEMBER(KeyRequest, is_new) },
         { "store", MEMBER(KeyRequest, is_for_store) },
         { "token", MEMBER(KeyRequest, token) },
 };

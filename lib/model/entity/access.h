@@ -66,6 +66,7 @@ typedef struct KeyRequest {
         const char *hash;     /* for a redemption: the hash of the token's secret */
         uint64_t lifetime_s;  /* how long the certificate will be valid; 0 = not known */
         bool is_for_store;    /* the machine asks to become a member of the store */
+        bool is_new;          /* refuse it if its ID has joined under another host name */
 } KeyRequest;
 DECLARE_ENTITY(KeyRequest, key_request)
 

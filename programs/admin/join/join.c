@@ -280,6 +280,9 @@ static void report_other_address(const Join *join) {
 static int redeem(const Setup *setup, Join *join, Diag *diag) {
         const bool keeps_key = join->credentials >= CREDENTIALS_EXPIRED &&
                                !setup->options.is_forced;
+        /* A machine from an image may have the ID of a member that is away, and cannot object. */
+        const bool is_new = !setup->options.is_forced &&
+                            !streq(join->certificate.name, setup->identity.machine);
         int r = keeps_key ? state_read(STATE_MACHINE_KEY, &join->key, diag)
                           : pki_key_new(&join->key);
 
@@ -288,6 +291,7 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
                         (PkiRequest){ .token = &join->token,
                                       .machine_id = setup->identity.machine,
                                       .hostname = setup->identity.hostname,
+                                      .is_new = is_new,
                                       .etcd_version = setup->options.wants_store ? join->version
                                                                                  : NULL },
                         diag);

@@ -48,6 +48,7 @@ static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *
         if (!id || strspn(id, "0123456789abcdef") != MACHINE_ID_DIGITS || id[MACHINE_ID_DIGITS])
                 return diag_set(diag, -EKEYREJECTED, "the request has no valid machine ID");
         (void)snprintf(applicant->name, sizeof(applicant->name), "%s", id);
+        applicant->is_new = pki_message_get(request, "new");
         if (hostname && pki_name_is_valid(hostname))
                 (void)snprintf(applicant->hostname, sizeof(applicant->hostname), "%s", hostname);
         return 0;

@@ -95,7 +95,8 @@ static int check_listed(const Applicant *applicant, const char *hash, Diag *diag
                 "the store is still open, or the authorities are being replaced: until that is finished, only the join tokens that fleetd has printed on the authority's machine are accepted");
 }
 
-/* Returns 0, -EKEYREVOKED, -EKEYREJECTED, or another negative errno if a later attempt may succeed. */
+/* Returns 0, -EKEYREVOKED, -ENOTUNIQ, -EKEYREJECTED, or another negative errno if a later attempt may
+ * succeed. */
 static int ask_cluster(Signer *signer, const Applicant *applicant, const Source *source,
                        KeyEntry *ret_entry, Diag *diag) {
         _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES), body = buf_make(JSON_MAX_BYTES);
@@ -107,6 +108,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                 .hostname = *applicant->hostname ? applicant->hostname : NULL,
                 .lifetime_s = signer->authority.settings.lifetime_s[applicant->kind],
                 .is_for_store = *applicant->etcd_version,
+                .is_new = applicant->is_new,
         };
         int status;
 
@@ -134,6 +136,8 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                 guesses_count(&signer->guesses, source, env_system_us());
         if (status == 403 && refusal_is_revocation(diag->message))
                 return -EKEYREVOKED;
+        if (status == 412)
+                return -ENOTUNIQ;
         if (status != 200)
                 return status >= 400 && status < 500 && status != 429 ? -EKEYREJECTED : -EAGAIN;
         return key_entry_decode(body.data ? body.data : "", body.n_bytes, ret_entry, diag);
@@ -282,6 +286,8 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         pki_message_done(reply);
         if (r == -EKEYREVOKED)
                 code = PKI_CODE_REVOKED;
+        else if (r == -ENOTUNIQ)
+                code = PKI_CODE_SAME_ID;
         else
                 code = r == -EKEYREJECTED ? PKI_CODE_OTHER : NULL;
         pki_message_add(reply, code ? "refused" : "busy", diag.message);

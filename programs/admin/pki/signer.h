@@ -16,6 +16,7 @@ enum { APPLICANT_REQUEST_MAX_BYTES = 4096 }; /* small, because the client is not
 typedef struct Applicant {
         PkiKind kind;
         bool has_token; /* false for a renewal */
+        bool is_new;    /* as in PkiRequest */
         PkiToken token;
         char name[PKI_NAME_BYTES]; /* "" for a person with a token: the invitation has the name */
         char hostname[PKI_NAME_BYTES]; /* "" if the request has no valid one */

@@ -259,9 +259,11 @@ int state_check_authority(const char *machine, Diag *diag) {
 }
 
 int state_check_hardware(const char *machine, Diag *diag) {
-        const StateFacts facts = { machine, .has_other_hardware = hardware_has_changed("", machine) };
+        const StateFacts facts = { machine,
+                                   .has_other_hardware = hardware_has_changed("", machine) };
         char why[STATE_WHY_BYTES];
         const char *remedy = state_explain(state_judge(&facts), why);
 
-        return remedy ? diag_set(diag, -ENOTUNIQ, "this machine stays out: %s; %s", why, remedy) : 0;
+        return remedy ? diag_set(diag, -ENOTUNIQ, "this machine stays out: %s; %s", why, remedy)
+                      : 0;
 }

@@ -25,6 +25,9 @@
 #define MACHINE(token, key, id)                                                                  \
         "{\"fingerprint\":\"" key "\",\"hash\":\"" HASH "\",\"kind\":\"machine\",\"name\":\"" id \
         "\",\"token\":\"" token "\"}"
+#define NEW_MACHINE(key, id, hostname)                                                \
+        "{\"fingerprint\":\"" key "\",\"hash\":\"" HASH "\",\"hostname\":\"" hostname \
+        "\",\"kind\":\"machine\",\"name\":\"" id "\",\"new\":true,\"token\":\"t1\"}"
 #define RENEWAL(kind, name, key) \
         "{\"fingerprint\":\"" key "\",\"kind\":\"" kind "\",\"name\":\"" name "\"}"
 
@@ -145,6 +148,22 @@ START_TEST(test_keys_of_a_machine) {
         ask(f, "POST redemptions", MACHINE("t1", KEY_B, "m1"), 403, "has been revoked");
         ask(f, "POST renewals", RENEWAL("machine", "m2", KEY_C), 200, "");
         ask(f, "POST redemptions", MACHINE("t1", HEX("d"), "m1"), 200, "");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_new_machine_does_not_get_the_id_of_another) {
+        Fixture *f = fixture_new(100);
+
+        ask(f, "PUT tokens/t1", JOIN, 200, "");
+        ask(f, "POST redemptions", NEW_MACHINE(KEY_A, "m1", "db"), 200, "");
+        ask(f, "POST redemptions", NEW_MACHINE(KEY_B, "m1", "web"), 412,
+            "db has this machine's ID");
+        ck_assert(!has_record(f, "/fleet/key/" KEY_B));
+        ask(f, "POST redemptions", NEW_MACHINE(KEY_C, "m1", "db"), 200, "");
+        ask(f, "POST redemptions", NEW_MACHINE(HEX("d"), "m2", "web"), 200, "");
+        ask(f, "POST revocations", "{\"machine\":\"m1\"}", 200, "");
+        ask(f, "POST redemptions", NEW_MACHINE(KEY_B, "m1", "web"), 200, "");
         fixture_free(f);
 }
 END_TEST
@@ -307,6 +326,7 @@ int main(void) {
                 test_simultaneous_logins_have_one_winner,
                 test_wrong_revoked_and_expired_tokens,
                 test_keys_of_a_machine,
+                test_a_new_machine_does_not_get_the_id_of_another,
                 test_revoking_a_person_voids_invitations,
                 test_discard_keeps_only_what_it_is_told,
                 test_tokens_are_limited,
