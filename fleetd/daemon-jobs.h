@@ -12,7 +12,7 @@
 
 /* Check the state on disk. Call daemon_make_state() before the store is made, daemon_start_state() once
  * the registry knows the epoch (both return 0 or -ENOMEM), and stop before closing the store. */
-int daemon_make_state(Daemon *daemon);
+int daemon_make_state(Daemon *daemon, bool has_builtin);
 int daemon_start_state(Daemon *daemon);
 void daemon_stop_state(Daemon *daemon);
 

@@ -229,7 +229,7 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
 
 /* ---- for the other files */
 
-int daemon_make_state(Daemon *daemon) {
+int daemon_make_state(Daemon *daemon, bool has_builtin) {
         static const PeriodicKind kind = { check_words, check_on_end, .limit_s = 120 };
         DiskState *state = daemon->state = malloc(sizeof(*state));
 
@@ -237,13 +237,13 @@ int daemon_make_state(Daemon *daemon) {
                 return -ENOMEM;
         *state = (DiskState){ daemon,
                               .facts = { daemon->identity->machine,
-                                         .epoch = daemon->backend.cluster.epoch,
-                                         .has_other_hardware = daemon->hardware.has_changed },
+                                         .epoch = daemon->backend.cluster.epoch },
                               .keys.verdict = VERDICT_SOUND,
                               .logged = VERDICT_SOUND,
                               .check = { daemon->loop, &kind },
                               .save.fn = on_save };
         read_witness(state);
+        daemon_check_hardware(daemon, has_builtin, &state->facts);
         return 0;
 }
 
@@ -336,6 +336,8 @@ StateJudgement daemon_judge(const Daemon *daemon) {
                                                           registry_epoch(daemon->registry);
         facts->accepts_on_restart = is_set_back && !daemon->sqlite && accepts_on_restart(daemon);
         store = state_judge(facts);
+        if (daemon->hardware.has_changed)
+                return store; /* the remedies for the keys are refused until this is settled */
         return store.verdict < daemon->state->keys.verdict ? store : daemon->state->keys;
 }
 

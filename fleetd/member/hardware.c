@@ -17,7 +17,7 @@ static bool is_alone(const Daemon *daemon, bool has_builtin) {
 static void on_recheck(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, hardware.recheck);
 
-        if (hardware_has_changed("", daemon->identity->machine)) {
+        if (hardware_compare("", daemon->identity->machine) != HARDWARE_SAME) {
                 timer_set_in(daemon->loop, timer, RECHECK_US);
                 return;
         }
@@ -25,13 +25,16 @@ static void on_recheck(LoopTimer *timer) {
         daemon_close(daemon, DAEMON_EXIT_AGAIN);
 }
 
-void daemon_check_hardware(Daemon *daemon, bool has_builtin) {
+void daemon_check_hardware(Daemon *daemon, bool has_builtin, StateFacts *facts) {
         /* A version that keeps no note may have joined since the boot, and a restart stops no unit. */
         const bool was_member = access(daemon->runtime->lease_path, F_OK) == 0;
         DaemonHardware *hardware = &daemon->hardware;
 
-        hardware->has_changed = !was_member && !is_alone(daemon, has_builtin) &&
-                                hardware_has_changed("", daemon->identity->machine);
+        if (was_member || is_alone(daemon, has_builtin))
+                return;
+        facts->hardware = hardware_compare("", daemon->identity->machine);
+        facts->serves_store = state_has(has_builtin ? STATE_STORE : STATE_ETCD_ENVIRONMENT);
+        hardware->has_changed = state_is_on_other_hardware(facts);
         hardware->recheck.fn = on_recheck;
         if (hardware->has_changed)
                 timer_set_in(daemon->loop, &hardware->recheck, RECHECK_US);

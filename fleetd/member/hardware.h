@@ -5,6 +5,7 @@
 
 #include "fleetd/daemon.h"
 #include "lib/loop/child.h"
+#include "machine/state/judge.h"
 
 /* What the daemon knows of its hardware (machine/state/hardware.h). */
 typedef struct DaemonHardware {
@@ -13,8 +14,8 @@ typedef struct DaemonHardware {
         Child *writer; /* owned; or NULL */
 } DaemonHardware;
 
-/* Set `has_changed`. Call it before the store is made. */
-void daemon_check_hardware(Daemon *daemon, bool has_builtin);
+/* Set `has_changed`, and the facts that it follows from. Call it before the store is made. */
+void daemon_check_hardware(Daemon *daemon, bool has_builtin, StateFacts *facts);
 
 /* This machine has become a member: note its hardware on disk, in a child process. */
 void daemon_note_hardware(Daemon *daemon);

@@ -34,6 +34,7 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
                 [PHASE_MEMBER] = { "Member of the cluster" },
                 [PHASE_LEADER] = { "Member of the cluster, leading it" },
+                [PHASE_OTHER_HARDWARE] = { "Not in the cluster; no unit runs, the API answers 503" },
                 [PHASE_KEPT_OUT] = { "Not in the cluster; units run, the API answers 503" },
                 [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's ID. See fleetctl doctor" },
                 [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, the API answers 503" },
@@ -51,6 +52,8 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
 DaemonPhase daemon_phase(const Daemon *daemon) {
         if (daemon->leave.stage >= LEAVE_HANDS_OVER)
                 return PHASE_LEAVING;
+        if (daemon->hardware.has_changed)
+                return PHASE_OTHER_HARDWARE;
         if (!store_is_connected(daemon->store) && agent_runs_from_copy(daemon->agent))
                 return PHASE_FROM_DISK;
         if (!store_is_connected(daemon->store))

@@ -19,6 +19,7 @@ typedef enum DaemonPhase {
         PHASE_MEMBER,
         PHASE_LEADER,
         PHASE_CUT_OFF,
+        PHASE_OTHER_HARDWARE,
         PHASE_KEPT_OUT, /* a fault in the state on disk keeps it out */
         PHASE_ID_CONFLICT,
         PHASE_CLOSED,

@@ -274,8 +274,7 @@ int daemon_make_store(Daemon *daemon) {
 
         load_cluster(daemon);
         choice = choose_store(daemon->config, remembered);
-        daemon_check_hardware(daemon, choice.is_builtin);
-        r = daemon_make_state(daemon);
+        r = daemon_make_state(daemon, choice.is_builtin);
         if (r == 0)
                 r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);
         if (r < 0)

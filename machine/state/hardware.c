@@ -98,15 +98,17 @@ static bool has_all_addresses(const char *root, char *noted) {
         return true;
 }
 
-bool hardware_has_changed(const char *root, const char *machine) {
+HardwareChange hardware_compare(const char *root, const char *machine) {
         _cleanup_(freep) char *line = NULL, *uuid = NULL;
+        const char *noted_machine;
         char *rest;
 
         if (state_read(STATE_HARDWARE, &line, NULL) < 0 || !strchr(line, '\n'))
-                return false;
+                return HARDWARE_SAME;
         rest = text_trim(line);
-        if (!streq(strsep(&rest, " "), machine) || !rest)
-                return false;
+        noted_machine = strsep(&rest, " ");
         uuid = read_uuid(root);
-        return uuid && !streq(strsep(&rest, " "), uuid) && !has_all_addresses(root, rest);
+        if (!rest || !uuid || streq(strsep(&rest, " "), uuid) || has_all_addresses(root, rest))
+                return HARDWARE_SAME;
+        return streq(noted_machine, machine) ? HARDWARE_OTHER : HARDWARE_OTHER_NEW_ID;
 }

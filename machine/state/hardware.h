@@ -7,14 +7,18 @@
  *
  * `root` is the folder that has /sys and /run; "" for this machine. */
 
-#include <stdbool.h>
-
 #include "lib/base/diag.h"
+
+/* Was this disk last a member on other hardware? Then it was copied or moved. */
+typedef enum HardwareChange {
+        HARDWARE_SAME, /* or unknown: the note is missing or damaged, or this hardware has no UUID */
+        HARDWARE_OTHER,
+        HARDWARE_OTHER_NEW_ID, /* yes, and under another machine ID */
+} HardwareChange;
 
 /* Note this hardware as that of `machine`. Without a UUID, an earlier note is removed. Blocks, and
  * returns as state_write(). */
 int hardware_note(const char *root, const char *machine, Diag *diag);
 
-/* Was `machine` last a member on other hardware? Then this disk was copied or moved. False if the note
- * is missing, damaged or of another machine ID, or if this hardware has no UUID. */
-bool hardware_has_changed(const char *root, const char *machine);
+/* Compare this hardware, and the ID `machine`, with the note. */
+HardwareChange hardware_compare(const char *root, const char *machine);

@@ -26,10 +26,19 @@ static bool is_builtin_lost(const StateFacts *facts) {
         return facts->file == 0 && (facts->has_backups || facts->is_witness_damaged);
 }
 
+bool state_is_on_other_hardware(const StateFacts *facts) {
+        return facts->hardware == HARDWARE_OTHER ||
+               (facts->hardware == HARDWARE_OTHER_NEW_ID && facts->serves_store);
+}
+
 static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
         const StateFiles own = facts->damaged & ~STATE_FILES(STATE_SECRETS_KEY);
         const StateFiles of_authority = own & ~(STATE_FILES(STATE_AUTHORITY) - 1);
 
+        if (state_is_on_other_hardware(facts)) {
+                *ret_file = facts->hardware == HARDWARE_OTHER ? STATE_HARDWARE : STATE_STORE;
+                return VERDICT_OTHER_MACHINE;
+        }
         if (facts->has_none)
                 return VERDICT_NOT_JOINED;
         if (facts->is_foreign)
@@ -41,8 +50,8 @@ static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
         if (facts->holder && !streq(facts->holder, facts->machine))
                 return facts->has_schedule || state_has_witness(facts) ? VERDICT_SHARED_KEY
                                                                        : VERDICT_OTHER_MACHINE;
-        if (facts->has_original || facts->has_other_hardware) {
-                *ret_file = facts->has_original ? STATE_CLONE : STATE_HARDWARE;
+        if (facts->has_original) {
+                *ret_file = STATE_CLONE;
                 return VERDICT_OTHER_MACHINE;
         }
         if (facts->has_expired)
@@ -151,10 +160,15 @@ static const struct Explanation same_id = {
                ". If the other machine is gone for good, run 'fleetd init --force' instead"
 };
 
-static const struct Explanation other_hardware = {
-        "it is a clone, or its disk was moved: it was a member on other hardware",
-        "if it is a clone, " NEW_ID
+#define MOVED "it is a clone, or its disk was moved: it was a member on other hardware"
+#define CONFIRM \
         ". If it replaces the former machine, which must never start again, run 'rm /var/lib/fleet/hardware'"
+
+static const struct Explanation other_hardware = { MOVED, "if it is a clone, " NEW_ID CONFIRM };
+
+static const struct Explanation copied_store = {
+        MOVED ", and has that machine's store",
+        "if it is a clone, run 'fleetd join --force' here, or name the cluster's store in its fleet.conf" CONFIRM
 };
 
 static const struct Explanation *find_explanation(StateJudgement judgement) {
@@ -164,6 +178,8 @@ static const struct Explanation *find_explanation(StateJudgement judgement) {
                 return &same_id;
         if (judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_HARDWARE)
                 return &other_hardware;
+        if (judgement.verdict == VERDICT_OTHER_MACHINE && judgement.file == STATE_STORE)
+                return &copied_store;
         return &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict : VERDICT_SOUND];
 }
 

@@ -6,6 +6,7 @@
  * the cause and the remedy from here. Pure. */
 
 #include "lib/base/system/state.h"
+#include "machine/state/hardware.h"
 #include "machine/state/witness.h"
 
 /* What is wrong with the state. If several causes apply, the first is reported. */
@@ -47,8 +48,9 @@ typedef struct StateFacts {
         const char *machine; /* this machine's ID */
         Witness witness;
         bool is_witness_damaged;
-        bool has_other_hardware; /* see hardware_has_changed() */
-        uint64_t epoch; /* from the local copy of the record `cluster`; a restore raises it */
+        HardwareChange hardware;
+        bool serves_store; /* the built-in one, or as a member of the replicated one */
+        uint64_t epoch;    /* from the local copy of the record `cluster`; a restore raises it */
 
         /* The keys and certificates. */
         bool has_none;
@@ -98,6 +100,10 @@ StateJudgement state_judge(const StateFacts *facts);
 
 /* Is the verdict that this machine is a clone, which still has the ID of its original? */
 bool state_is_same_id(StateJudgement judgement);
+
+/* Must this machine stay out, and its store closed, because of `hardware` and `serves_store`? A new ID
+ * is not enough for a copy of the store, which would still run the units of its original. */
+bool state_is_on_other_hardware(const StateFacts *facts);
 
 /* Is there a witness (witness.h) that this machine wrote, in the present epoch or a later one? */
 bool state_has_witness(const StateFacts *facts);

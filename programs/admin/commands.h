@@ -26,8 +26,8 @@ int command_members(int argc, char **argv, Diag *diag);
  * command is changing the machine. */
 int command_check(int argc, char **argv, Diag *diag);
 
-/* check-hardware, for fleet-etcd.service: fails on a disk that was copied or moved. */
-int command_check_hardware(int argc, char **argv, Diag *diag);
+/* check-member MACHINE, for fleet-etcd.service: fails if this machine is, or may be, a clone. */
+int command_check_member(int argc, char **argv, Diag *diag);
 
 /* ports MACHINE, which `fleetctl doctor` runs. If MACHINE is this machine's ID, it prints a line
  * for each other machine that has ports which cannot be reached from here. A line has the message,

@@ -29,7 +29,7 @@ static const struct {
         { "replace-authorities", command_replace },
         { "serve", command_serve },
         { "check", command_check },
-        { "check-hardware", command_check_hardware },
+        { "check-member", command_check_member },
         { "ports", command_ports },
 };
 

@@ -104,7 +104,14 @@ class OtherHardware(CloneTest):
         for start in reboot, give_new_id:
             start(m2)
             wait_for(lambda: "on other hardware" in m2.exec("journalctl", "-u", "fleet-etcd").ok())
+            self.assertEqual(fleetd(m2, "init", "--force").rc, SAME_ID)
             self.assertEqual(m2.exec("pgrep", "-x", "etcd").rc, 1)
+            wait_for(lambda: self.files(m2, "clone"))
+
+        # A confirmation by mistake, although it has found its original.
+        m2.exec("rm", f"{STATE}/hardware").ok()
+        wait_for(lambda: "another machine was in the cluster" in m2.exec("journalctl", "-u", "fleet-etcd").ok())
+        self.assertEqual(m2.exec("pgrep", "-x", "etcd").rc, 1)
 
         move_disk(m1)
         self.await_finding(m1, OTHER_HARDWARE)
@@ -127,6 +134,9 @@ class OtherHardware(CloneTest):
         await_note(m1)
         move_disk(m1)
         self.await_finding(m1, OTHER_HARDWARE)
+        give_new_id(m1)
+        self.await_finding(m1, "has that machine's store")
+        self.assertEqual(m1.api("GET", "/fleet/v1/units").status, 503)
 
 
 class AdmittedClone(RecoveryTest):

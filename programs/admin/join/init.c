@@ -510,8 +510,9 @@ static int set_up(Setup *setup, Init *init, Diag *diag) {
 
 int command_init(Setup *setup, Diag *diag) {
         Init init = { 0 };
-        int r = repair_files(setup, diag) ?: set_up(setup, &init, diag);
+        int r = setup_check_copied_store(setup, diag) ?: repair_files(setup, diag);
 
+        r = r ?: set_up(setup, &init, diag);
         /* -ENODATA: the store is lost, which shows only once fleetd runs. --force starts afresh. */
         if (r == -ENODATA && setup->options.is_forced) {
                 r = join_retire_authorities(setup, diag) ?: etcd_retire(setup, diag);

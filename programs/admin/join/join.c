@@ -12,7 +12,6 @@
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "machine/address.h"
-#include "machine/state/hardware.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/join/ports.h"
@@ -546,6 +545,7 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         r = r ?: configure_write(setup, diag);
         r = r ?: state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
         r = r ?: state_remove(STATE_JOIN_NEW_SETTINGS, diag);
+        r = r ?: setup_forget_original(setup, diag);
         r = r ?: service_start_fleet(setup, diag);
         /* fleetd would take two TTLs to note that, and join if the other machine left meanwhile. */
         if (r == -ENOTUNIQ && join->key && !authority_is_here())
@@ -590,16 +590,18 @@ static int check_member_address(const Setup *setup, const Join *join, Diag *diag
                 host, setup->options.address);
 }
 
-/* Are the keys and the member on this disk those of another machine, of which this one is a clone? */
-static bool is_copied(const Join *join) {
-        return hardware_has_changed("", join->certificate.name);
+/* If so, the member of the store on this disk is the original's. */
+static bool is_clone_with_new_id(const Setup *setup, const Join *join) {
+        return setup->hardware == HARDWARE_OTHER_NEW_ID ||
+               (state_is_known_clone(&join->certificate) &&
+                !streq(join->certificate.name, setup->identity.machine));
 }
 
 static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
         int r = etcd_check_machine(join->version, diag) ?: check_member_address(setup, join, diag);
 
-        if (r == 0 && authority_is_here() && !join->has_member && !is_copied(join) &&
-            join->credentials >= CREDENTIALS_UNUSABLE)
+        if (r == 0 && authority_is_here() && !join->has_member &&
+            !is_clone_with_new_id(setup, join) && join->credentials >= CREDENTIALS_UNUSABLE)
                 return diag_set(
                         diag, -EINVAL,
                         "this is the first machine of the cluster: use 'fleetd init --replicated' here");
@@ -627,7 +629,7 @@ int command_join(Setup *setup, Diag *diag) {
                 return r;
         join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
         join.has_member = peer_is_here() && join.credentials >= CREDENTIALS_UNUSABLE &&
-                          !is_copied(&join);
+                          !is_clone_with_new_id(setup, &join);
         r = setup->options.wants_store ? prepare_store(setup, &join, diag) : 0;
         if (r < 0)
                 return r;

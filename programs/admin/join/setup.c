@@ -46,13 +46,33 @@ static int read_config(Setup *setup, Diag *diag) {
         return 0;
 }
 
+static int check_hardware(const Setup *setup, bool serves_store, Diag *diag) {
+        return state_check_clone(&(StateFacts){ setup->identity.machine,
+                                                .hardware = setup->hardware,
+                                                .serves_store = serves_store },
+                                 diag);
+}
+
+int setup_forget_original(const Setup *setup, Diag *diag) {
+        return setup->hardware == HARDWARE_OTHER_NEW_ID ? state_remove(STATE_HARDWARE, diag) : 0;
+}
+
+int setup_check_copied_store(const Setup *setup, Diag *diag) {
+        const bool serves_store = state_has(STATE_ETCD_ENVIRONMENT) ||
+                                  (setup->config.store_listen.n_items > 0 &&
+                                   state_has(STATE_STORE));
+
+        return check_hardware(setup, serves_store, diag) ?: setup_forget_original(setup, diag);
+}
+
 int setup_open(Setup *setup, Diag *diag) {
         char host[CLUSTER_HOST_BYTES];
         int r = take_lock(setup, diag);
 
         if (r == 0 && identity_read(&setup->identity, "", diag) < 0)
                 r = -EIO;
-        r = r ?: state_check_hardware(setup->identity.machine, diag);
+        setup->hardware = hardware_compare("", setup->identity.machine);
+        r = r ?: check_hardware(setup, false, diag);
         r = r ?: read_config(setup, diag);
         if (r == 0 && setup->config.etcd_servers.n_items > 0 &&
             config_names_fleet_store(&setup->config) &&

@@ -16,6 +16,7 @@
 #include "lib/model/entity/entity.h"
 #include "lib/pki/token.h"
 #include "machine/config/config.h"
+#include "machine/state/hardware.h"
 #include "machine/state/identity.h"
 #include "programs/admin/join/edit.h"
 #include "programs/admin/join/options.h"
@@ -31,8 +32,9 @@ enum { SETUP_API_PORT = 4443, SETUP_STORE_PORT = 2379 };
 typedef struct Setup {
         SetupOptions options;
         Identity identity;
-        Config config; /* fleet.conf as it is on disk */
-        Edit edit;     /* the text of fleet.conf, with the changes that are yet to be written */
+        HardwareChange hardware; /* never HARDWARE_OTHER, which setup_open() refuses */
+        Config config;           /* fleet.conf as it is on disk */
+        Edit edit; /* the text of fleet.conf, with the changes that are yet to be written */
         int lock_fd;
         char joined_by
                 [ADDRESS_BYTES]; /* own address on the route to the store in fleet.conf; or "" */
@@ -46,6 +48,14 @@ int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
 
 /* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
 int setup_open(Setup *setup, Diag *diag);
+
+/* On a clone with a new ID, remove the original's note of its hardware. That lets a store start here, so
+ * the original's must be out of use. */
+int setup_forget_original(const Setup *setup, Diag *diag);
+
+/* For a command that starts a store: fails with -ENOTUNIQ if this disk has brought one from other
+ * hardware, and is otherwise like setup_forget_original(). */
+int setup_check_copied_store(const Setup *setup, Diag *diag);
 
 /* Release the lock, and free what setup_open() has read. The options are kept. */
 void setup_close(Setup *setup);

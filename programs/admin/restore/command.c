@@ -458,6 +458,7 @@ int command_restore(Setup *setup, Diag *diag) {
         const char *key = restore.contents.secrets_key = setup->options.secrets_key;
         int r = key ? read_secrets_key(key, &restore.secrets_key, diag) : 0;
 
+        r = r ?: setup_check_copied_store(setup, diag);
         if (r == 0)
                 r = resumes(setup, &restore) ? resume(setup, &restore, diag)
                                              : begin(setup, &restore, diag);

@@ -115,13 +115,16 @@ int command_check(int argc, char **argv, Diag *diag) {
         return 0;
 }
 
-/* Asks about the ID in the certificate: a clone with a new ID still has its original's member. */
-int command_check_hardware(int argc, char **argv, Diag *diag) {
+int command_check_member(int argc, char **argv, Diag *diag) {
+        StateFacts facts = { .has_authority = true, .serves_store = true };
         PkiCertificate own;
 
-        (void)argc;
-        (void)argv;
-        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) < 0)
-                return 0;
-        return state_check_hardware(own.name, diag);
+        if (argc != 2)
+                return diag_set(diag, -EINVAL, "fleet-admin check-member is run by systemd");
+        facts.machine = argv[1];
+        facts.hardware = hardware_compare("", facts.machine);
+        facts.has_original = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL,
+                                                      NULL) == 0 &&
+                             state_is_known_clone(&own);
+        return state_check_clone(&facts, diag);
 }

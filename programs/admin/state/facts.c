@@ -9,7 +9,6 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "machine/address.h"
-#include "machine/state/hardware.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
 
@@ -258,11 +257,9 @@ int state_check_authority(const char *machine, Diag *diag) {
                        : 0;
 }
 
-int state_check_hardware(const char *machine, Diag *diag) {
-        const StateFacts facts = { machine,
-                                   .has_other_hardware = hardware_has_changed("", machine) };
+int state_check_clone(const StateFacts *facts, Diag *diag) {
         char why[STATE_WHY_BYTES];
-        const char *remedy = state_explain(state_judge(&facts), why);
+        const char *remedy = state_explain(state_judge(facts), why);
 
         return remedy ? diag_set(diag, -ENOTUNIQ, "this machine stays out: %s; %s", why, remedy)
                       : 0;

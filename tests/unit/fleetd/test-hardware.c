@@ -65,9 +65,11 @@ START_TEST(test_which_hardware_counts_as_another) {
                 boot_on(rows[i].before);
                 ck_assert_int_eq(hardware_note(root, "own", NULL), 0);
                 boot_on(rows[i].after);
-                ck_assert_msg(hardware_has_changed(root, "own") == rows[i].has_changed, "row %zu",
-                              i);
-                ck_assert(!hardware_has_changed(root, "other"));
+                ck_assert_msg(hardware_compare(root, "own") ==
+                                      (rows[i].has_changed ? HARDWARE_OTHER : HARDWARE_SAME),
+                              "row %zu", i);
+                ck_assert_int_eq(hardware_compare(root, "other"),
+                                 rows[i].has_changed ? HARDWARE_OTHER_NEW_ID : HARDWARE_SAME);
         }
 }
 END_TEST
@@ -81,7 +83,7 @@ START_TEST(test_a_truncated_note_of_hardware_keeps_nobody_out) {
         for (size_t n = strlen(line); n > 0; n--) {
                 line[n - 1] = '\0';
                 ck_assert_int_eq(state_write(STATE_HARDWARE, line, NULL), 0);
-                ck_assert(!hardware_has_changed(root, "own"));
+                ck_assert_int_eq(hardware_compare(root, "own"), HARDWARE_SAME);
         }
 }
 END_TEST
