@@ -64,8 +64,14 @@ static int write_key(ApiCall *call, int64_t revision) {
         return api_call_save(call, on_written);
 }
 
-/* The host name of another machine that has joined with the request's ID, or NULL. Under the same name,
- * it is taken for the same machine, installed again. */
+/* Is the request from the key's machine, which was installed again or repeats its join? Machines from one
+ * image may share either the host name or the UUID. */
+static bool is_same_machine(const KeyRequest *request, const KeyRecord *key) {
+        return streq_optional(key->hostname, request->hostname) &&
+               (!key->hardware || !request->hardware || streq(key->hardware, request->hardware));
+}
+
+/* The host name of another machine that has joined with the request's ID, or NULL. */
 static const char *find_other_holder(const KeyRequest *request, const RegistryPage *page) {
         const char *other = NULL;
 
@@ -75,7 +81,7 @@ static const char *find_other_holder(const KeyRequest *request, const RegistryPa
                 if (record->is_bad || key->kind != HOLDER_MACHINE || key->revoked_s > 0 ||
                     !key->hostname || !streq_optional(key->name, request->name))
                         continue;
-                if (streq_optional(key->hostname, request->hostname))
+                if (is_same_machine(request, key))
                         return NULL;
                 other = key->hostname;
         }
@@ -89,7 +95,7 @@ static int on_all_keys(ApiCall *call, const RegistryPage *page) {
         if (other)
                 return api_call_error(
                         call, 412,
-                        "%s has this machine's ID. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        "another machine, %s, has this machine's ID. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
                         ". If this one replaces it, give --force",
                         other);
         if (page->n_records >= KEYS_MAX)
@@ -155,6 +161,7 @@ static int read_key(ApiCall *call, const TokenRecord *token) {
                 .sets = token ? token->sets : (StrList){ 0 },
                 .name = token && token->name ? token->name : request->name,
                 .hostname = request->kind == HOLDER_MACHINE ? request->hostname : NULL,
+                .hardware = request->kind == HOLDER_MACHINE ? request->hardware : NULL,
                 .by = token ? token->by : NULL,
                 .issued_s = api_call_wall_s(call),
                 .expires_s = token && token->role == ROLE_DEPLOY

@@ -321,6 +321,7 @@ static int client_prepare(Client *client) {
         pki_message_add(&client->message, "kind", pki_kind_name(request->kind));
         pki_message_add(&client->message, "machine", request->machine_id);
         pki_message_add(&client->message, "hostname", request->hostname);
+        pki_message_add(&client->message, "hardware", request->hardware);
         pki_message_add(&client->message, "new", request->is_new ? "true" : NULL);
         pki_message_add(&client->message, "store", request->etcd_version);
         pki_message_add_all(&client->message, "address", request->addresses);

@@ -23,11 +23,12 @@ typedef struct PkiRequest {
         const char *machines_ca;    /* for a renewal: its first certificate has the server's key */
         const char *machine_id;     /* only for a machine with a token */
         const char *hostname;     /* as `machine_id`; for the cluster's list of keys; may be NULL */
+        const char *hardware;     /* as `hostname`: the UUID of its hardware */
         const StrList *addresses; /* a machine's numeric addresses, as a proposal; may be NULL */
         uint64_t attempt_us;      /* timeout for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;    /* how long to try again after -EAGAIN; 0 = one round */
         const char *etcd_version; /* set, with a token, to become a store member; else NULL */
-        bool is_new; /* with `machine_id`: refuse if that has joined under another host name */
+        bool is_new; /* with `machine_id`: refuse if another machine has joined with it */
         /* If set, read this backup from `offset` on, instead of renewing a certificate. The grant
          * then has only `reply` and `authorities`. */
         const char *backup;

@@ -39,7 +39,7 @@ static char *read_word(const char *folder, const char *name) {
 
 /* A container sees the firmware of its host, and may move to another. So only the UUID that its manager
  * gives it counts (https://systemd.io/CONTAINER_INTERFACE). */
-static char *read_uuid(const char *root) {
+char *hardware_uuid(const char *root) {
         char *uuid;
 
         if (exists(root, "run/systemd/container"))
@@ -74,7 +74,7 @@ static int list_addresses(const char *root, StrList *addresses) {
 }
 
 int hardware_note(const char *root, const char *machine, Diag *diag) {
-        _cleanup_(freep) char *uuid = read_uuid(root), *joined = NULL, *line = NULL;
+        _cleanup_(freep) char *uuid = hardware_uuid(root), *joined = NULL, *line = NULL;
         _cleanup_(strlist_done) StrList addresses = { 0 };
 
         if (!uuid)
@@ -107,7 +107,7 @@ HardwareChange hardware_compare(const char *root, const char *machine) {
                 return HARDWARE_SAME;
         rest = text_trim(line);
         noted_machine = strsep(&rest, " ");
-        uuid = read_uuid(root);
+        uuid = hardware_uuid(root);
         if (!rest || !uuid || streq(strsep(&rest, " "), uuid) || has_all_addresses(root, rest))
                 return HARDWARE_SAME;
         return streq(noted_machine, machine) ? HARDWARE_OTHER : HARDWARE_OTHER_NEW_ID;

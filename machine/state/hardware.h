@@ -16,6 +16,9 @@ typedef enum HardwareChange {
         HARDWARE_OTHER_NEW_ID, /* yes, and under another machine ID */
 } HardwareChange;
 
+/* Returns the UUID or serial number, which the caller frees; NULL if there is none. */
+char *hardware_uuid(const char *root);
+
 /* Note this hardware as that of `machine`. Without a UUID, an earlier note is removed. Blocks, and
  * returns as state_write(). */
 int hardware_note(const char *root, const char *machine, Diag *diag);

@@ -192,12 +192,12 @@ class ClonedMember(CloneTest):
     def test_a_machine_from_an_image_before_the_join_stays_out(self):
         m1, m2, m3 = self.first_two_of_three()
         # It has a lease, but of a store of its own.
-        m3.exec("sh", "-c", f"echo {m2.id} >/etc/machine-id; systemctl restart fleet").ok()
+        m3.exec("sh", "-c", f"echo {m2.id} >/etc/machine-id; hostname m2; systemctl restart fleet").ok()
         wait_for(lambda: self.cluster.machine_ids(m3))
         m2.power_off()
         refused = fleetd(m3, "join", *self.arguments)
         self.assertEqual((refused.rc, self.files(m3, "pki/*")), (SAME_ID, []))
-        self.assertIn("m2 has this machine's ID", refused.err)
+        self.assertIn("m2, has this machine's ID", refused.err)
 
         m2.power_on()
         wait_for(lambda: self.cluster.machine_ids(m2), 30)

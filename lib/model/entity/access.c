@@ -110,6 +110,8 @@ static int key_request_finish(void *value, Diag *diag) {
                 return diag_set(diag, -EBADMSG, "\"name\" must be a machine ID");
         if (request->hostname && strlen(request->hostname) > UINT8_MAX)
                 return diag_set(diag, -EBADMSG, "\"hostname\" is longer than %d bytes", UINT8_MAX);
+        if (request->hardware && strlen(request->hardware) > UINT8_MAX)
+                return diag_set(diag, -EBADMSG, "\"hardware\" is longer than %d bytes", UINT8_MAX);
         if (request->token && !token_id_is_valid(request->token))
                 return diag_set(diag, -EBADMSG, "\"token\" must be the ID of a token");
         if (check_fingerprint("hash", request->hash, diag) < 0)
@@ -119,6 +121,7 @@ static int key_request_finish(void *value, Diag *diag) {
 
 static const Field key_request_fields[] = {
         { "fingerprint", MEMBER(KeyRequest, fingerprint), FIELD_REQUIRED },
+        { "hardware", MEMBER(KeyRequest, hardware) },
         { "hash", MEMBER(KeyRequest, hash) },
         { "hostname", MEMBER(KeyRequest, hostname) },
         { "kind", MEMBER_WORD(KeyRequest, kind) },

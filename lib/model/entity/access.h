@@ -62,11 +62,12 @@ typedef struct KeyRequest {
         HolderKind kind;      /* never HOLDER_UNKNOWN */
         const char *name;     /* the machine's ID; for a renewal also the person's name */
         const char *hostname; /* of a machine; optional */
+        const char *hardware; /* the UUID of a machine's hardware; optional */
         const char *token;    /* for a redemption: the token's ID */
         const char *hash;     /* for a redemption: the hash of the token's secret */
         uint64_t lifetime_s;  /* how long the certificate will be valid; 0 = not known */
         bool is_for_store;    /* the machine asks to become a member of the store */
-        bool is_new;          /* refuse it if its ID has joined under another host name */
+        bool is_new;          /* refuse it if another machine has joined with its ID */
 } KeyRequest;
 DECLARE_ENTITY(KeyRequest, key_request)
 

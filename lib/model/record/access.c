@@ -109,6 +109,7 @@ static int key_finish(void *value, Diag *diag) {
 static const Field key_fields[] = {
         { "by", MEMBER(KeyRecord, by) },
         { "expires", MEMBER(KeyRecord, expires_s) },
+        { "hardware", MEMBER(KeyRecord, hardware) },
         { "hostname", MEMBER(KeyRecord, hostname) },
         { "issued", MEMBER(KeyRecord, issued_s) },
         { "kind", MEMBER_WORD(KeyRecord, kind) },

@@ -78,6 +78,7 @@ typedef struct KeyRecord {
         StrList sets;         /* with ROLE_DEPLOY: the sets that the key may deploy */
         const char *name;     /* the person's name, or the machine's ID */
         const char *hostname; /* a machine's host name when it joined */
+        const char *hardware; /* the UUID of a machine's hardware when it joined */
         const char *by;       /* who created the token or, if the key is revoked, who revoked it */
         uint64_t issued_s;
         uint64_t expires_s; /* only with ROLE_DEPLOY, whose certificate is never renewed */

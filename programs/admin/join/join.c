@@ -282,6 +282,7 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
         /* A machine from an image may have the ID of a member that is away, and cannot object. */
         const bool is_new = !setup->options.is_forced &&
                             !streq(join->certificate.name, setup->identity.machine);
+        _cleanup_(freep) char *hardware = hardware_uuid("");
         int r = keeps_key ? state_read(STATE_MACHINE_KEY, &join->key, diag)
                           : pki_key_new(&join->key);
 
@@ -290,6 +291,7 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
                         (PkiRequest){ .token = &join->token,
                                       .machine_id = setup->identity.machine,
                                       .hostname = setup->identity.hostname,
+                                      .hardware = hardware,
                                       .is_new = is_new,
                                       .etcd_version = setup->options.wants_store ? join->version
                                                                                  : NULL },

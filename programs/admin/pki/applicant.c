@@ -41,6 +41,7 @@ static int read_renewal(Applicant *applicant, const PkiCertificate *certificate,
 static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *diag) {
         const char *id = pki_message_get(request, "machine");
         const char *hostname = pki_message_get(request, "hostname");
+        const char *hardware = pki_message_get(request, "hardware");
         const char *version = pki_message_get(request, "store");
 
         if (version && !peer_version_parse(version, applicant->etcd_version))
@@ -49,6 +50,8 @@ static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *
                 return diag_set(diag, -EKEYREJECTED, "the request has no valid machine ID");
         (void)snprintf(applicant->name, sizeof(applicant->name), "%s", id);
         applicant->is_new = pki_message_get(request, "new");
+        if (hardware && pki_name_is_valid(hardware))
+                (void)snprintf(applicant->hardware, sizeof(applicant->hardware), "%s", hardware);
         if (hostname && pki_name_is_valid(hostname))
                 (void)snprintf(applicant->hostname, sizeof(applicant->hostname), "%s", hostname);
         return 0;

@@ -106,6 +106,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                 .kind = applicant->kind == PKI_MACHINE ? HOLDER_MACHINE : HOLDER_PERSON,
                 .name = *applicant->name ? applicant->name : NULL,
                 .hostname = *applicant->hostname ? applicant->hostname : NULL,
+                .hardware = *applicant->hardware ? applicant->hardware : NULL,
                 .lifetime_s = signer->authority.settings.lifetime_s[applicant->kind],
                 .is_for_store = *applicant->etcd_version,
                 .is_new = applicant->is_new,

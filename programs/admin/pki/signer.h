@@ -20,6 +20,7 @@ typedef struct Applicant {
         PkiToken token;
         char name[PKI_NAME_BYTES]; /* "" for a person with a token: the invitation has the name */
         char hostname[PKI_NAME_BYTES]; /* "" if the request has no valid one */
+        char hardware[PKI_NAME_BYTES]; /* likewise */
         char fingerprint[PKI_DIGEST_BYTES];
         uint64_t least_expiry_s; /* as in PkiSubject */
         StrList addresses;       /* owned: the addresses for a machine's certificate */

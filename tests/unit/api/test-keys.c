@@ -158,7 +158,7 @@ START_TEST(test_a_new_machine_does_not_get_the_id_of_another) {
         ask(f, "PUT tokens/t1", JOIN, 200, "");
         ask(f, "POST redemptions", NEW_MACHINE(KEY_A, "m1", "db"), 200, "");
         ask(f, "POST redemptions", NEW_MACHINE(KEY_B, "m1", "web"), 412,
-            "db has this machine's ID");
+            "db, has this machine's ID");
         ck_assert(!has_record(f, "/fleet/key/" KEY_B));
         ask(f, "POST redemptions", NEW_MACHINE(KEY_C, "m1", "db"), 200, "");
         ask(f, "POST redemptions", NEW_MACHINE(HEX("d"), "m2", "web"), 200, "");
