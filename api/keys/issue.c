@@ -64,8 +64,8 @@ static int write_key(ApiCall *call, int64_t revision) {
         return api_call_save(call, on_written);
 }
 
-/* Is the request from the key's machine, which was installed again or repeats its join? Machines from one
- * image may share either the host name or the UUID. */
+/* Is the request from the key's machine, which was installed again or repeats its join? Machines from
+ * one image may share either the host name or the UUID. */
 static bool is_same_machine(const KeyRequest *request, const KeyRecord *key) {
         return streq_optional(key->hostname, request->hostname) &&
                (!key->hardware || !request->hardware || streq(key->hardware, request->hardware));

@@ -49,8 +49,8 @@ int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
 /* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
 int setup_open(Setup *setup, Diag *diag);
 
-/* On a clone with a new ID, remove the original's note of its hardware. That lets a store start here, so
- * the original's must be out of use. */
+/* On a clone with a new ID, remove the original's note of its hardware. That lets a store start here,
+ * so the original's must be out of use. */
 int setup_forget_original(const Setup *setup, Diag *diag);
 
 /* For a command that starts a store: fails with -ENOTUNIQ if this disk has brought one from other
