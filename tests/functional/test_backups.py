@@ -3,9 +3,10 @@
 
 import json
 import secrets
+import time
 
 import tiers
-from harness import DOCTOR_PAUSE_S, keep_journals_if_failed, service, wait_for
+from harness import DOCTOR_PAUSE_S, keep_journals_if_failed, let_pass, service, wait_for
 from joined import JoinedTest
 
 FOLDER = "/var/lib/fleet/backups"
@@ -62,3 +63,16 @@ class Backups(JoinedTest):
         wait_for(lambda: not generations(spare), 90, "the removed machine has deleted its copies")
         self.assertEqual(self.back_up(), [chosen[1]])
         self.assertEqual(len(generations(store)), 2)
+        self.assert_backups_differ_in_time(store)
+
+    def assert_backups_differ_in_time(self, store):
+        """Others recognise a new one by its time. The name of the last is earlier than that if a second has ended while it was made."""
+        rename = f"cd {FOLDER}; for name in *.backup; do mv $name $(echo $name | sed s/2.../2004/); done"
+        let_pass(2 - time.time() % 1)  # so that both can fall into one second
+        store.exec("sh", "-ec", f"fleetd backup; {rename}").ok()
+        first = self.announced_time()
+        store.exec("fleetd", "backup").ok()
+        self.assertGreater(self.announced_time(), first)
+
+    def announced_time(self):
+        return json.loads(self.cluster.etcdctl("get", "--print-value-only", "/fleet/cluster"))["backup"]["at"]

@@ -105,6 +105,14 @@ static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
         return r == -ENOKEY ? 0 : r;
 }
 
+/* Its name cannot tell, since that was chosen before the backup began. */
+static bool is_newest_of_this_second(void) {
+        char path[PATH_MAX];
+        BackupHead head;
+
+        return backup_folder_newest(path, &head, NULL) == 0 && head.at_s == env_system_wall_s();
+}
+
 /* Makes a new generation. It includes the authorities' files if this machine has both them and a
  * secrets key. The caller holds the folder's lock. Even if a clock is wrong, the generation's name
  * sorts after all names here, and after the last backup of any other machine. */
@@ -120,7 +128,7 @@ static int write_generation(Run *run, Diag *diag) {
          * only by the time at which it was made. */
         backup_name_next(&names, env_system_wall_s(), name);
         backup_name_next(&(StrList){ 0 }, env_system_wall_s(), by_clock);
-        if (!streq(name, by_clock) || after_s >= env_system_wall_s())
+        if (!streq(name, by_clock) || after_s >= env_system_wall_s() || is_newest_of_this_second())
                 (void)poll(NULL, 0, 1000);
         backup_name_next(&names, env_system_wall_s() > after_s ? env_system_wall_s() : after_s + 1,
                          name);
