@@ -17,9 +17,12 @@ def reboot(machine):
     machine.power_on()
 
 
+def hardware_of(machine):
+    return machine.lab.call("hardware", machine.name).ok().strip()
+
+
 def await_note(machine):
-    hardware = machine.lab.call("hardware", machine.name).ok()
-    wait_for(lambda: machine.exec("cat", f"{STATE}/hardware").ok().endswith(hardware))
+    wait_for(lambda: hardware_of(machine) in machine.exec("cat", f"{STATE}/hardware").ok())
 
 
 def copy_disk(original, clone):
@@ -31,7 +34,7 @@ def copy_disk(original, clone):
 def copy_with_hardware(original, clone):
     """As a hypervisor does that keeps the UUID."""
     copy_disk(original, clone)
-    clone.lab.call("hardware", clone.name, original.lab.call("hardware", original.name).ok().strip()).ok()
+    clone.lab.call("hardware", clone.name, hardware_of(original)).ok()
 
 
 def move_disk(machine):
@@ -81,6 +84,9 @@ class OtherHardware(CloneTest):
         self.start_units(m1, m2)
         self.await_schedules(m1)
         await_note(m1)
+        keys = self.cluster.etcdctl("get", "--prefix", "/fleet/key/")
+        for machine in m1, m2:
+            self.assertIn(hardware_of(machine), keys)
         others = self.processes(m2)
         move_disk(m1)
         self.await_finding(m1, OTHER_HARDWARE)

@@ -338,10 +338,12 @@ static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
 /* ---- the records */
 
 int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag) {
+        _cleanup_(freep) char *hardware = hardware_uuid("");
         const KeyRequest request = { .fingerprint = certificate->fingerprint,
                                      .kind = HOLDER_MACHINE,
                                      .name = setup->identity.machine,
-                                     .hostname = setup->identity.hostname };
+                                     .hostname = setup->identity.hostname,
+                                     .hardware = hardware };
         _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES);
         int r = key_request_encode(&request, &json);
 
