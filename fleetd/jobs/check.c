@@ -192,7 +192,13 @@ static void check_clone_again(DiskState *state, bool has_answer, StateVerdict ve
                 periodic_run_in(&state->check, AGAIN_US);
 }
 
-/* With no verdict the machine joins anyway: `fleetd join` blocks the check while it waits for that. */
+/* Is this known to be a clone with a new ID? Whatever gives it a key of its own restarts the daemon. */
+static bool has_foreign_key(const DiskState *state) {
+        return state->keys.verdict == VERDICT_OTHER_MACHINE ||
+               state->facts.hardware == HARDWARE_OTHER_NEW_ID;
+}
+
+/* With no verdict, all but a clone join anyway: `fleetd join` blocks the check while it awaits that. */
 static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         DiskState *state = container_of(periodic, DiskState, check);
         const bool has_answer = result->code == 0 && *result->output;
@@ -202,6 +208,10 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
 
         if (state_is_same_id(state->keys) && !state->daemon->membership) {
                 check_clone_again(state, has_answer, verdict);
+                return;
+        }
+        if (!has_answer && has_foreign_key(state)) {
+                periodic_run_in(periodic, result->code == 0 ? US_PER_S : AGAIN_US);
                 return;
         }
         state->keys.verdict = verdict;
