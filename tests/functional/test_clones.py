@@ -106,6 +106,18 @@ class OtherHardware(CloneTest):
         self.assertEqual(self.processes(m2), others)
         await_note(m1)
 
+    def test_a_clone_with_a_new_id_restores_the_store(self):
+        m1, m2, m3 = self.first_two_of_three()
+        self.start_units(m2)
+        self.back_up(m1, m2)
+        copy_disk(m2, m3)
+        give_new_id(m3)
+        m1.power_off()
+        fleetd(m3, "restore").ok()
+        fleetd(m2, "follow", m3.address).ok()
+        self.assertIn(m3.address, m2.fleetctl("list-machines").ok())
+        self.assertEqual(self.processes(m3), [{}])
+
     def test_a_copy_of_an_etcd_member_does_not_vote(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
         arguments = store_arguments(fleetd(m1, "init", "--replicated").ok())

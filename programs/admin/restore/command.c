@@ -298,13 +298,21 @@ static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
         return r ?: contents_stage(&restore->contents, &staging, diag);
 }
 
+/* Does this machine have the key of another, of which it is a clone? */
+static bool has_copied_key(const Setup *setup) {
+        PkiCertificate own;
+
+        return machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) == 0 &&
+               (!streq(own.name, setup->identity.machine) || state_is_known_clone(&own));
+}
+
 static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         const bool is_same = *restore->pin && streq(restore->pin, restore->own_pin);
         char *const *files = restore->contents.files;
         _cleanup_(edit_done) Edit settings = { .text = strdup(files[FILE_SETTINGS] ?: "") };
         int r = settings.text ? 0 : -ENOMEM;
 
-        if (r == 0 && (!is_same || restore->contents.is_own_key_revoked))
+        if (r == 0 && (!is_same || restore->contents.is_own_key_revoked || has_copied_key(setup)))
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r < 0 || !files[FILE_MACHINES] ||
             (is_same && authority_is_here() &&
