@@ -168,7 +168,7 @@ static const struct Explanation other_hardware = { MOVED, "if it is a clone, " N
 
 static const struct Explanation copied_store = {
         MOVED ", and has that machine's store",
-        "if it is a clone, run 'fleetd join --force' here, or name the cluster's store in its fleet.conf" CONFIRM
+        "if it is a clone, run 'fleetd join --force' here, or give it the fleet.conf of an ordinary member" CONFIRM
 };
 
 static const struct Explanation *find_explanation(StateJudgement judgement) {

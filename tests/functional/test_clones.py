@@ -132,6 +132,7 @@ class OtherHardware(CloneTest):
         # A confirmation by mistake, although it has found its original.
         m2.exec("rm", f"{STATE}/hardware").ok()
         wait_for(lambda: "another machine was in the cluster" in m2.exec("journalctl", "-u", "fleet-etcd").ok())
+        self.assertEqual(fleetd(m2, "init", "--force").rc, SAME_ID)
         self.assertEqual(m2.exec("pgrep", "-x", "etcd").rc, 1)
 
         move_disk(m1)

@@ -22,23 +22,31 @@
 
 enum { STORE_WAIT_US = 5 * US_PER_S };
 
-void state_look_for_original(const char *machine) {
+bool state_original_answers(void) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
-        _cleanup_(peers_done) Peers peers = { .machine = machine };
         PkiCertificate own;
+        _cleanup_(peers_done) Peers peers = { .machine = own.name };
 
         if (!authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
-            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
-            state_is_known_clone(&own))
-                return;
+            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0)
+                return false;
         for (size_t i = 0; i < hosts.n_items; i++)
                 if (!address_is_here(hosts.items[i]))
                         peers_add(&peers, hosts.items[i], PKI_PORT);
         (void)peers_ask(&peers, text_trim(pin));
         for (size_t i = 0; i < peers.n_items; i++)
                 if (peers.items[i].is_same_machine && !address_is_here(peers.items[i].host))
-                        state_note_clone(&own);
+                        return true;
+        return false;
+}
+
+void state_look_for_original(void) {
+        PkiCertificate own;
+
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) == 0 &&
+            !state_is_known_clone(&own) && state_original_answers())
+                state_note_clone(&own);
 }
 
 /* Can a renewal repair the files? It needs only the key and the certificate, and rewrites the rest. It
@@ -97,7 +105,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         if (r < 0)
                 return r;
 
-        state_look_for_original(identity.machine);
+        state_look_for_original();
         state_survey(&survey, identity.machine, &config, NULL);
         if (is_clone && *survey.own.fingerprint) {
                 state_note_clone(&survey.own);

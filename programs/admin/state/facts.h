@@ -30,10 +30,12 @@ void state_note_clone(const PkiCertificate *own);
 /* Was that noted while this machine had the certificate's key? */
 bool state_is_known_clone(const PkiCertificate *own);
 
-/* On a machine with the authorities, find out whether it is a clone: ask whether the original runs
- * at one of the addresses that this machine has had. That may take some seconds. If so,
- * state_survey() reports a clone until the machine has another key. */
-void state_look_for_original(const char *machine);
+/* On a machine with the authorities: does the machine that its certificate names run elsewhere, at one
+ * of the certificate's addresses? Asking may take some seconds. */
+bool state_original_answers(void);
+
+/* If so, state_survey() reports a clone until the machine has another key. */
+void state_look_for_original(void);
 
 /* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. The caller
  * must then sign nothing, and make no backup. */

@@ -81,7 +81,7 @@ int repair_files(Setup *setup, Diag *diag) {
         char why[STATE_WHY_BYTES];
         int r = 0;
 
-        state_look_for_original(setup->identity.machine);
+        state_look_for_original();
         judgement = look(setup, &survey);
         /* Nothing to repair: a run was interrupted, or the machine has never had the authorities. */
         if (facts->has_none || !facts->has_authority || secure_is_pending())
@@ -101,6 +101,10 @@ int repair_files(Setup *setup, Diag *diag) {
                                          why);
         if (r == 0 && is_clone(judgement) && !is_forced)
                 return diag_set(diag, -EALREADY, "%s; %s", why, state_explain(judgement, why));
+        if (r == 0 && is_clone(judgement) && peer_is_here() && state_original_answers())
+                return diag_set(
+                        diag, -ENOTUNIQ,
+                        "this is a clone of a member of the store that still runs, and would break it: switch that one off for good, or give this one an ID of its own and run 'fleetd join --force'");
         if (r == 0 && facts->damaged & STATE_FILES(STATE_SECRETS_KEY)) {
                 if (!is_forced)
                         return diag_set(
