@@ -75,6 +75,7 @@ class OtherHardware(CloneTest):
         wait_for(lambda: all(self.processes(m2)), 30)
 
         give_new_id(m3)
+        self.assertEqual(fleetd(m3, "init").rc, REFUSED)
         # A join that is stuck holds this lock.
         m3.exec("flock", "/run/fleet-setup.lock", "sh", "-c", "systemctl restart fleet; sleep 3").ok()
         self.assertEqual(self.cluster.machine_ids(m1), {m1.id, m2.id})

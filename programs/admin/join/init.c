@@ -502,6 +502,7 @@ static int leave_cluster(Setup *setup, Diag *diag) {
 static int set_up(Setup *setup, Init *init, Diag *diag) {
         int r = prepare(setup, init, diag) ?: leave_cluster(setup, diag);
 
+        r = r ?: setup_forget_original(setup, diag);
         if (r == 0)
                 r = is_replicated(init) ? start_replicated(setup, init, diag)
                                         : start(setup, init, diag);

@@ -62,7 +62,7 @@ int setup_check_copied_store(const Setup *setup, Diag *diag) {
                                   (setup->config.store_listen.n_items > 0 &&
                                    state_has(STATE_STORE));
 
-        return check_hardware(setup, serves_store, diag) ?: setup_forget_original(setup, diag);
+        return check_hardware(setup, serves_store, diag);
 }
 
 int setup_open(Setup *setup, Diag *diag) {

@@ -54,7 +54,7 @@ int setup_open(Setup *setup, Diag *diag);
 int setup_forget_original(const Setup *setup, Diag *diag);
 
 /* For a command that starts a store: fails with -ENOTUNIQ if this disk has brought one from other
- * hardware, and is otherwise like setup_forget_original(). */
+ * hardware. */
 int setup_check_copied_store(const Setup *setup, Diag *diag);
 
 /* Release the lock, and free what setup_open() has read. The options are kept. */
