@@ -260,6 +260,9 @@ class ClonedStore(RecoveryTest):
         self.await_finding(m2, "it is a clone.*systemd-machine-id-setup.*'fleetd join --force'")
         self.assertEqual(fleetd(m2, "init").rc, REFUSED)
         self.assertIn("--force on a clone", fleetd(m2, "join", *arguments).err)
+        self.assertIn("this is a clone", fleetd(m2, "restore").err)
+        for command in ["init"], ["restore"], ["join", *arguments]:
+            self.assertEqual(fleetd(m2, *command, "--force").rc, SAME_ID)
 
         m1.exec("systemctl", "stop", "fleet-authority.socket", "fleet-authority.service").ok()
         reboot(m2)

@@ -11,6 +11,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/model/record/cluster.h"
+#include "lib/model/record/machine.h"
 #include "machine/address.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
@@ -111,6 +112,19 @@ static int exit_status(int error) {
         }
 }
 
+/* --force gives a clone a new key, and so the place of its original. That is wrong while it answers. */
+static int check_original(const Setup *setup, Diag *diag) {
+        PkiCertificate own;
+
+        if (!setup->options.is_forced ||
+            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) < 0 ||
+            !streq(own.name, setup->identity.machine) || !state_original_answers())
+                return 0;
+        return diag_set(
+                diag, -ENOTUNIQ,
+                "this is a clone of a machine that still runs with its ID: switch that one off for good, or give this one an ID of its own: " MACHINE_NEW_ID_COMMAND);
+}
+
 static int open_and_run(Setup *setup, int (*run)(Setup *setup, Diag *diag), Diag *diag) {
         int r;
 
@@ -125,6 +139,7 @@ static int open_and_run(Setup *setup, int (*run)(Setup *setup, Diag *diag), Diag
         (void)unsetenv("STATE_DIRECTORY");
         r = service_check_environment(diag);
         r = r ?: setup_open(setup, diag);
+        r = r ?: check_original(setup, diag);
         return r < 0 ? r : run(setup, diag);
 }
 

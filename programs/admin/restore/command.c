@@ -361,8 +361,23 @@ static void report_backup(Setup *setup, const Restore *restore) {
                         "This machine lacks the key of the secrets in the backup, so units that use them do not start here. Add it with 'fleetd secrets-key'.");
 }
 
+/* A restore neither closes the store of a machine with this one's ID, nor waits for its units. */
+static int check_own_id(const Setup *setup, Diag *diag) {
+        PkiCertificate own;
+
+        if (setup->options.is_forced ||
+            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) < 0 ||
+            !streq(own.name, setup->identity.machine) ||
+            !(state_is_known_clone(&own) || state_original_answers()))
+                return 0;
+        return diag_set(
+                diag, -EALREADY,
+                "this is a clone, with the ID of another machine. Give it one of its own: " MACHINE_NEW_ID_COMMAND
+                ". If the other is gone for good, give --force");
+}
+
 static int begin(Setup *setup, Restore *restore, Diag *diag) {
-        int r = check_machine(setup, diag);
+        int r = check_own_id(setup, diag) ?: check_machine(setup, diag);
 
         read_own(restore);
         r = r ?: read_backup(setup, restore, diag);
