@@ -20,7 +20,7 @@ static const struct {
         char name[12];
         uint8_t offset; /* offset in Runtime of the member with the file's path */
 } files[] = {
-        { "lease", offsetof(Runtime, lease_path) },
+        { RUNTIME_LEASE_NAME, offsetof(Runtime, lease_path) },
         { "jobs", offsetof(Runtime, job_path) },
         { "requests", offsetof(Runtime, requests_path) },
         { "reboot", offsetof(Runtime, reboot_path) },
@@ -59,7 +59,7 @@ int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
         _cleanup_(freep) char *directory = NULL;
         int r;
 
-        path = path && *path ? path : "/run/fleet";
+        path = path && *path ? path : RUNTIME_DEFAULT_PATH;
         directory = strndup(path, strcspn(path, ":"));
         if (!directory)
                 return -ENOMEM;

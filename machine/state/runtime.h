@@ -6,6 +6,10 @@
 
 #include "lib/base/diag.h"
 
+/* The directory of fleet.service, and the file that it has once the machine has been a member. */
+#define RUNTIME_DEFAULT_PATH "/run/fleet"
+#define RUNTIME_LEASE_NAME   "lease"
+
 /* The files in the directory, and its lock. */
 typedef struct Runtime {
         char *lease_path;    /* owned; the file with the number of our lease */

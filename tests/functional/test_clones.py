@@ -275,3 +275,19 @@ class ClonedStore(RecoveryTest):
         self.assertIn(m2.address, m1.fleetctl("list-machines").ok())
         self.await_content(m2)
         self.assertEqual(self.processes(m1, m2), [*processes, {}])
+
+    def test_the_etcd_of_a_clone_yields_to_its_original(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        fleetd(m1, "init", "--replicated").ok()
+        copy_with_hardware(m1, m2)
+        reboot(m2)
+        self.await_finding(m2, "it is a clone")
+        self.assertEqual(m2.show("fleet-etcd.service", "ActiveEnterTimestampMonotonic"), "0")
+
+        # It finds its original only later.
+        m1.cut()
+        m2.exec("rm", f"{STATE}/clone").ok()
+        wait_for(lambda: m2.is_active("fleet-etcd.service"), 30)
+        m1.heal()
+        m2.exec("systemctl", "restart", "fleet").ok()
+        wait_for(lambda: self.files(m2, "clone") and m2.exec("pgrep", "-x", "etcd").rc == 1, 30)

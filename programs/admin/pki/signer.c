@@ -7,6 +7,7 @@
 #include "lib/base/env.h"
 #include "lib/base/revoked.h"
 #include "lib/model/entity/access.h"
+#include "machine/state/hardware.h"
 #include "programs/admin/backup/copies.h"
 #include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
@@ -159,13 +160,15 @@ static void add_epoch(PkiMessage *reply) {
         pki_message_add_number(reply, "epoch", cluster.epoch);
 }
 
-/* If the client has this machine's ID, sends our addresses, so that a clone can detect its original. */
+/* If the client has this machine's ID, sends our addresses, so that a clone can detect its original.
+ * A clone sends none, since it may have taken one of them from the original. */
 static void add_own_addresses(const PkiMessage *request, PkiMessage *reply) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
         PkiCertificate own;
 
         if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) == 0 &&
             streq_optional(pki_message_get(request, "machine"), own.name) &&
+            hardware_compare("", own.name) == HARDWARE_SAME &&
             machine_addresses(NULL, MACHINE_ADDRESSES_MAX, &addresses, NULL) == 0)
                 pki_message_add_all(reply, "address", &addresses);
 }

@@ -13,8 +13,9 @@
 #include "lib/base/system/keyring.h"
 #include "lib/model/entity/secret.h"
 #include "machine/address.h"
+#include "machine/state/runtime.h"
 #include "programs/admin/commands.h"
-#include "programs/admin/join/setup.h"
+#include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/peers.h"
@@ -28,7 +29,8 @@ bool state_original_answers(void) {
         PkiCertificate own;
         _cleanup_(peers_done) Peers peers = { .machine = own.name };
 
-        if (!authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
+        /* The sandbox of fleet-etcd.service hides the authorities. */
+        if (!(authority_is_here() || peer_is_here()) || state_read(STATE_PIN, &pin, NULL) < 0 ||
             machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0)
                 return false;
         for (size_t i = 0; i < hosts.n_items; i++)
@@ -44,9 +46,13 @@ bool state_original_answers(void) {
 void state_look_for_original(void) {
         PkiCertificate own;
 
-        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) == 0 &&
-            !state_is_known_clone(&own) && state_original_answers())
-                state_note_clone(&own);
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) < 0 ||
+            state_is_known_clone(&own) || !state_original_answers())
+                return;
+        state_note_clone(&own);
+        /* It may have started before the network was up. Its next start waits for another key. */
+        if (peer_is_here() && service_is_active(ETCD_UNIT))
+                (void)service_do("try-restart", ETCD_UNIT, NULL);
 }
 
 /* Can a renewal repair the files? It needs only the key and the certificate, and rewrites the rest. It
@@ -134,5 +140,9 @@ int command_check_member(int argc, char **argv, Diag *diag) {
         facts.has_original = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL,
                                                       NULL) == 0 &&
                              state_is_known_clone(&own);
+        /* Only at a boot: asking may take seconds, for which a restart could cost the quorum. */
+        if (!facts.has_original && facts.hardware == HARDWARE_SAME &&
+            access(RUNTIME_DEFAULT_PATH "/" RUNTIME_LEASE_NAME, F_OK) < 0)
+                facts.has_original = state_original_answers();
         return state_check_clone(&facts, diag);
 }

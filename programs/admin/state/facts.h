@@ -34,7 +34,7 @@ bool state_is_known_clone(const PkiCertificate *own);
  * of the certificate's addresses? Asking may take some seconds. */
 bool state_original_answers(void);
 
-/* If so, state_survey() reports a clone until the machine has another key. */
+/* If so, state_survey() reports a clone, and etcd is stopped, until the machine has another key. */
 void state_look_for_original(void);
 
 /* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. The caller
