@@ -91,9 +91,11 @@ static void check_stray(Findings *findings, const DoctorStray *stray) {
 
         while (!begins_with(stray->key, remedies[i].prefix))
                 i++;
-        if (stray->is_note)
+        if (stray->kind == STRAY_OLD_COPY)
                 remedy = NULL;
-        else if (streq(stray->why, doctor_why_lacking))
+        else if (stray->kind == STRAY_STUCK)
+                remedy = "end it on that machine, as with systemctl kill; fleet then removes it";
+        else if (stray->kind == STRAY_LACKING)
                 remedy =
                         "to keep it, give its unit file to fleetctl start, or apply its folder, since the store lacks the file; to end it, systemctl stop it on that machine";
         else if (remedies[i].deletes)

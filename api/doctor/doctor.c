@@ -324,7 +324,7 @@ static int doctor_take_page(DoctorCall *doctor, const RegistryPage *page) {
                 doctor->is_replicated = page->records->cluster.n_members > 0;
         if (r == 0 && page->n_foreign > 0)
                 r = doctor_view_stray(&doctor->view, page->foreign,
-                                      "it is not a key that fleet uses", false);
+                                      "it is not a key that fleet uses", STRAY_RECORD);
         if (r < 0)
                 return r;
 

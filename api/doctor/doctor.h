@@ -113,11 +113,19 @@ typedef struct DoctorLock {
         char unit[];
 } DoctorLock;
 
+/* What a DoctorStray is about, which decides its remedy. */
+typedef enum StrayKind {
+        STRAY_RECORD,   /* the record itself */
+        STRAY_OLD_COPY, /* a copy that ends by itself; only a note */
+        STRAY_STUCK,    /* a copy that its machine cannot stop */
+        STRAY_LACKING,  /* a copy that was created or started after the restored backup was made */
+} StrayKind;
+
 /* A record that is damaged or should not exist. */
 typedef struct DoctorStray {
         char *key; /* owned: as in docs/internals/records.md */
         char *why; /* owned */
-        bool is_note;
+        StrayKind kind;
 } DoctorStray;
 
 /* Everything that was read. Each entry of a map begins with its node. */
@@ -204,9 +212,6 @@ void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed);
 /* Free everything. */
 void doctor_view_done(DoctorView *view);
 
-/* DoctorStray.why for a running unit that was created or started after the restored backup was made. */
-extern const char doctor_why_lacking[];
-
 /* The i-th kind of record to read, for i < _RECORD_KIND_MAX. Every kind occurs once. */
 RecordKind doctor_view_kind(size_t i);
 
@@ -217,8 +222,9 @@ bool doctor_kind_is_quick(RecordKind kind);
  * -ENOMEM. */
 int doctor_view_apply(DoctorView *view, const Record *record);
 
-/* Add a damaged or unexpected key to view->strays. Returns 0 or -ENOMEM. */
-int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool is_note);
+/* Add a damaged or unexpected key to view->strays. If that is full, a problem replaces a note.
+ * Returns 0 or -ENOMEM. */
+int doctor_view_stray(DoctorView *view, const char *key, const char *why, StrayKind kind);
 
 /* Store a daemon's answer, unless it answers an earlier doctor run or is stored already. Returns 0 or
  * -ENOMEM. */

@@ -89,41 +89,50 @@ static DoctorMachine *view_machine(DoctorView *view, const char *id) {
         return ENTRY_GET(DoctorMachine, id, &view->machines, id);
 }
 
-int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool is_note) {
-        DoctorStray *stray;
+/* Empties the first note, and returns its place; NULL if there is none. */
+static DoctorStray *take_note(DoctorView *view) {
+        FOREACH_IN_ARRAY (DoctorStray, stray, view->strays, view->n_strays)
+                if (stray->kind == STRAY_OLD_COPY) {
+                        free(TAKE(stray->key));
+                        free(TAKE(stray->why));
+                        return stray;
+                }
+        return NULL;
+}
 
-        if (view->n_strays == DOCTOR_FINDINGS_MAX) {
-                view->n_more_strays++;
-                return 0;
-        }
-        stray = ARRAY_APPEND(view->strays, view->n_strays);
+int doctor_view_stray(DoctorView *view, const char *key, const char *why, StrayKind kind) {
+        const bool is_full = view->n_strays == DOCTOR_FINDINGS_MAX;
+        DoctorStray *stray = NULL;
+
+        view->n_more_strays += is_full;
+        if (!is_full)
+                stray = ARRAY_APPEND(view->strays, view->n_strays);
+        else if (kind != STRAY_OLD_COPY)
+                stray = take_note(view);
         if (!stray)
-                return -ENOMEM;
+                return is_full ? 0 : -ENOMEM;
 
         stray->key = strdup(key);
         stray->why = strdup(why);
-        stray->is_note = is_note;
+        stray->kind = kind;
         return stray->key && stray->why ? 0 : -ENOMEM;
 }
 
-const char doctor_why_lacking[] =
-        "it runs, and the restored store lacks it or has it as inactive, or on other machines";
-
 /* Adds a stray record with its key as in docs/internals/records.md. */
-static int view_stray(DoctorView *view, const Record *record, const char *why, bool is_note) {
+static int view_stray(DoctorView *view, const Record *record, const char *why, StrayKind kind) {
         const char *machine = record->key.machine, *unit = record->key.unit;
         _cleanup_(freep) char *key = NULL;
 
         key = text_format("%s%s%s%s%s%s", record_format(record->key.kind)->word,
                           record->key.dns_name ?: "", record->key.dns_name ? "/" : "",
                           machine ? machine : "", machine && unit ? "/" : "", unit ? unit : "");
-        return key ? doctor_view_stray(view, key, why, is_note) : -ENOMEM;
+        return key ? doctor_view_stray(view, key, why, kind) : -ENOMEM;
 }
 
 static int view_bad(DoctorView *view, const Record *record) {
         _cleanup_(freep) char *why = text_format("it does not parse: %s", record->why_bad);
 
-        return why ? view_stray(view, record, why, false) : -ENOMEM;
+        return why ? view_stray(view, record, why, STRAY_RECORD) : -ENOMEM;
 }
 
 static int apply_machine(DoctorView *view, const Record *record) {
@@ -244,7 +253,9 @@ static int apply_file(DoctorView *view, const Record *record) {
 
         r = unit_file_parse(record->text, record->n_text_bytes, &parsed, NULL);
         if (r < 0)
-                return r == -ENOMEM ? r : view_stray(view, record, "it is not a unit file", false);
+                return r == -ENOMEM
+                               ? r
+                               : view_stray(view, record, "it is not a unit file", STRAY_RECORD);
         if (compare_pins(view, parsed, file) < 0)
                 return -ENOMEM;
         file->is_job = unit_runs_once(parsed);
@@ -272,7 +283,7 @@ static int apply_placement(DoctorView *view, const Record *record) {
         if (!unit && record->placement.left.n_items > 0 && !record->placement.machine)
                 return 0;
         if (!unit)
-                return view_stray(view, record, "there is no such unit", false);
+                return view_stray(view, record, "there is no such unit", STRAY_RECORD);
 
         unit->has_placement = true;
         file = doctor_file(view, unit->record.file);
@@ -289,7 +300,7 @@ static int apply_assignment(DoctorView *view, const Record *record) {
         if (!machine)
                 return -ENOMEM;
         if (!unit)
-                return view_stray(view, record, "there is no such unit", false);
+                return view_stray(view, record, "there is no such unit", STRAY_RECORD);
 
         assignment = ARRAY_APPEND(view->assignments, view->n_assignments);
         if (!assignment)
@@ -320,12 +331,22 @@ DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key
         return ARRAY_SEARCH(key, view->assignments, view->n_assignments, compare_to_key);
 }
 
-/* An old copy says what it waits for, such as its successor. */
+/* An old copy says why its stop has failed, or what it waits for, such as its successor. */
 static int view_old_copy(DoctorView *view, const Record *record) {
-        _cleanup_(freep) char *why = text_format("it is not scheduled there: %s",
-                                                 record->state.waits ?: "its machine is ending it");
+        const StateRecord *state = &record->state;
+        const StrayKind kind = state->is_stuck ? STRAY_STUCK : STRAY_OLD_COPY;
+        const char *reason = state->is_stuck ? state->why : state->waits;
+        _cleanup_(freep) char *why = NULL;
 
-        return why ? view_stray(view, record, why, true) : -ENOMEM;
+        if (state->is_differing)
+                return view_stray(
+                        view, record,
+                        "it runs, and the restored store lacks it or has it as inactive, or on other machines",
+                        STRAY_LACKING);
+        why = text_format("it is not scheduled there%s: %s",
+                          state->is_stuck ? ", but still runs" : "",
+                          reason ?: "its machine is ending it");
+        return why ? view_stray(view, record, why, kind) : -ENOMEM;
 }
 
 static int apply_state(DoctorView *view, const Record *record) {
@@ -334,14 +355,10 @@ static int apply_state(DoctorView *view, const Record *record) {
         if (secret_list_find_outdated(&view->secrets, &record->state.secrets,
                                       &view->outdated_secrets) < 0)
                 return -ENOMEM;
-        if (!assignment) {
-                bool is_there = doctor_is_present(view, record->key.machine);
-
-                if (is_there && record->state.is_differing)
-                        return view_stray(view, record, doctor_why_lacking, false);
-                return is_there ? view_old_copy(view, record)
-                                : view_stray(view, record, "its machine is not there", false);
-        }
+        if (!assignment && !doctor_is_present(view, record->key.machine))
+                return view_stray(view, record, "its machine is not there", STRAY_RECORD);
+        if (!assignment)
+                return view_old_copy(view, record);
 
         assignment->has_state = true;
         return state_record_copy(&record->state, &assignment->state);
@@ -352,13 +369,13 @@ static int apply_endpoint(DoctorView *view, const Record *record) {
         DoctorAssignment *assignment = doctor_assignment(view, &record->key);
 
         if (record->lease == 0)
-                return view_stray(view, record, "it is on no machine's lease", false);
+                return view_stray(view, record, "it is on no machine's lease", STRAY_RECORD);
         if (!assignment)
                 return 0;
         assignment->has_endpoint = true;
         if (assignment->state.endpoint != endpoint_record_digest(&record->endpoint))
                 return view_stray(view, record, "it is not what the unit's machine announces",
-                                  false);
+                                  STRAY_RECORD);
         return 0;
 }
 
@@ -378,7 +395,7 @@ static int apply_own_lock(DoctorView *view, const Record *record) {
                 return view_stray(
                         view, record,
                         "the machine may run this Exclusive unit, and hold/ does not keep the others from it",
-                        false);
+                        STRAY_RECORD);
         lock->is_held = true;
         return 0;
 }
@@ -402,7 +419,7 @@ static int apply_awaited(DoctorView *view, const Record *record) {
                 "machine %s has not followed the restore, so Exclusive units wait",
                 machine_name(record->key.machine, record->awaited.hostname, false).text);
 
-        return why ? view_stray(view, record, why, false) : -ENOMEM;
+        return why ? view_stray(view, record, why, STRAY_RECORD) : -ENOMEM;
 }
 
 /* Notes the set's unfinished or failed update, unless all of its services have been destroyed. */

@@ -382,6 +382,30 @@ START_TEST(test_destroyed) {
 }
 END_TEST
 
+/* It is found even after more old copies than are reported, which are only notes. */
+START_TEST(test_a_copy_that_cannot_be_stopped_is_a_problem) {
+        Fixture *f = healthy();
+        char key[64], *body;
+
+        for (int i = 0; i <= 100; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/state/m1/old%d.service", i);
+                put(f, key, UP);
+        }
+        body = doctor(f);
+        ck_assert_msg(!strstr(body, "remedy"), "%s", body);
+        free(body);
+
+        put(f, "/fleet/state/m1/x.service",
+            STATE("active", HASH, 4, ",\"stuck\":true,\"why\":\"no\""));
+        body = doctor(f);
+        ck_assert_msg(strstr(body, "but still runs: no") && strstr(body, "systemctl kill") &&
+                              strstr(body, "2 more findings"),
+                      "%s", body);
+        free(body);
+        fixture_free(f);
+}
+END_TEST
+
 /* A hold with its held/ record; and a hold of a lost machine, which the leader removes. */
 START_TEST(test_holds) {
         Fixture *f = healthy();
@@ -618,6 +642,7 @@ int main(void) {
                 test_units_of_a_lost_machine,
                 test_checkup_findings,
                 test_destroyed,
+                test_a_copy_that_cannot_be_stopped_is_a_problem,
                 test_holds,
                 test_clocks,
                 test_versions,
