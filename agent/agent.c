@@ -153,7 +153,7 @@ static void agent_set_assignment(AgentUnit *unit, const Record *record) {
         unit_take_assignment(unit, assignment);
         unit->n_retries = 0;
         unit->last_step = AGENT_STEP_NONE;
-        unit->must_restart = unit->is_stuck = false;
+        unit->must_restart = unit->is_stuck = unit->is_replaced = false;
         timer_clear(&unit->retry);
 
         compare_with_state(unit, record);

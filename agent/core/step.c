@@ -412,6 +412,12 @@ void agent_op_on_content(AgentOp *op, int status, const char *why) {
 
 /* The beginning of a step */
 
+/* RefuseManualStop= guards against commands. It must not leave a second copy running, nor a unit on a
+ * machine that has left the cluster, where nothing could ever stop it. */
+static bool must_force_stop(const AgentUnit *unit) {
+        return unit->is_replaced || unit->agent->stay == AGENT_EMPTIES;
+}
+
 static int op_begin(AgentUnit *unit, AgentOp *op) {
         Host *host = unit->agent->host;
 
@@ -448,6 +454,9 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                         unit->is_kept = false;
                         unit->done_generation = 0;
                 }
+                if (must_force_stop(unit))
+                        return host_unit_force_stop(host, &op->request, unit->name,
+                                                    agent_op_on_host);
                 return host_unit_stop(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_UNLOAD:
                 unit->is_prepared = false;

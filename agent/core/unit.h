@@ -140,9 +140,10 @@ struct AgentUnit {
         bool knows_runs : 1;    /* no earlier run of the daemon can have started it unnoticed */
         bool seems_healthy : 1; /* it is up although its start failed; checked again soon */
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
-        bool may_start : 1;     /* we gave up waiting for a start that may still happen */
-        bool skips_jobs : 1;    /* its next start repeats no job, whatever its request says */
-        bool may_run_old : 1;   /* a socket may have started it just before its file changed */
+        bool is_replaced : 1; /* it was let go for a copy elsewhere that does not wait for its stop */
+        bool may_start : 1;   /* we gave up waiting for a start that may still happen */
+        bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
+        bool may_run_old : 1; /* a socket may have started it just before its file changed */
 
         /* About its endpoint */
         bool is_announced : 1;    /* the store may have the endpoint */

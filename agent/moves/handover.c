@@ -122,6 +122,7 @@ static void handover_let_go(Handover *handover) {
                 log_unit(LOG_NOTICE, unit->name,
                          "%s runs here, and the cluster has it on no machine: stopping it",
                          unit->name);
+        unit->is_replaced = handover->place == PLACE_MACHINE && !handover->is_awaited;
         agent_wait_is_over(unit);
 }
 

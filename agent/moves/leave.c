@@ -28,6 +28,9 @@
 static bool unit_has_no_successor(const AgentUnit *unit) {
         if (agent_has_job(unit))
                 return false;
+        /* It has been let go, and stays only because its stop has failed. */
+        if (unit->is_stuck)
+                return true;
         /* It stays only for other units, which count for themselves. */
         if (agent_wait(unit) && agent_wait(unit)->is_relieved)
                 return true;

@@ -434,6 +434,14 @@ int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone 
         return host_submit(host, request, HOST_VERB_STOP, name, NULL, 0, done);
 }
 
+int host_unit_force_stop(Host *host, HostRequest *request, const char *name, HostDone done) {
+        const int r = host_unit_stop(host, request, name, done);
+
+        if (r == 0)
+                request->op->is_forced = true; /* it begins only in the next turn */
+        return r;
+}
+
 int host_unload(Host *host, HostRequest *request, const char *name, HostDone done) {
         return host_submit(host, request, HOST_VERB_UNLOAD, name, NULL, 0, done);
 }

@@ -242,6 +242,9 @@ int host_unit_restart(Host *host, HostRequest *request, const char *name, HostDo
  * that need it stop with it, and their starts wait for its own. Returns as host_load(). */
 int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
 
+/* Like host_unit_stop(), but also stops a unit with RefuseManualStop=, as a shutdown would. */
+int host_unit_force_stop(Host *host, HostRequest *request, const char *name, HostDone done);
+
 /* Hold a unit: any start of it waits, whoever requests it, until host_unit_start(), host_unit_restart()
  * or host_release(). The unit need not be loaded yet. A hold outlasts this daemon. Placing it can fail
  * silently, and it may end early when a unit that is related to no other is stopped. */

@@ -66,6 +66,34 @@ class Leaving(ClusterTest):
         self.cluster.start({f"v{i}.service": service() for i in range(6)}).ok()
         self.assertTrue(any(leaver.is_active(f"v{i}.service") for i in range(6)))
 
+    @tiers.trixie
+    def test_a_unit_that_refuses_manual_stops_leaves_no_copy_behind(self):
+        def only_machine():
+            running = [m for m in self.machines if m.is_active("firm.service")]
+            return len(running) == 1 and running[0]
+
+        self.cluster.start({"firm.service": "[Unit]\nRefuseManualStop=yes\n" + stamped("firm", stop_s=1)}).ok()
+        first = only_machine()
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        self.assertEqual((first.unit_files(), len(self.stamps(first, "firm", "stop"))), ([], 1))
+        self.cluster.fleetctl("undrain", first.name).ok()
+
+        second = only_machine()
+        second.cut()
+        wait_for(lambda: any(m.is_active("firm.service") for m in self.others(second)), 30)
+        second.heal()
+        last = wait_for(only_machine, 30)
+        self.cluster.wait_for_machines(self.machines)
+
+        # Commands are refused, as on systemd.
+        self.assertEqual(last.fleetctl("destroy", "firm.service").rc, 1)
+        found = last.fleetctl("doctor")
+        self.assertEqual(found.rc, 1)
+        self.assertRegex(found.out, "! .*firm.service: it is not scheduled there, but still runs: .*Operation refused")
+        self.leave(last)
+        self.assertFalse(any(m.is_active("firm.service") for m in self.machines))
+        last.exec("systemctl", "start", "fleet.socket", "fleet.service").ok()
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

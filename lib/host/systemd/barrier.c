@@ -18,7 +18,9 @@
  * A batch is the starts and stops that begin in the same turn of the loop. None of their jobs runs
  * until systemd has them all, so their order does not depend on the order of the calls. One barrier
  * delays the starts. Only a stop job can delay another stop, so a second barrier is After= the units
- * that stop. It is started, and then gets a stop job that lasts until the barrier is killed. */
+ * that stop. It is started, and then gets a stop job that lasts until the barrier is killed.
+ *
+ * A barrier with Conflicts= ends at once. It only causes a stop job for its unit. */
 
 #include <inttypes.h>
 #include <signal.h>
@@ -40,11 +42,11 @@ static const char hold_description[] = "fleet: delays the start of ";
 #define BATCH_SECONDS "10"
 
 typedef struct BarrierKind {
-        char type[8];    /* Type= */
-        char order[7];   /* Before or After */
-        char seconds[9]; /* the argument of sleep(1) */
-        char mode[20];   /* mode of the barrier's start job */
-        int stop_signal; /* KillSignal= */
+        char type[8];      /* Type= */
+        char relation[10]; /* to its units: Before, After or Conflicts */
+        char seconds[9];   /* the argument of sleep(1) */
+        char mode[20];     /* mode of the barrier's start job */
+        int stop_signal;   /* KillSignal= */
 } BarrierKind;
 
 static const BarrierKind for_hold = { "oneshot", "Before", "infinity", "fail", SIGTERM };
@@ -52,6 +54,7 @@ static const BarrierKind for_starts = { "oneshot", "Before", BATCH_SECONDS, "fai
 /* The start must not wait for other units' jobs. SIGCONT makes the stop last until barrier_kill(). */
 static const BarrierKind for_stops = { "simple", "After", BATCH_SECONDS, "ignore-dependencies",
                                        SIGCONT };
+static const BarrierKind for_conflict = { "oneshot", "Conflicts", "0", "replace", SIGTERM };
 
 /* The most units whose start a barrier may delay at once over a message bus. Each takes two systemd
  * jobs, the barrier's and its own, beyond the SYSTEMD_BUS_JOBS_MAX that job.c allows. */
@@ -140,7 +143,7 @@ static int barrier_open(HostSystemd *host, const BarrierKind *kind, const char *
         if (r >= 0)
                 r = sd_bus_message_open_container(*ret_call, 'r', "sv");
         if (r >= 0)
-                r = sd_bus_message_append_basic(*ret_call, 's', kind->order);
+                r = sd_bus_message_append_basic(*ret_call, 's', kind->relation);
         if (r >= 0)
                 r = sd_bus_message_open_container(*ret_call, 'v', "as");
         return r < 0 ? r : sd_bus_message_open_container(*ret_call, 'a', "s");
@@ -153,6 +156,16 @@ static int barrier_close(sd_bus_message *call, int r) {
         for (int i = 0; r >= 0 && i < OPEN_CONTAINERS; i++)
                 r = sd_bus_message_close_container(call);
         return r < 0 ? r : sd_bus_message_append(call, "a(sa(sv))", 0);
+}
+
+void systemd_stop_by_conflict(HostSystemd *host, const char *name) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r = barrier_open(host, &for_conflict, "fleet: stops a unit that refuses manual stops",
+                             &(BarrierName){ 0 }, &call);
+
+        if (r >= 0)
+                r = sd_bus_message_append_basic(call, 's', name);
+        send_or_disconnect(host, call, barrier_close(call, r));
 }
 
 /* Holds */

@@ -26,6 +26,7 @@
 #include <stdio.h>
 
 #include "lib/host/systemd/steps.h"
+#include "lib/unit/active-state.h"
 #include "lib/unit/unit-name.h"
 
 static const struct {
@@ -175,11 +176,43 @@ static bool end_by_missing_unit(SystemdOp *op, const char *what, const sd_bus_er
         return true;
 }
 
+/* Follows the job that systemd_stop_by_conflict() has caused, unless that has already ended. */
+static void on_conflict_asked(SystemdOp *op, sd_bus_message *properties) {
+        const sd_bus_error *error = sd_bus_message_get_error(properties);
+        const uint32_t id = error ? 0 : systemd_read_job(properties);
+        const char *active = "";
+
+        (void)systemd_read_properties(properties, &(SystemdProperty){ "ActiveState", "s", &active },
+                                      1);
+        if (error)
+                systemd_op_end_by_error(op, HOST_E_JOB, "systemd does not stop the unit", error);
+        else if (id != 0)
+                systemd_job_follow(op, id, op->on_job);
+        else if (active_state_is_down(active))
+                job_ended(op, "done");
+        else
+                host_op_end(&op->base, HOST_E_JOB,
+                            "it has RefuseManualStop=, and a conflicting unit has not stopped it");
+}
+
+/* The job must exist before the batch continues, so that it is ordered with the other stops. */
+static void force_stop(SystemdOp *op) {
+        op->is_job_asked = false;
+        systemd_stop_by_conflict(systemd_of_op(op), host_op_name(&op->base));
+        systemd_batch_leave(systemd_of_op(op), op);
+        systemd_op_get(op, systemd_unit_interface, NULL, on_conflict_asked);
+}
+
 static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         bool is_stop = op->base.verb == HOST_VERB_STOP;
         char what[64];
 
+        if (op->base.is_forced && !op->stops_by_restart &&
+            sd_bus_error_has_name(error, "org.freedesktop.systemd1.OnlyByDependency")) {
+                force_stop(op);
+                return;
+        }
         (void)snprintf(what, sizeof(what), "systemd does not %s the unit", systemd_job_verb(op));
         systemd_batch_leave(systemd_of_op(op), op);
         if (!error)

@@ -253,6 +253,10 @@ bool systemd_hold_has_job(const HostSystemd *host, const char *name);
 uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
                                sd_bus_message *properties);
 
+/* Have systemd stop a unit as a dependency, which RefuseManualStop= allows. Nothing awaits the answer:
+ * a later call finds the stop job, or that there is none. */
+void systemd_stop_by_conflict(HostSystemd *host, const char *name);
+
 /* Ask which units are held. Returns 0 or a negative errno. */
 int systemd_holds_adopt(HostSystemd *host);
 

@@ -266,6 +266,12 @@ void ask_stop(Harness *harness, Ask *ask, const char *name) {
         ck_assert_uint_eq(ask->n_done, 0);
 }
 
+void ask_force_stop(Harness *harness, Ask *ask, const char *name) {
+        ask->host = harness->host;
+        ck_assert_int_eq(host_unit_force_stop(harness->host, &ask->request, name, on_done), 0);
+        ck_assert_uint_eq(ask->n_done, 0);
+}
+
 void ask_unload(Harness *harness, Ask *ask, const char *name) {
         ask->host = harness->host;
         ck_assert_int_eq(host_unload(harness->host, &ask->request, name, on_done), 0);

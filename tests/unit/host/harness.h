@@ -95,6 +95,7 @@ void ask_load(Harness *harness, Ask *ask, const char *name, const char *text);
 void ask_start(Harness *harness, Ask *ask, const char *name);
 void ask_restart(Harness *harness, Ask *ask, const char *name);
 void ask_stop(Harness *harness, Ask *ask, const char *name);
+void ask_force_stop(Harness *harness, Ask *ask, const char *name);
 void ask_unload(Harness *harness, Ask *ask, const char *name);
 
 /* Carry out a request and return its status. */

@@ -140,6 +140,36 @@ START_TEST(test_errors_of_jobs) {
 }
 END_TEST
 
+/* The conflicting unit may have caused a job, which may have ended, or systemd may have refused it. */
+START_TEST(test_a_forced_stop_ends_as_the_unit_shows) {
+        static const struct {
+                const char *active;
+                uint32_t job;
+                int status;
+        } rows[] = { { "deactivating", 7, 0 }, { "inactive", 0, 0 }, { "active", 0, HOST_E_JOB } };
+        Harness *harness = open_with("a.service", plain);
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Ask stop = { 0 };
+
+                ask_force_stop(harness, &stop, "a.service");
+                fake_answer_error(harness->systemd, intercept(harness, "StopUnit"),
+                                  "org.freedesktop.systemd1.OnlyByDependency", "no");
+                fake_answer(harness->systemd, intercept(harness, "GetAll"), "a{sv}", 2,
+                            "ActiveState", "s", rows[i].active, "Job", "(uo)", rows[i].job, "/");
+                ck_assert_uint_eq(fake_systemd_count(harness->systemd, "StartTransientUnit"),
+                                  i + 1);
+                if (rows[i].job != 0) {
+                        harness_pass(harness, 100);
+                        ck_assert_uint_eq(stop.n_done, 0);
+                        tell_job(harness, rows[i].job, "done");
+                }
+                ck_assert_int_eq(harness_wait(harness, &stop), rows[i].status);
+        }
+        harness_close(harness);
+}
+END_TEST
+
 START_TEST(test_a_missing_unit_may_be_elsewhere) {
         static const char *const rows[][2] = {
                 { "Unit db.service not found.", "add MachineOf=db.service to [X-Fleet]" },
@@ -580,6 +610,7 @@ int main(void) {
                 test_load_states_after_a_load,
                 test_load_is_verified_once,
                 test_errors_of_jobs,
+                test_a_forced_stop_ends_as_the_unit_shows,
                 test_a_missing_unit_may_be_elsewhere,
                 test_errors_that_may_pass,
                 test_own_job_among_early_ones,
