@@ -134,6 +134,8 @@ class Afresh(RecoveryTest):
         m2.power_off()
         m2.power_on()
         self.await_finding(m2, "it is a clone.*'fleetd join --force'")
+        # A join that is stuck holds this lock.
+        m2.exec("flock", "/run/fleet-setup.lock", "sh", "-c", "systemctl restart fleet; sleep 3").ok()
         self.assertNotIn("01234567", m1.fleetctl("list-machines").ok())
         self.follow_manual("Joining again")
         self.assertIn("01234567", m1.fleetctl("list-machines").ok())

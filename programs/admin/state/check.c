@@ -94,19 +94,39 @@ int state_renew(const char *machine, const char *address, Diag *diag) {
                        ?: authority_certify_self(machine, address, NULL, diag);
 }
 
+static void print_judgement(StateJudgement judgement) {
+        (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
+}
+
+/* While a command changes the files, they need not match, and fleetd joins without a verdict. But it
+ * must not do so with the key of another machine. A command that replaces the key restarts fleetd. */
+static int check_holder(Diag *diag) {
+        _cleanup_(identity_done) Identity identity = { 0 };
+        const int r = identity_read(&identity, "", diag);
+        StateSurvey survey;
+
+        if (r < 0)
+                return r;
+        state_survey(&survey, identity.machine, NULL, NULL);
+        survey.facts.damaged = 0;
+        survey.facts.has_original = false;
+        if (state_judge(&survey.facts).verdict == VERDICT_OTHER_MACHINE)
+                print_judgement(state_judge(&survey.facts));
+        return 0;
+}
+
 int command_check(int argc, char **argv, Diag *diag) {
         _cleanup_(identity_done) Identity identity = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
         const bool is_clone = argc == 3 && streq(argv[1], "--clone");
-        StateJudgement judgement;
         StateSurvey survey;
         int r;
 
         if (argc != 2 + is_clone)
                 return diag_set(diag, -EINVAL, "fleet-admin check is run by fleetd");
         if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
-                return 0;
+                return check_holder(diag);
         r = identity_read(&identity, "", diag) ?: config_load(&config, NULL, environ, NULL, diag);
         if (r < 0)
                 return r;
@@ -124,8 +144,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         survey.facts.has_none = false; /* fleet.conf names the files, so they should exist */
         if (state_judge(&survey.facts).verdict == VERDICT_SOUND && is_secrets_key_foreign())
                 survey.facts.damaged |= STATE_FILES(STATE_SECRETS_KEY);
-        judgement = state_judge(&survey.facts);
-        (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
+        print_judgement(state_judge(&survey.facts));
         return 0;
 }
 
