@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Machines whose disk was copied, or moved to other hardware."""
 
+import re
 import uuid
 
 from damage import STATE
 from harness import Cluster, ClusterTest, let_pass, service, wait_for
 from joined import JoinedCluster, join_arguments, store_arguments, write_config
 from test_recovery import REFUSED, TTL_S, RecoveryTest, fleetd
+from test_renumber import etcdctl
 
 SAME_ID = 6
 OTHER_HARDWARE = "it is a clone, or its disk was moved.*systemd-machine-id-setup.*rm /var/lib/fleet/hardware"
@@ -142,6 +144,15 @@ class OtherHardware(CloneTest):
         wait_for(lambda: self.cluster.machine_ids(m1) == {m1.id}, 40)
         fleetd(m2, "join", "--store", "--force", *arguments).ok()
         self.assertEqual(len(self.cluster.machine_ids(m1)), 2)
+
+        # Only the ID of a member changes. The removal of the former one must leave the member.
+        former = m2.id
+        give_new_id(m2)
+        self.await_finding(m2, "only the ID has changed, run 'fleetd init --force'")
+        fleetd(m2, "init", "--force").ok()
+        m1.fleetctl("remove", former).ok()
+        self.assertEqual([member["machine"] for member in m1.api("GET", "/fleet/v1/cluster").body["members"]], [m1.id, m2.id])
+        wait_for(lambda: self.assertCountEqual(re.findall("started, ([0-9a-f]+),", etcdctl(m1, "member", "list").ok()), [m1.id, m2.id]) or True, 30)
 
     def test_hardware_matters_only_once_the_store_is_shared(self):
         m1, = self.use(Cluster(ClusterTest.install_root, 1, n_etcd=0, configured=False))

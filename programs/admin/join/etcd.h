@@ -78,7 +78,8 @@ int replicate_resume(Setup *setup, const char *address, Diag *diag);
 int renumber_prepare(Setup *setup, const char *address, Diag *diag);
 
 /* Like replicate_resume(), but first move the member to `address` if that was given by --address,
- * or if the machine no longer has the member's address. Returns -EAGAIN without a quorum. */
+ * or if the machine no longer has the member's address; and rename it if the machine has a new ID.
+ * Returns -EAGAIN without a quorum. */
 int renumber_member(Setup *setup, const char *address, Diag *diag);
 
 /* ---- further members (learner.c) */

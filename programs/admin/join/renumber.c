@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd init on a machine whose address has changed. A member of the replicated store keeps its data:
+/* fleetd init on a machine with a new address or ID. A member of the replicated store keeps its data:
  *
  *   sign for both addresses --> etcd's peer URL --> etcd.env --> restart etcd --> fleet.conf
  *   --> the record `cluster`
  *
  * The peer URL is changed through etcd's log, so no write is lost, but a quorum is needed. Two
  * members can talk as long as either can connect to the other. The record is changed last, so after
- * an interruption the next run repeats all steps. */
+ * an interruption the next run repeats all steps. etcd takes its name from etcd.env at each start. */
 
 #include <stdio.h>
 
@@ -106,21 +106,48 @@ static int update_peer_url(const Setup *setup, const char *former, const char *a
         return r < 0 ? diag_wrap(diag, r, "cannot move this member to %s", address) : 0;
 }
 
-/* A member that is being removed does not count: replacing its URL would undo the removal. */
-static bool lists_other_url(const ClusterRecord *record, const ClusterMember *own) {
-        const ClusterMember *listed = cluster_record_member(record, own->machine);
+/* This machine's member, as the record should list it, and as it may have been listed. */
+typedef struct Renumbering {
+        ClusterMember own;
+        const char *former_machine; /* its name in etcd.env, or NULL */
+} Renumbering;
 
-        return listed && !streq(listed->url, own->url) &&
-               !strlist_has(&record->removed, own->machine);
+/* Finds this member by its present ID, its former one, or its URL: an interrupted run may have written
+ * etcd.env. */
+static const ClusterMember *find_listed(const ClusterRecord *record, const Renumbering *change) {
+        const ClusterMember *listed = cluster_record_member(record, change->own.machine);
+
+        if (!listed && change->former_machine)
+                listed = cluster_record_member(record, change->former_machine);
+        for (size_t i = 0; !listed && i < record->n_members; i++)
+                if (streq(record->members[i].url, change->own.url))
+                        listed = &record->members[i];
+        return listed;
 }
 
-static int replace_url(ClusterRecord *record, void *userdata, Diag *diag) {
+/* A member that is being removed does not count: replacing its entry would undo the removal. */
+static bool is_outdated(const ClusterRecord *record, const Renumbering *change) {
+        const ClusterMember *listed = find_listed(record, change);
+
+        return listed && !strlist_has(&record->removed, listed->machine) &&
+               (!streq(listed->url, change->own.url) ||
+                !streq(listed->machine, change->own.machine));
+}
+
+static int replace_entry(ClusterRecord *record, void *userdata, Diag *diag) {
+        const Renumbering *change = userdata;
+
         (void)diag;
-        return lists_other_url(record, userdata) ? cluster_record_add_member(record, userdata) : 0;
+        if (!is_outdated(record, change))
+                return 0;
+        if (!cluster_record_member(record, change->own.machine))
+                cluster_record_delete_member(record, find_listed(record, change)->machine);
+        return cluster_record_add_member(record, &change->own);
 }
 
-static int move_member(Setup *setup, const char *former, const char *address, ClusterMember *own,
+static int move_member(Setup *setup, const char *former, const char *address, Renumbering *change,
                        Diag *diag) {
+        const ClusterMember *own = &change->own;
         /* While this file exists, replicate_is_done() relies on etcd_servers, which changes below. */
         int r = state_remove(STATE_ETCD_UNUSED, diag);
 
@@ -138,18 +165,22 @@ static int move_member(Setup *setup, const char *former, const char *address, Cl
         if (r < 0)
                 return r;
 
-        r = cluster_update(replace_url, own, setup->options.timeout_us, diag);
+        r = cluster_update(replace_entry, change, setup->options.timeout_us, diag);
         if (r < 0)
-                return diag_wrap(diag, r, "cannot record the new address of this member");
-        setup_report(setup, "moved the member of the store to %s", own->url);
+                return diag_wrap(diag, r, "cannot record the new address or ID of this member");
+        if (streq(address, former))
+                setup_report(setup, "announced the member of the store at %s", own->url);
+        else
+                setup_report(setup, "moved the member of the store to %s", own->url);
         return 0;
 }
 
 int renumber_member(Setup *setup, const char *address, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(freep) char *environment = NULL, *name = NULL;
         char former[CLUSTER_HOST_BYTES];
         EtcdUrl url;
-        ClusterMember own = { setup->identity.machine, setup->identity.hostname, url.text };
+        Renumbering change = { { setup->identity.machine, setup->identity.hostname, url.text } };
 
         if (!peer_own_host(former) || !etcd_has_data())
                 return replicate_resume(setup, address, diag);
@@ -157,8 +188,10 @@ int renumber_member(Setup *setup, const char *address, Diag *diag) {
                 address = former;
         url = etcd_url(address, ETCD_CLIENT_PORT);
         (void)cluster_record_load(&known, NULL);
+        (void)state_read(STATE_ETCD_ENVIRONMENT, &environment, NULL);
+        change.former_machine = name = edit_get(environment, "ETCD_NAME");
         if ((address_is_elsewhere(address) && !*setup->options.address) ||
-            (streq(address, former) && !lists_other_url(&known, &own)))
+            (streq(address, former) && !is_outdated(&known, &change)))
                 return replicate_resume(setup, address, diag);
-        return move_member(setup, former, address, &own, diag);
+        return move_member(setup, former, address, &change, diag);
 }
