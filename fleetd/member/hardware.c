@@ -43,25 +43,33 @@ void daemon_check_hardware(Daemon *daemon, bool has_builtin, StateFacts *facts) 
 /* After a failure, the next lease or run of the daemon tries again. */
 static void writer_run(int fd, void *userdata) {
         const Daemon *daemon = userdata;
+        int r;
 
-        (void)fd;
         if (is_alone(daemon, daemon->sqlite))
-                (void)state_remove(STATE_HARDWARE, NULL);
+                r = state_remove(STATE_HARDWARE, NULL);
         else
-                (void)hardware_note("", daemon->identity->machine, NULL);
+                r = hardware_note("", daemon->identity->machine, NULL);
+        if (r < 0)
+                (void)!write(fd, &r, sizeof(r));
 }
 
 static void writer_on_end(size_t n_bytes, void *userdata) {
         Daemon *daemon = userdata;
 
-        (void)n_bytes;
+        if (n_bytes == sizeof(daemon->hardware.error))
+                log_line(
+                        LOG_WARNING,
+                        "Cannot update %s, by which a clone of this machine is recognised: %s. To try again, restart fleet",
+                        state_path(STATE_HARDWARE).text, strerror(-daemon->hardware.error));
         daemon->hardware.writer = child_free(daemon->hardware.writer);
 }
 
 void daemon_note_hardware(Daemon *daemon) {
         if (!daemon->hardware.writer)
                 (void)child_new(&daemon->hardware.writer, daemon->loop,
-                                &(ChildWork){ writer_run, writer_on_end, daemon });
+                                &(ChildWork){ writer_run, writer_on_end, daemon,
+                                              &daemon->hardware.error,
+                                              sizeof(daemon->hardware.error) });
 }
 
 void daemon_stop_hardware(Daemon *daemon) {

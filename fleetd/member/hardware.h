@@ -12,6 +12,7 @@ typedef struct DaemonHardware {
         bool has_changed; /* if so, this run neither joins, nor opens a store, nor starts a unit */
         LoopTimer recheck;
         Child *writer; /* owned; or NULL */
+        int error;     /* the writer's answer, if it fails */
 } DaemonHardware;
 
 /* Set `has_changed`, and the facts that it follows from. Call it before the store is made. */
