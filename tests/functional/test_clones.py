@@ -113,9 +113,16 @@ class OtherHardware(CloneTest):
         m1, m2, m3 = self.first_two_of_three()
         self.start_units(m2)
         self.back_up(m1, m2)
-        copy_disk(m2, m3)
-        give_new_id(m3)
         m1.power_off()
+        # Without the store, and on hardware that looks the same, only its original's address shows the clone.
+        copy_with_hardware(m2, m3)
+        reboot(m3)
+        refused = fleetd(m3, "restore")
+        self.assertEqual(refused.rc, REFUSED)
+        self.assertIn(f"this machine's ID at {m2.address}", refused.err)
+
+        m3.lab.call("hardware", m3.name, str(uuid.uuid4())).ok()
+        give_new_id(m3)
         fleetd(m3, "restore").ok()
         fleetd(m2, "follow", m3.address).ok()
         self.assertIn(m3.address, m2.fleetctl("list-machines").ok())

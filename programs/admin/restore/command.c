@@ -376,11 +376,26 @@ static int check_own_id(const Setup *setup, Diag *diag) {
                 ". If the other is gone for good, give --force");
 }
 
+/* An original without the authorities cannot be asked for its ID, so its address must do. */
+static int check_own_address(const Setup *setup, const Contents *contents, Diag *diag) {
+        const char *address = setup->options.is_forced ? NULL
+                                                       : former_find_original(setup, contents);
+
+        if (!address)
+                return 0;
+        return diag_set(
+                diag, -EALREADY,
+                "the backup has this machine's ID at %s, where another machine still runs fleet. If this is its clone, give it an ID of its own: " MACHINE_NEW_ID_COMMAND
+                ". Otherwise give --force",
+                address);
+}
+
 static int begin(Setup *setup, Restore *restore, Diag *diag) {
         int r = check_own_id(setup, diag) ?: check_machine(setup, diag);
 
         read_own(restore);
         r = r ?: read_backup(setup, restore, diag);
+        r = r ?: check_own_address(setup, &restore->contents, diag);
         r = r ?: choose_authority(setup, restore, diag);
         if (r == 0)
                 r = former_find(&restore->former, setup, &restore->contents, restore->pin,

@@ -6,6 +6,8 @@
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
 #include "lib/pki/sign.h"
+#include "lib/store-server/serve.h"
+#include "machine/address.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/peers.h"
@@ -154,6 +156,23 @@ bool former_answers_here(const Setup *setup) {
         return !service_has_lost_store() &&
                service_get("units", &page_schema, &page, &(Diag){ 0 }) == 0 &&
                (page.n_units > 0 || !configure_uses_builtin(setup));
+}
+
+const char *former_find_original(const Setup *setup, const Contents *contents) {
+        _cleanup_(peers_done) Peers peers = { 0 };
+        const char *address = NULL;
+        ServeAddress api;
+
+        FOREACH_IN_ARRAY (const FormerMachine, machine, contents->machines, contents->n_machines)
+                if (streq(machine->id, setup->identity.machine))
+                        address = machine->address;
+        /* Behind NAT, this machine itself may answer at its public_ip. */
+        if (!address || !address_is_elsewhere(address) || streq(address, setup->config.public_ip) ||
+            serve_address_parse(setup->config.api_listen, &api, NULL) < 0)
+                return NULL;
+        peers_add(&peers, address, api.port);
+        (void)peers_ask(&peers, NULL);
+        return peers.n_items > 0 && peers.items[0].answer == PEER_OPEN ? address : NULL;
 }
 
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,

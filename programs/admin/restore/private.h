@@ -98,6 +98,10 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
 /* Does this machine's fleetd use a store that has records? */
 bool former_answers_here(const Setup *setup);
 
+/* Does an API listen at the address that the backup has for this machine's ID, although this machine
+ * lacks that address? Returns the address, which is borrowed from `contents`; or NULL. */
+const char *former_find_original(const Setup *setup, const Contents *contents);
+
 /* If former_find() has reached a store on another machine, close it, naming this machine instead. */
 int former_close(Former *former, Setup *setup, Diag *diag);
 
