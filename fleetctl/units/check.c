@@ -136,6 +136,47 @@ static void check_install(const char *name, const UnitOption *option, StrList *r
         }
 }
 
+static bool are_globs(const StrList *globs) {
+        for (size_t i = 0; i < globs->n_items; i++)
+                if (!unit_glob_is_valid(globs->items[i]))
+                        return false;
+        return true;
+}
+
+/* Why a value cannot mean anything, or NULL. `requirements` was read from this option alone. */
+static const char *find_fault(const UnitOption *option, const Requirements *requirements) {
+        const char *id = requirements->machine_id;
+        const size_t n_digits = id ? strspn(id, "0123456789abcdef") : 0;
+
+        if (id &&
+            (id[n_digits] || (n_digits != MACHINE_ID_BYTES && n_digits != MACHINE_ID_SHORT_BYTES)))
+                return "it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of them";
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++)
+                if (unit_name_check(requirements->machine_of.items[i], NULL) < 0)
+                        return "it is not the full name of a unit";
+        if (!are_globs(&requirements->conflicts) || !are_globs(&requirements->replaces))
+                return "it is not a pattern";
+        if (strstr(option->name, "Metadata") && requirements->n_metadata == 0)
+                return "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=";
+        return NULL;
+}
+
+/* Values with specifiers are skipped: they are filled in later and may become anything. */
+static void check_value(const UnitOption *option, StrList *ret_findings) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        UnitOption alone[] = { *option };
+        const UnitFile file = { .options = alone, .n_options = 1 };
+        const char *fault;
+
+        if (strchr(option->value, '%'))
+                return;
+
+        must(requirements_new(&requirements, &file, NULL));
+        fault = find_fault(option, requirements);
+        if (fault)
+                add(ret_findings, "%.100s=: %s", option->name, fault);
+}
+
 void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings) {
         _cleanup_(strlist_done) StrList keys = { 0 };
 
@@ -153,6 +194,8 @@ void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fi
         if (file->ignored_line > 0)
                 add(ret_findings, "line %u has no effect: it is not NAME=VALUE in a section",
                     file->ignored_line);
+        FOREACH_OPTION (option, file, fleet_section, NULL)
+                check_value(option, ret_findings);
 }
 
 /* --- warnings --- */
@@ -434,48 +477,7 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
                 check_paths(name, file, with_paths[i], ret_warnings);
 }
 
-/* --- values --- */
-
-static bool are_globs(const StrList *globs) {
-        for (size_t i = 0; i < globs->n_items; i++)
-                if (!unit_glob_is_valid(globs->items[i]))
-                        return false;
-        return true;
-}
-
-/* Why a value cannot mean anything, or NULL. `requirements` was read from this option alone. */
-static const char *find_fault(const UnitOption *option, const Requirements *requirements) {
-        const char *id = requirements->machine_id;
-        const size_t n_digits = id ? strspn(id, "0123456789abcdef") : 0;
-
-        if (id &&
-            (id[n_digits] || (n_digits != MACHINE_ID_BYTES && n_digits != MACHINE_ID_SHORT_BYTES)))
-                return "it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of them";
-        for (size_t i = 0; i < requirements->machine_of.n_items; i++)
-                if (unit_name_check(requirements->machine_of.items[i], NULL) < 0)
-                        return "it is not the full name of a unit";
-        if (!are_globs(&requirements->conflicts) || !are_globs(&requirements->replaces))
-                return "it is not a pattern";
-        if (strstr(option->name, "Metadata") && requirements->n_metadata == 0)
-                return "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=";
-        return NULL;
-}
-
-/* Values with specifiers are skipped: they are filled in later and may become anything. */
-static void check_value(const UnitOption *option, StrList *ret_findings) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        UnitOption alone[] = { *option };
-        const UnitFile file = { .options = alone, .n_options = 1 };
-        const char *fault;
-
-        if (strchr(option->value, '%'))
-                return;
-
-        must(requirements_new(&requirements, &file, NULL));
-        fault = find_fault(option, requirements);
-        if (fault)
-                add(ret_findings, "%.100s=: %s", option->name, fault);
-}
+/* --- all findings --- */
 
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
@@ -497,6 +499,4 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
                 add(ret_findings, "%s", finding.message);
 
         unit_check_spelling(name, file, ret_findings);
-        FOREACH_OPTION (option, file, fleet_section, NULL)
-                check_value(option, ret_findings);
 }

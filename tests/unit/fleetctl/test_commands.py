@@ -211,6 +211,11 @@ class Submit(CommandTest):
                    err='WARN Unit a.service: unrecognized requirement in [X-Fleet] section: "MachineMeta"; did you mean '
                        "MachineMetadata?\nWARN Unit a.service: unknown section [X-Flet]; did you mean [X-Fleet]?\n")
 
+    def test_a_rule_that_is_ignored_warns(self):
+        self.file("a.service", PLAIN + "[X-Fleet]\nMachineMetadata=hostname=m2 hostname=m3\n")
+        self.check("submit a", out="Unit a.service inactive\n",
+                   err="WARN Unit a.service: MachineMetadata=: it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=\n")
+
     def test_differing_file_warns(self):
         self.cluster.add("a.service", PLAIN)
         self.file("a.service", "[Service]\nExecStart=/bin/false\n")
