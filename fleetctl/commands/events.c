@@ -343,6 +343,8 @@ static int run_history(Printer *printer, const Cli *cli) {
                                     ? "-- No events --\n"
                                     : "-- No history: does the leader have disable_history? --\n",
                             stderr);
+        if (r == 0 && wants_past && page.n_events == 0 && cli->args.n_items > 0)
+                (void)service_name_suggest_suffix(cli->client, cli->args.items[0]);
         if (r == 0 && page.warning)
                 print_warning(page.warning);
         if (r < 0 || !cli->options.follow)

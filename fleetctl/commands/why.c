@@ -63,12 +63,13 @@ static int explain_copy(Cli *cli, const char *name, Why *why, Diag *diag) {
 }
 
 static int explain_service(Cli *cli, const char *word, Why *why, Diag *diag) {
-        _cleanup_(freep) char *template = service_name_template(cli->client, word, NULL);
+        _cleanup_(freep) char *name = service_name_quadlet(cli->client, word)
+                                              ?: service_name_template(cli->client, word, NULL);
 
-        return template ? why_unit(cli, template, NULL, why, diag) : -ENOENT;
+        return name ? why_unit(cli, name, NULL, why, diag) : -ENOENT;
 }
 
-/* Tries the argument as a unit first, then as a machine, and then as a template with instances. */
+/* Tries the argument as a unit first, then as a machine, and then as a container or a template. */
 static int explain(Cli *cli, Why *why, Diag *diag) {
         const char *machine = cli->options.machine, *word, *advice = "";
         _cleanup_(freep) char *name = NULL;

@@ -96,6 +96,13 @@ typedef enum ServiceNameUse {
 /* Put patterns for the instances of such templates into `words`. Returns how many. */
 int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 
+/* "blog" and "web@1" mean services, although the user may think of blog.container. Returns the name of
+ * such a container or pod of the cluster, which the caller frees; else NULL, also after an error. */
+char *service_name_quadlet(Client *client, const char *word);
+
+/* If service_name_quadlet() finds one, say so on stderr, and return true. */
+bool service_name_suggest_suffix(Client *client, const char *word);
+
 /* Remember that the command could do nothing with the unit that this word names. */
 void service_name_note_miss(Client *client, const char *word);
 

@@ -108,23 +108,32 @@ void service_name_note_miss(Client *client, const char *word) {
                 xstrlist_add_once(&client->missed, word);
 }
 
-/* "blog" means blog.service, although the user may think of blog.container. Returns whether a
- * suggestion was printed. */
-static bool suggest_quadlet(Client *client, const char *name) {
+char *service_name_quadlet(Client *client, const char *word) {
         static const char *const suffixes[] = { ".container", ".pod" };
-        const char *dot = strrchr(name, '.');
+        _cleanup_(freep) char *name = NULL;
+        const char *dot;
 
+        must(unit_name_mangle(word, &name));
+        if (strchr(word, '/') || unit_name_check(name, NULL) < 0)
+                return NULL;
+        dot = strrchr(name, '.');
         for (size_t i = 0; streq(dot, ".service") && i < ELEMENTSOF(suffixes); i++) {
                 _cleanup_(freep) char *other = xformat("%.*s%s", (int)(dot - name), name,
                                                        suffixes[i]);
                 _cleanup_(unit_done) Unit unit = { 0 };
 
-                if (client_get_unit(client, other, &unit, &(Diag){ 0 }) == 0 && unit.name) {
-                        (void)fprintf(stderr, "To name %s, write it with its suffix.\n", other);
-                        return true;
-                }
+                if (client_get_unit(client, other, &unit, &(Diag){ 0 }) == 0 && unit.name)
+                        return TAKE(other);
         }
-        return false;
+        return NULL;
+}
+
+bool service_name_suggest_suffix(Client *client, const char *word) {
+        _cleanup_(freep) char *name = service_name_quadlet(client, word);
+
+        if (name)
+                (void)fprintf(stderr, "To name %s, write it with its suffix.\n", name);
+        return name;
 }
 
 /* Returns whether a suggestion was printed. */
@@ -133,10 +142,10 @@ static bool suggest_for(Client *client, const char *word) {
         bool exists = false;
         _cleanup_(freep) char *template = name ? find_template(client, name, &exists) : NULL;
 
+        if (!name || (template && !exists))
+                return service_name_suggest_suffix(client, word);
         if (!template)
                 return false;
-        if (!exists)
-                return suggest_quadlet(client, name);
         (void)fprintf(stderr, "To name all instances of %s, write '%.*s@*'.\n", template,
                       (int)strcspn(template, "@"), template);
         return true;

@@ -30,6 +30,8 @@ class Habits(RequestTest):
     def test_a_container_without_its_suffix(self):
         self.cluster.add("blog.container", "[Container]\nImage=a\n")
         self.check("journal blog", err="Unit blog.service does not exist.\nTo name blog.container, write it with its suffix.\n", code=1)
+        self.cluster.add("web@1.container", "[Container]\nImage=a\n")
+        self.assertIn("To name web@1.container, write it with its suffix.\n", self.run_raw("journal", "web@1").stderr)
 
     def test_the_present_folder_is_named_in_words(self):
         self.file("a.service", PLAIN + "[X-Flet]\nA=b\n")
