@@ -117,7 +117,7 @@ static int run(const CipherJob *job, const char *path, CipherResult *result) {
         if (r == -ENOENT)
                 return diag_set(
                         &result->why, -ENOKEY,
-                        "this machine has no secrets key (%s); run: fleetctl secrets-key install",
+                        "this machine has no secrets key (%s); run: fleetctl secrets-key install; or, if it is the only machine: fleetd secrets-key create",
                         path);
         if (r < 0)
                 return -ENOKEY;
