@@ -61,6 +61,14 @@ class Pages(unittest.TestCase):
                 listed = {path for pattern in patterns.split() for path in TOP.glob(pattern)}
                 self.assertEqual({page for page in pages if page not in listed and page.parent not in listed}, set())
 
+    def test_no_example_publishes_the_files_of_its_machine(self):
+        """Python's web server serves its working directory, which is / for a service, and follows links."""
+        paths = [*(page for pattern in PAGES for page in TOP.glob(pattern)), *(TOP / "units/examples").rglob("*.service")]
+        services = [(path.name, text) for path in paths for text in re.findall(r"\[Service\]\n(?:.+\n)*", path.read_text(encoding="utf-8"))]
+        servers = [(name, text) for name, text in services if "http.server" in text]
+        self.assertIn("README.md", dict(servers))
+        self.assertEqual([name for name, text in servers if "DynamicUser=yes" not in text or "--directory" not in text], [])
+
     def test_the_product_has_every_message_of_troubleshooting(self):
         tables = re.findall(r"^\| message \|.*?\n\n", prose(TOP / "docs/guides/troubleshooting.md"), re.MULTILINE | re.DOTALL)
         messages = re.findall(r"`(.+?)`", " ".join(re.findall(r"^\| (.*?) \|", "".join(tables), re.MULTILINE)))
