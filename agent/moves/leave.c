@@ -24,9 +24,10 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
-/* Is there nothing to wait for before this running unit is stopped? A job may still finish. */
+/* Is there nothing to wait for before this running unit is stopped? A job, or the run that a timer
+ * has begun, may still finish. */
 static bool unit_has_no_successor(const AgentUnit *unit) {
-        if (agent_has_job(unit))
+        if (agent_has_job(unit) || agent_timer_keeps(unit))
                 return false;
         /* It has been let go, and stays only because its stop has failed. */
         if (unit->is_stuck)
@@ -95,7 +96,8 @@ static size_t agent_count_leaving(Agent *agent) {
                     (unit_is_let_go(unit) && unit_outlasts_us(unit)))
                         continue;
                 agent->stats.n_leaving += unit->op || agent_unit_is_present(unit);
-                n_open += agent_unit_is_running(unit) && !unit_has_no_successor(unit);
+                n_open += agent_job_is_under_way(unit) ||
+                          (agent_unit_is_running(unit) && !unit_has_no_successor(unit));
         }
         return n_open;
 }

@@ -313,6 +313,12 @@ bool agent_has_job(const AgentUnit *unit) {
         return job_of(unit);
 }
 
+bool agent_job_is_under_way(const AgentUnit *unit) {
+        const AgentJob *job = job_of(unit);
+
+        return job && job->phase == JOB_CLAIMED && unit->op && !job->runs.is_unstarted;
+}
+
 /* Reports whether the job is still running for a request after which only its content has changed. */
 static void job_describe(const AgentUnit *unit, AgentSituation *situation) {
         const AgentJob *job = job_of(unit);

@@ -68,6 +68,10 @@ void agent_exclusive_close(Agent *agent);
 /* Is it a job whose run is being prepared, is in progress, or is being recorded? */
 bool agent_has_job(const AgentUnit *unit);
 
+/* Has systemd begun a run of this job whose end is not known yet? The unit may already be inactive,
+ * since the result of its start comes later. */
+bool agent_job_is_under_way(const AgentUnit *unit);
+
 /* request-note.c */
 
 enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };

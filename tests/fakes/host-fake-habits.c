@@ -68,6 +68,7 @@ static FakeHabits habits_of(const UnitFile *file, const char *name) {
                 .is_oneshot = habit_is_on(file, "Oneshot") || unit_runs_once(file),
                 .has_check = unit_file_get_last(file, "X-Fleet", "HealthCheck"),
                 .hangs = habit_is_on(file, "Hang"),
+                .has_late_result = habit_is_on(file, "LateResult"),
                 .is_bad = habit_is_on(file, "Bad"),
                 .stays = habit_is_on(file, "Stay"),
                 .dies = habit_is_on(file, "Dies"),

@@ -29,7 +29,7 @@ typedef struct FakeHabits {
         uint64_t secret;    /* the version of the secret "key" that it pins, or 0 */
         FakeRole role;
         bool fails, times_out, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
-        bool has_check;
+        bool has_check, has_late_result;
 } FakeHabits;
 
 /* The job of a unit. */

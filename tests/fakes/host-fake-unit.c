@@ -260,6 +260,22 @@ static void unit_end_reload(FakeUnit *unit) {
         unit_end_job(unit, HOST_E_JOB, "the reload failed; its former files are back");
 }
 
+/* With a late result, this runs twice. */
+static void unit_end_oneshot(FakeUnit *unit) {
+        const bool is_late = unit->started.has_late_result;
+
+        if (is_late && streq(unit->active, "inactive")) {
+                unit_end_job(unit, 0, NULL);
+                return;
+        }
+        unit_tell_run(unit, true);
+        host_fake_unit_set_state(unit, "inactive", "dead");
+        if (is_late)
+                timer_set_in(unit->machine->loop, &unit->timer, US_PER_MS);
+        else
+                unit_end_job(unit, 0, NULL);
+}
+
 static void unit_on_timer(LoopTimer *timer) {
         FakeUnit *unit = container_of(timer, FakeUnit, timer);
 
@@ -283,9 +299,7 @@ static void unit_on_timer(LoopTimer *timer) {
                 host_fake_unit_set_state(unit, "failed", "failed");
                 unit_end_job(unit, HOST_E_JOB, why_failed);
         } else if (unit->started.is_oneshot) {
-                unit_tell_run(unit, true);
-                host_fake_unit_set_state(unit, "inactive", "dead");
-                unit_end_job(unit, 0, NULL);
+                unit_end_oneshot(unit);
         } else {
                 const bool is_timer = streq_optional(strrchr(unit->name, '.'), ".timer");
 

@@ -12,7 +12,8 @@
  * cannot be stopped), Bad=yes (refused at load). Exclusive=true in
  * [X-Fleet] binds it to the machine's guard. A unit does not start without the files of those that
  * it needs (lib/unit/needs.h), and is stopped and restarted with them. A timer with
- * PeriodMs=N is due whenever the wall clock is a multiple of that.
+ * PeriodMs=N is due whenever the wall clock is a multiple of that. With LateResult=yes, a oneshot
+ * service is inactive a moment before its start job ends.
  *
  * A Quadlet file is its own service, and no later host adopts it. The pull of Image=missing fails, and
  * that of Image=endless never ends. A container starts after its pod, and stops when that ends.

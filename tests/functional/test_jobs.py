@@ -2,7 +2,7 @@
 """A job, which is a oneshot service without RemainAfterExit=yes, runs once per request, whatever becomes of its machine; a global one on each
 machine, and again after a boot."""
 
-from harness import ClusterTest, service, wait_for
+from harness import ClusterTest, let_pass, service, wait_for
 
 # Each run leaves a line on its machine's disk when it begins, and one when it ends.
 RUN = "/bin/sh -c 'echo begins >>/root/runs; while test -e /run/go-slow; do sleep 0.1; done; echo ends >>/root/runs'"
@@ -76,6 +76,21 @@ class Jobs(ClusterTest):
         wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
         self.wait_done(*others)
         self.assertEqual([self.runs(m) for m in (leaver, *others)], [["begins", "ends"], [], []])
+
+    def test_the_run_of_a_timer_that_cannot_move_may_finish_on_a_machine_that_leaves(self):
+        leaver = self.machines[0]
+        here = f"MachineID={leaver.id}"
+        (leaver.root / "run/go-slow").touch()
+        self.cluster.put_unit("tick.service", service(RUN, service_lines=["Type=oneshot"], fleet_lines=[here]))
+        self.cluster.fleetctl("load", "tick.service").ok()
+        self.cluster.start({"tick.timer": f"[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n[X-Fleet]\n{here}\n"}).ok()
+        wait_for(lambda: self.runs(leaver), what="it runs")
+        leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
+        wait_for(lambda: self.cluster.record(f"schedule/{leaver.id}/tick.service").get("leaving"), what="it has no other place")
+        let_pass(1)
+        (leaver.root / "run/go-slow").unlink()
+        wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
+        self.assertEqual(self.runs(leaver), ["begins", "ends"])
 
     def test_a_job_that_ends_while_fleetd_is_away_is_done(self):
         for machine in self.machines:

@@ -13,7 +13,7 @@ enum { MACHINES = 3, RUN_MS = 10000 };
 
 static const char job[] = "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=10000\n";
 static const char bound[] =
-        "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=10000\n[X-Fleet]\nMachineID="
+        "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=10000\nLateResult=yes\n[X-Fleet]\nMachineID="
         "11111111111111111111111111111111\n";
 static const char name[] = "job.service";
 
