@@ -215,7 +215,7 @@ static int query_check(const char *query, Diag *diag) {
         static const char booleans[][12] = { "current",  "facts",    "follow", "generations",
                                              "globals",  "health",   "list",   "local",
                                              "previous", "progress", "quick",  "reboot",
-                                             "sets",     "states",   "terse" };
+                                             "sets",     "states",   "terse",  "writable" };
 
         if (!http_query_is_valid(query))
                 return diag_set(

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET cluster shows the record `cluster`. PUT cluster/REVISION replaces the record if it was last
- * changed at REVISION (docs/reference/api.md). */
+/* GET cluster shows the record `cluster`; with writable=true, only if the store is not full. PUT
+ * cluster/REVISION replaces the record if it was last changed at REVISION (docs/reference/api.md). */
 
 #include "api/api-private.h"
+#include "api/list.h"
+#include "lib/store/load.h"
+#include "lib/store/space.h"
 
 static int on_read(ApiCall *call, const Record *record) {
         ClusterRecord shown = record ? record->cluster : (ClusterRecord){ 0 };
@@ -15,8 +18,32 @@ static int on_read(ApiCall *call, const Record *record) {
         return api_call_reply_value(call, &cluster_record_schema, &shown);
 }
 
-static int get_start(ApiCall *call) {
+static int read_record(ApiCall *call) {
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_read);
+}
+
+/* If etcd denies the status, a refused write may still have shown that it is full. */
+static int on_status(ApiCall *call, int status, const StoreReply *reply) {
+        (void)status;
+        (void)reply;
+        if (store_space(registry_store(call->api->registry)).is_full)
+                return api_call_error(
+                        call, 412,
+                        "the store is full, so the states of units may be out of date; see: fleetctl doctor");
+        return read_record(call);
+}
+
+/* Only the daemons whose writes were refused know by themselves that the store is full. */
+static int get_start(ApiCall *call) {
+        Store *store = registry_store(call->api->registry);
+        int r;
+
+        if (!list_parameter_is(call->exchange, "writable", "true"))
+                return read_record(call);
+        call->request_then = on_status;
+        r = store_status(store, &call->request, store_timeout_us(store, STORE_CALL_TIMEOUT_US),
+                         api_call_on_request);
+        return r < 0 ? on_status(call, r, NULL) : 0;
 }
 
 const ApiHandler api_cluster_get = { get_start };

@@ -85,6 +85,15 @@ int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag) {
         return get(client, "cluster", NULL, &cluster_record_schema, ret_cluster, diag);
 }
 
+int client_check_writable(Client *client, Diag *diag) {
+        ClientCall call = { "GET", "cluster", .query = "?writable=true" };
+
+        (void)call_run(client, &call, &(Diag){ 0 });
+        return call.status == HTTP_STATUS_PRECONDITION_FAILED
+                       ? diag_set(diag, -ENOSPC, "%s", call.refusal.message)
+                       : 0;
+}
+
 bool client_may_be_restored(Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const int r = client_get_cluster(client, &cluster, &(Diag){ 0 });

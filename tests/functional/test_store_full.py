@@ -40,7 +40,14 @@ class StoreFull(ClusterTest):
         self.cluster.start(units).ok()
         pids = {name: (m, m.main_pid(name)) for name in units for m in [self.assert_active_once(name)]}
         daemons = [m.daemon_pid() for m in self.machines]
+        desk = self.machines[0]
+        desk.exec("sh", "-c", "mkdir /root/site && cat >/root/site/site.service", stdin=service()).ok()
+        desk.fleetctl("apply", "/root/site").ok()
         self.fill()
+        # It has nothing to write, and a unit that has failed since would look healthy.
+        unchanged = desk.fleetctl("apply", "/root/site")
+        self.assertEqual((unchanged.rc, unchanged.out), (1, ""))
+        self.assertIn("the store is full", unchanged.err)
         told = self.cluster.fleetctl("doctor")
         self.assertEqual(told.rc, 1, str(told))
         self.assertRegex(told.out, r"! etcd: the store is full \(alarm NOSPACE\): units keep running")
@@ -72,6 +79,7 @@ class StoreFull(ClusterTest):
         self.cluster.fleetctl("start", "u0.service").ok()
         wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 20, "doctor finds nothing")
         self.assertNotIn("is full", self.cluster.fleetctl("top").ok())
+        self.assertIn("Nothing to do", desk.fleetctl("apply", "/root/site").ok())
         self.assertEqual([m.daemon_pid() for m in self.machines], daemons, "no daemon was restarted")
         for name, (there, pid) in pids.items():
             if name != "u0.service":
