@@ -45,6 +45,10 @@ MembershipStep membership_plan(const MembershipSituation *situation) {
         if (situation->claim == CLAIM_NONE && !is_member(situation) &&
             situation->place == MEMBERSHIP_PLACE_UNKNOWN)
                 return MEMBERSHIP_STEP_CLAIM;
+        /* Staying out for an outdated record would stop the Exclusive units. It is written later. */
+        if (situation->place == MEMBERSHIP_PLACE_HELD && situation->is_full &&
+            !is_member(situation))
+                return MEMBERSHIP_STEP_JOIN;
         return situation->place == MEMBERSHIP_PLACE_HELD && situation->is_stored
                        ? MEMBERSHIP_STEP_JOIN
                        : MEMBERSHIP_STEP_REGISTER;

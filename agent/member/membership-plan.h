@@ -30,7 +30,7 @@ typedef enum MembershipStep {
         MEMBERSHIP_STEP_CLAIM,    /* ask whether another machine has the ID */
         MEMBERSHIP_STEP_COMPLAIN, /* another machine has it: stay out */
         MEMBERSHIP_STEP_REGISTER, /* write the record on the lease that we hold */
-        MEMBERSHIP_STEP_JOIN,     /* the record is as it should be: it is a member */
+        MEMBERSHIP_STEP_JOIN,     /* the record is on the lease that we hold: it is a member */
 } MembershipStep;
 
 /* The input of a decision. */
@@ -44,6 +44,7 @@ typedef struct MembershipSituation {
         bool is_valid;    /* the time last given to on_kept() has not passed */
         bool is_known;    /* the records have been read and are up to date */
         bool is_stored;   /* the record in the store has the content that it should have */
+        bool is_full;     /* the store is known to refuse writes for lack of space */
         bool must_wait;   /* the store is closed, or an answer or a timer is outstanding */
 } MembershipSituation;
 

@@ -41,6 +41,7 @@
 #include "agent/member/membership-private.h"
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
+#include "lib/store/space.h"
 
 enum {
         MEMBERSHIP_RETRY_US = 750 * US_PER_MS,
@@ -310,6 +311,7 @@ static MembershipStep membership_next_step(const Membership *membership) {
                 .is_valid = env_now_us(loop_env(membership->loop)) < membership->valid_until_us,
                 .is_known = membership->view == MEMBERSHIP_VIEW_COMPLETE,
                 .is_stored = membership->stored_version == membership->version,
+                .is_full = store_space(registry_store(membership->registry)).is_full,
                 .must_wait = membership->why_closed ||
                              registry_write_is_pending(&membership->write) ||
                              timer_is_set(&membership->retry),
@@ -340,6 +342,9 @@ void membership_reconsider(Membership *membership) {
                 membership_register(membership);
         else
                 membership_join(membership);
+        if (step == MEMBERSHIP_STEP_JOIN && membership->stored_version != membership->version &&
+            membership->state != MEMBERSHIP_STOPPED)
+                membership_retry_later(membership);
 }
 
 static void on_identity_change(IdentityChange *identity_change) {

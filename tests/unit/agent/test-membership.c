@@ -305,6 +305,28 @@ START_TEST(test_update_all_after_a_boot) {
 }
 END_TEST
 
+/* A restarted daemon is a member although its record is out of date, and writes that later. */
+START_TEST(test_restart_with_another_record_while_full) {
+        int64_t lease;
+        Sim sim;
+
+        set_up(&sim);
+        lease = lease_of(&sim);
+        memory_store_set_full(sim.rig.memory, true);
+        sim_crash(&sim, 0);
+        sim.machines[0].metadata = "rack=1";
+        sim_start(&sim, 0);
+        rig_run_ms(&sim.rig, 2000);
+        ck_assert_int_eq(membership_lease(sim.machines[0].membership), lease);
+        rig_run_ms(&sim.rig, 100000);
+        ck_assert_int_eq(membership_lease(sim.machines[0].membership), lease);
+        memory_store_set_full(sim.rig.memory, false);
+        rig_run_ms(&sim.rig, 30000);
+        ck_assert_ptr_nonnull(strstr(rig_get(&sim.rig, machine_key), "rack"));
+        sim_done(&sim);
+}
+END_TEST
+
 /* If the store grants no lease, the machine stays on the old one and moves as soon as it can. */
 START_TEST(test_update_ttl_while_full) {
         int64_t lease;
@@ -643,6 +665,7 @@ int main(void) {
                 test_update_ttl_after_a_boot,
                 test_update_all_after_a_boot,
                 test_update_ttl_while_full,
+                test_restart_with_another_record_while_full,
                 test_update_out_of_memory,
                 test_wiped_store,
                 test_store_is_put_back_a_little,
