@@ -14,6 +14,7 @@
 #include "lib/registry/migrate.h"
 #include "machine/state/witness.h"
 #include "programs/store/place.h"
+#include "programs/store/prepare.h"
 
 enum { EXIT_UNSOUND = 3 /* from `check` */, EXIT_CHANGED = 3 /* from `copy` */ };
 
@@ -124,25 +125,6 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\n");
 }
 
-/* Writes the epoch and the origin that the machines know into the copy at `path`. Otherwise they would
- * refuse a backup from before a `fleetd restore` or a move. A missing file is created. */
-static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t base, Diag *diag) {
-        _cleanup_(store_place_close) StorePlace place = { 0 };
-        _cleanup_(config_done) Config config = { 0 };
-        int r = config_load(&config, NULL, environ, NULL, diag);
-        const StorePlaceOptions options = { path, config.etcd_key_prefix, &config,
-                                            .creates = true };
-
-        r = r ?: store_place_open(&place, &options, diag);
-        r = r ?: blocking_read_closed(&place.blocking, diag);
-        if (r == 0 && cluster->epoch > 0)
-                r = blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
-        if (r == 0 && base > 0)
-                r = blocking_queue_record(&place.blocking, RECORD_ORIGIN, "",
-                                          &(OriginRecord){ (uint64_t)base });
-        return r ?: blocking_flush(&place.blocking, diag);
-}
-
 /* A restart before this message, while the backup is being checked, would go unnoticed. */
 static void print_waiting(const char *path) {
         (void)fprintf(stderr,
@@ -157,7 +139,6 @@ static int restore_file(const char *path, const char *from, bool waits,
         _cleanup_(freep) char *copy = text_format("%s.preparing", path);
         const bool is_own = state_is_path(STATE_STORE, path);
         Witness witness = { 0 };
-        SqliteSummary summary;
         int r = 0;
 
         if (!copy)
@@ -172,8 +153,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         }
         (void)unlink(copy);
         if (!from || cluster.epoch > 0 || witness.base > 0) {
-                r = from ? builtin_file_backup(NULL, from, copy, true, &summary, diag) : 0;
-                r = r ?: prepare_copy(copy, &cluster, witness.base, diag);
+                r = store_prepare(copy, from, &cluster, witness.base, diag);
                 from = copy;
         }
         if (r == 0)

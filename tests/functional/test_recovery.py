@@ -96,7 +96,10 @@ class LostStore(RecoveryTest):
     def test_a_store_that_comes_back_empty_is_restored(self):
         m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
         self.start_units(m1, m2, m3)
+        # Beyond the revisions that the restored store will reach.
+        m1.exec("sh", "-c", "for i in $(seq 60); do fleetctl drain m3; fleetctl undrain m3; done; fleetctl restart --healthy-for=0 on-m2").ok()
         self.back_up(m1, m2, m3)
+        fleetd(m1, "store", "backup", "/root/earlier.backup").ok()
         self.await_schedules(m1, m2, m3)
         backups = self.files(m1, "backups/*")
         m2.power_off()
@@ -119,6 +122,17 @@ class LostStore(RecoveryTest):
         m3.exec("systemctl", "restart", "fleet").ok()
         self.await_content(m1)
         self.assertEqual(self.processes(m1, m2, m3), processes)
+
+        # A copy from before the restore has the revisions of the former store.
+        m1.put_unit("on-m2.service", service("/bin/sleep 4004", fleet_lines=[f"MachineID={m2.id}"]))
+        m1.fleetctl("start", "--replace", "--healthy-for=0", "on-m2.service").ok()
+        processes = self.processes(m1, m2, m3)
+        m1.exec("cp", "/root/earlier.backup", "/root/store.backup").ok()
+        self.follow_manual("A copy of the store's file")
+        m3.exec("systemctl", "restart", "fleet").ok()
+        self.await_finding(m1, "on-m2.service: .*differs")
+        self.assertEqual(self.processes(m1, m2, m3), processes)
+        m1.fleetctl("start", "--replace", "--healthy-for=0", "on-m2.service").ok()
 
         m1.fleetctl("destroy", "on-m1.service").ok()
         self.back_up(m1, m2, m3)

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* An agent keeps a unit's newer content if the restored assignment has a lower revision than the one
+ * that it has carried out (agent/units/differing.c). A copy with an earlier origin has the revisions
+ * of another store, which may be higher. So its records are written to a new file, the assignments
+ * first. Keys on a lease are left out: no machine holds a lease of that store any more. */
+
+#include "programs/store/prepare.h"
+
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "lib/base/text.h"
+#include "lib/builtin-store/maintenance.h"
+#include "programs/store/place.h"
+
+typedef struct Rewrite {
+        BlockingStore *to;
+        const char *schedule; /* what the keys of assignments begin with */
+        bool takes_schedule;  /* this pass takes the assignments; otherwise all other keys */
+} Rewrite;
+
+static int take_key(const StoreKv *kv, void *userdata) {
+        const Rewrite *rewrite = userdata;
+        const size_t n_bytes = strlen(rewrite->schedule);
+        const bool is_schedule = kv->key.n_bytes >= n_bytes &&
+                                 memcmp(kv->key.data, rewrite->schedule, n_bytes) == 0;
+
+        if (kv->lease != 0 || is_schedule != rewrite->takes_schedule)
+                return 0;
+        return blocking_queue(rewrite->to, kv->key, kv->value, 0);
+}
+
+static int flush_page(void *userdata, Diag *diag) {
+        return blocking_flush(((Rewrite *)userdata)->to, diag);
+}
+
+static int rewrite_records(BlockingStore *from, BlockingStore *to, Diag *diag) {
+        _cleanup_(freep) char *schedule = text_format("%s%s", from->first.data,
+                                                      record_format(RECORD_SCHEDULE)->word);
+        Rewrite assignments = { to, schedule, true }, others = { to, schedule, false };
+        int r = schedule ? 0 : -ENOMEM;
+
+        r = r ?: blocking_list(from, 0, false, take_key, NULL, &assignments, diag);
+        r = r ?: blocking_flush(to, diag);
+        return r ?: blocking_list(from, 0, false, take_key, flush_page, &others, diag);
+}
+
+static int note_origin(const Record *record, void *userdata) {
+        *(uint64_t *)userdata = record->is_bad ? 0 : record->origin.revision;
+        return 0;
+}
+
+/* Replaces the file at `options->where` by one with new revisions, if its origin is below `base`. A
+ * closed store stays as it is, since nothing can be written after its record `closed`. */
+static int renumber(const StorePlaceOptions *options, int64_t base, Diag *diag) {
+        _cleanup_(freep) char *path = text_format("%s.renumbered", options->where);
+        _cleanup_(store_place_close) StorePlace from = { 0 };
+        _cleanup_(store_place_close) StorePlace to = { 0 };
+        StorePlaceOptions to_options = *options;
+        uint64_t origin = 0;
+        int r = path ? store_place_open(&from, options, diag) : -ENOMEM;
+
+        r = r ?: blocking_read_closed(&from.blocking, diag);
+        r = r ?: blocking_read(&from.blocking, RECORD_ORIGIN, note_origin, &origin, diag);
+        if (r < 0 || origin >= (uint64_t)base || from.blocking.closed_at > 0)
+                return r;
+
+        (void)unlink(path);
+        to_options.where = path;
+        to_options.loop = from.blocking.loop;
+        r = store_place_open(&to, &to_options, diag);
+        r = r ?: rewrite_records(&from.blocking, &to.blocking, diag);
+        store_place_close(&to);
+        store_place_close(&from);
+        r = r ?: builtin_file_backup(NULL, path, options->where, true, &(SqliteSummary){ 0 }, diag);
+        (void)unlink(path);
+        return r;
+}
+
+int store_prepare(const char *path, const char *from, const ClusterRecord *cluster, int64_t base,
+                  Diag *diag) {
+        _cleanup_(store_place_close) StorePlace place = { 0 };
+        _cleanup_(config_done) Config config = { 0 };
+        int r = config_load(&config, NULL, environ, NULL, diag);
+        const StorePlaceOptions options = { path, config.etcd_key_prefix, &config,
+                                            .creates = true };
+
+        /* The witness, from which the caller has `base`, is missing for a moment after each restore. */
+        base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
+        if (r == 0 && from)
+                r = builtin_file_backup(NULL, from, path, true, &(SqliteSummary){ 0 }, diag)
+                            ?: renumber(&options, base, diag);
+        r = r ?: store_place_open(&place, &options, diag);
+        r = r ?: blocking_read_closed(&place.blocking, diag);
+        if (r == 0 && cluster->epoch > 0)
+                r = blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
+        if (r == 0 && base > 0)
+                r = blocking_queue_record(&place.blocking, RECORD_ORIGIN, "",
+                                          &(OriginRecord){ (uint64_t)base });
+        return r ?: blocking_flush(&place.blocking, diag);
+}
