@@ -460,6 +460,8 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 return host_unit_stop(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_UNLOAD:
                 unit->is_prepared = false;
+                if (op->has_trigger)
+                        return host_force_unload(host, &op->request, unit->name, agent_op_on_host);
                 return host_unload(host, &op->request, unit->name, agent_op_on_host);
         default:
                 assert(false);

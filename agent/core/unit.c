@@ -185,6 +185,11 @@ bool agent_unit_is_running(const AgentUnit *unit) {
         return agent_is_running(agent_unit_active(unit));
 }
 
+bool agent_unit_is_let_go(const AgentUnit *unit) {
+        return unit->agent->stay == AGENT_EMPTIES ||
+               (!agent_assignment(unit) && unit->move == AGENT_MOVE_OVER);
+}
+
 bool agent_unit_is_present(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 

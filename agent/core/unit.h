@@ -300,6 +300,9 @@ const char *agent_unit_active(const AgentUnit *unit);
 /* May it have processes (agent_is_running())? */
 bool agent_unit_is_running(const AgentUnit *unit);
 
+/* Is it to leave this machine, without waiting for another one any longer? */
+bool agent_unit_is_let_go(const AgentUnit *unit);
+
 /* Is the unit on this machine? Also true while it runs after its file was removed by hand. */
 bool agent_unit_is_present(const AgentUnit *unit);
 

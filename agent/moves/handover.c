@@ -27,6 +27,8 @@
  * (agent/units/dependencies.c), and until the units that start after it have stopped
  * (stop-order.c). It does not wait if its own successor is waiting for it.
  *
+ * The service of a socket or path stays loaded, whether or not it runs, until that has a successor.
+ *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
  * run (agent/units/timer.c).
  *
@@ -84,13 +86,14 @@ typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
-        bool is_to_run;  /* the unit's own record, if we read it, says that it is to run */
-        bool is_planned; /* the leader moves it: PlacementRecord.from */
-        bool is_over;    /* the wait for a new assignment here (COMEBACK_US) has ended */
-        bool must_end;   /* base.machine waits for our copy to stop, or will not run the unit */
-        bool is_awaited; /* base.machine waits for our copy to stop */
-        bool is_loaded;  /* base.machine has the unit's file */
-        bool is_watched; /* the assignment on base.machine has a healthy period */
+        bool is_to_run;      /* the unit's own record, if we read it, says that it is to run */
+        bool is_planned;     /* the leader moves it: PlacementRecord.from */
+        bool is_over;        /* the wait for a new assignment here (COMEBACK_US) has ended */
+        bool must_end;       /* base.machine waits for our copy to stop, or will not run the unit */
+        bool is_awaited;     /* base.machine waits for our copy to stop */
+        bool has_data_there; /* the unit's data is in use on base.machine */
+        bool is_loaded;      /* base.machine has the unit's file */
+        bool is_watched;     /* the assignment on base.machine has a healthy period */
         bool shares_hostname; /* another machine has the host name of base.machine */
         char hostname[MACHINE_HOSTNAME_MAX + 1]; /* of base.machine, or empty */
         unsigned progress;                       /* agent_progress() of the copy on base.machine */
@@ -133,6 +136,9 @@ static void handover_relieve(Handover *handover, bool was_relieved) {
         handover->base.is_relieved = true;
         if (handover->is_planned && !handover->is_awaited && !agent_timer_is_persistent(unit))
                 keeper = agent_needs_keeper(unit) ?: agent_await_later_stop(unit);
+        if (!keeper && handover->place == PLACE_MACHINE && !handover->is_awaited &&
+            !handover->has_data_there)
+                keeper = agent_needs_old_trigger(unit);
         if (!keeper) {
                 handover_let_go(handover);
                 return;
@@ -387,9 +393,9 @@ static void on_assignment(Handover *handover, const Record *record) {
         handover->is_watched = is_there && assignment->healthy_ms > 0;
         /* If the unit's data is in use there, as after a restore, our copy takes writes that are
          * lost. */
-        handover->must_end = handover->is_awaited ||
-                             (is_there && (assignment->desired != JOB_STATE_LAUNCHED ||
-                                           assignment->data_use == DATA_USED));
+        handover->has_data_there = is_there && assignment->data_use == DATA_USED;
+        handover->must_end = handover->is_awaited || handover->has_data_there ||
+                             (is_there && assignment->desired != JOB_STATE_LAUNCHED);
 }
 
 static void note_run(Handover *handover, const UnitFacts *facts) {
@@ -424,6 +430,7 @@ static void on_reset(RegistryFollow *follow) {
         handover->place = PLACE_UNDECIDED;
         handover->must_end = handover->is_watched = handover->is_to_run = false;
         handover->is_awaited = handover->is_loaded = handover->is_planned = false;
+        handover->has_data_there = false;
         handover->progress = 0;
         handover->run = (SuccessorRun){ 0 };
         memset(handover->health, 0, sizeof(handover->health));
@@ -506,8 +513,15 @@ static int handover_begin(AgentUnit *unit) {
         return 0;
 }
 
+/* Is it a service that does not run, but that a socket or path may still need here? */
+static bool is_on_call(const AgentUnit *unit, AgentStep step) {
+        return step == AGENT_STEP_UNLOAD && !agent_assignment(unit) &&
+               unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) &&
+               agent_needs_old_trigger(unit);
+}
+
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {
-        if (step != AGENT_STEP_KEEP)
+        if (step != AGENT_STEP_KEEP && !is_on_call(unit, step))
                 return step;
         if (handover_begin(unit) < 0)
                 agent_retry_later(unit);

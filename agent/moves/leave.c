@@ -74,11 +74,6 @@ void agent_expect_shutdown(Agent *agent) {
         agent->is_shutdown = true;
 }
 
-static bool unit_is_let_go(const AgentUnit *unit) {
-        return unit->agent->stay == AGENT_EMPTIES ||
-               (!agent_assignment(unit) && unit->move == AGENT_MOVE_OVER);
-}
-
 /* In a shutdown, systemd stops these types only after fleetd: they are ordered before basic.target. */
 static bool unit_outlasts_us(const AgentUnit *unit) {
         return unit->agent->is_shutdown && STREQ_ANY(strrchr(unit->name, '.'), ".automount",
@@ -93,7 +88,7 @@ static size_t agent_count_leaving(Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 /* Skip templates that units still need, and units that systemd stops after fleetd. */
                 if (agent_is_needed_template(unit) ||
-                    (unit_is_let_go(unit) && unit_outlasts_us(unit)))
+                    (agent_unit_is_let_go(unit) && unit_outlasts_us(unit)))
                         continue;
                 agent->stats.n_leaving += unit->op || agent_unit_is_present(unit);
                 n_open += agent_job_is_under_way(unit) ||

@@ -16,7 +16,7 @@
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
  * that an earlier run of the daemon started are read when one is first stopped to be started again,
- * or is moved by a drain or rebalance.
+ * is moved by a drain or rebalance, or is unloaded.
  */
 
 #include <stdio.h>
@@ -261,7 +261,9 @@ static void needs_read_all(Agent *agent) {
 
         dependencies_of(agent)->knows_needs = true;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                if (!needs_of(unit) && (agent_unit_is_to_run(unit) || is_handed_over(unit)) &&
+                if (!needs_of(unit) &&
+                    (agent_unit_is_to_run(unit) ||
+                     unit->assignment_state == AGENT_ASSIGNMENT_NONE) &&
                     (is_up(unit) || has_gone_down(unit, true)))
                         (void)agent_needs_read(unit);
         }
@@ -459,6 +461,29 @@ const AgentUnit *agent_needs_keeper(const AgentUnit *other) {
         return find_keeper(other);
 }
 
+/* Finds a running socket, path or timer that starts the service, and that `counts` accepts. */
+static const AgentUnit *find_trigger(const AgentUnit *service,
+                                     bool (*counts)(const AgentUnit *trigger)) {
+        needs_read_all(service->agent);
+        FOREACH_IN_LIST (const AgentNeeds, needs, &dependencies_of(service->agent)->needing, node)
+                if (STREQ_ANY(strrchr(needs->unit->name, '.'), ".path", ".socket", ".timer") &&
+                    unit_is_among(&needs->names.to_start, service->name) && counts(needs->unit))
+                        return needs->unit;
+        return NULL;
+}
+
+/* A timer is left out: it stops before its successor starts (timer.c). */
+static bool serves_until_replaced(const AgentUnit *trigger) {
+        return is_up(trigger) && !agent_unit_has_type(trigger, ".timer") &&
+               trigger->assignment_state == AGENT_ASSIGNMENT_NONE &&
+               !agent_unit_is_let_go(trigger) &&
+               !(agent_wait(trigger) && agent_wait(trigger)->is_relieved);
+}
+
+const AgentUnit *agent_needs_old_trigger(const AgentUnit *service) {
+        return find_trigger(service, serves_until_replaced);
+}
+
 static void release_from(const AgentUnit *unit);
 
 static void release_named(const Agent *agent, const StrList *names) {
@@ -498,6 +523,10 @@ static void dependencies_on_assignment(AgentUnit *unit, const ScheduleRecord *fo
 static int dependencies_begin(AgentOp *op) {
         if (op->step == AGENT_STEP_STOP)
                 agent_needs_stop(op->unit);
+        /* In a shutdown, systemd starts nothing any more. */
+        if (op->step == AGENT_STEP_UNLOAD && !agent_assignment(op->unit) &&
+            !op->unit->agent->is_shutdown)
+                op->has_trigger = find_trigger(op->unit, agent_unit_is_running);
         return 0;
 }
 

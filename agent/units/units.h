@@ -19,6 +19,9 @@ bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
  * would stop with `other`; or NULL. */
 const AgentUnit *agent_needs_keeper(const AgentUnit *other);
 
+/* A socket or path that starts this service, and runs on here until its successor does; or NULL. */
+const AgentUnit *agent_needs_old_trigger(const AgentUnit *service);
+
 /* The unit need not run here any more: mark for work the units that stayed because it needs them. */
 void agent_needs_release(const AgentUnit *unit);
 

@@ -33,7 +33,7 @@ struct HostOp {
         HostVerb verb;
         bool has_begun;    /* it was passed to the backend */
         bool has_run;      /* for a start or restart: the unit began to run during it */
-        bool is_forced;    /* for a stop: by host_unit_force_stop() */
+        bool is_forced;    /* by host_unit_force_stop() or host_force_unload() */
         HostQueue *queue;  /* borrowed; NULL once the operation has ended */
         ListNode node;     /* in the queue of its unit */
         ListNode ready;    /* in Host.ready: begins in the next turn */

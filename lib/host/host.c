@@ -434,16 +434,23 @@ int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone 
         return host_submit(host, request, HOST_VERB_STOP, name, NULL, 0, done);
 }
 
-int host_unit_force_stop(Host *host, HostRequest *request, const char *name, HostDone done) {
-        const int r = host_unit_stop(host, request, name, done);
-
+/* `r` is the result of host_submit(), whose operation begins only in the next turn. */
+static int force(HostRequest *request, int r) {
         if (r == 0)
-                request->op->is_forced = true; /* it begins only in the next turn */
+                request->op->is_forced = true;
         return r;
+}
+
+int host_unit_force_stop(Host *host, HostRequest *request, const char *name, HostDone done) {
+        return force(request, host_unit_stop(host, request, name, done));
 }
 
 int host_unload(Host *host, HostRequest *request, const char *name, HostDone done) {
         return host_submit(host, request, HOST_VERB_UNLOAD, name, NULL, 0, done);
+}
+
+int host_force_unload(Host *host, HostRequest *request, const char *name, HostDone done) {
+        return force(request, host_unload(host, request, name, done));
 }
 
 void host_hold(Host *host, const char *name) {

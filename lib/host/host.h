@@ -275,6 +275,10 @@ void host_adopt_stop(Host *host, const char *name);
  * host_load(). */
 int host_unload(Host *host, HostRequest *request, const char *name, HostDone done);
 
+/* Like host_unload(), for a unit that another one could still start. The service manager reloads, so
+ * that it forgets the unit. */
+int host_force_unload(Host *host, HostRequest *request, const char *name, HostDone done);
+
 /* Let Exclusive units run until `until_us` (env_now_us()). After that time the host stops them and
  * starts none, even if this daemon is dead or stuck. Each call must give a later time. Returns 0, or a
  * negative errno, in which case the previous time remains in force. */

@@ -94,6 +94,34 @@ class Leaving(ClusterTest):
         self.assertFalse(any(m.is_active("firm.service") for m in self.machines))
         last.exec("systemctl", "start", "fleet.socket", "fleet.service").ok()
 
+    @tiers.trixie
+    def test_a_connection_starts_no_service_that_has_left_the_machine(self):
+        def connect(machine):
+            machine.exec("bash", "-c", ": >/dev/tcp/127.0.0.1/8101").ok()
+
+        self.cluster.put_unit("idle.service", service(fleet_lines=["MachineOf=idle.socket"]))
+        self.cluster.put_unit("idle.socket", "[Socket]\nListenStream=8101\nExecStartPre=sh -c 'while test -e /run/go-slow; do sleep 0.1; done'\n")
+        self.cluster.fleetctl("load", "idle.socket", "idle.service").ok()
+        self.cluster.fleetctl("start", "idle.socket").ok()
+        first = self.cluster.placed_on("idle.socket")
+        for machine in self.others(first):
+            (machine.root / "run/go-slow").touch()
+
+        # The old socket serves until the new one listens.
+        self.cluster.fleetctl("drain", first.name).ok()
+        second = wait_for(lambda: next((m for m in self.others(first) if m.show("idle.socket", "ActiveState") == "activating"), None))
+        connect(first)
+        wait_for(lambda: first.is_active("idle.service"))
+        for machine in self.others(first):
+            (machine.root / "run/go-slow").unlink()
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        self.assertFalse(first.is_active("idle.service"))
+        self.cluster.fleetctl("undrain", first.name).ok()
+
+        self.cluster.fleetctl("destroy", "idle.service").ok()
+        connect(second)
+        wait_for(lambda: second.show("idle.socket", "ActiveState") == "failed", what="the socket finds no service")
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

@@ -2,8 +2,8 @@
 
 /* systemd keeps a unit in memory while another unit refers to it, and can start it even without its
  * file. With Upholds=, it does so as soon as the unit has stopped. Only a daemon-reload prevents
- * that. So an unload includes a reload if the unit is running again, or if it is Exclusive, since
- * nothing may start an Exclusive unit once its lock is released.
+ * that. So an unload includes a reload if the unit is running again, if it is forced, as while the
+ * unit's socket listens, or if the unit is Exclusive, since nothing may start that without its lock.
  *
  *   read its state ─> GetUnit ─> remove the link ─> reload ─> stop ─> reset the failed state
  *
@@ -66,7 +66,8 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
         (void)error; /* after an error, use the last known state */
-        if (unit->has_job || STREQ_ANY(unit->active, "activating", "active") ||
+        if (op->base.is_forced || unit->has_job ||
+            STREQ_ANY(unit->active, "activating", "active") ||
             guard_is_bound(systemd_of_op(op)->link_directory, unit->name))
                 systemd_op_ask(op, "GetUnit", on_unit);
         else

@@ -208,7 +208,7 @@ static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
         bool is_stop = op->base.verb == HOST_VERB_STOP;
         char what[64];
 
-        if (op->base.is_forced && !op->stops_by_restart &&
+        if (is_stop && op->base.is_forced && !op->stops_by_restart &&
             sd_bus_error_has_name(error, "org.freedesktop.systemd1.OnlyByDependency")) {
                 force_stop(op);
                 return;
