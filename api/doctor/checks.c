@@ -94,7 +94,8 @@ static void check_stray(Findings *findings, const DoctorStray *stray) {
         if (stray->kind == STRAY_OLD_COPY)
                 remedy = NULL;
         else if (stray->kind == STRAY_STUCK)
-                remedy = "end it on that machine, as with systemctl kill; fleet then removes it";
+                remedy =
+                        "stop it on that machine, and fleet removes it. If it has RefuseManualStop=, run there: systemd-run --property=Conflicts=UNIT true";
         else if (stray->kind == STRAY_LACKING)
                 remedy =
                         "to keep it, give its unit file to fleetctl start, or apply its folder, since the store lacks the file; to end it, systemctl stop it on that machine";

@@ -72,10 +72,17 @@ static void check_machine(Findings *findings, const DoctorView *view,
 static void check_losses(Findings *findings, const DoctorView *view) {
         FOREACH_IN_ARRAY (const Event, loss, view->losses, view->n_losses) {
                 const DoctorMachine *machine = doctor_machine(view, loss->machine);
+                const QuorumMember *member = view->quorum ? quorum_find(view->quorum, loss->machine)
+                                                          : NULL;
 
                 if (is_removed(view, loss->machine))
                         continue;
-                if (!machine || (!machine->is_retained && machine->n_assignments == 0))
+                if (member && member->health == QUORUM_HEALTHY)
+                        findings_add(
+                                findings, loss->machine, NULL,
+                                "%s was lost within the last hour, but its member of the store still answers: run fleetctl doctor there",
+                                machine_name(loss->machine, loss->hostname, false).text);
+                else if (!machine || (!machine->is_retained && machine->n_assignments == 0))
                         findings_add(
                                 findings, loss->machine, NULL,
                                 "%s was lost within the last hour, and has not come back; if it is gone for good and not removed yet, run: fleetctl remove %s",

@@ -137,7 +137,7 @@ static const struct Explanation {
         [VERDICT_SECRETS_KEY_DAMAGED] = { DAMAGED,
                                           "run 'fleetd secrets-key import' here, with that file of another machine as its input. If all lack the key, import your copy of a former one, or set the secrets again" },
         [VERDICT_JOIN_UNFINISHED] = { "it has the keys of the authorities, but is no member of the store",
-                                      "repeat the 'fleetd join --store' that was interrupted here." },
+                                      "repeat the 'fleetd join --store' that was interrupted here. After a change of the machine ID, repeat 'fleetd init --force' first" },
         [VERDICT_FORMER_MEMBER] = { "it has the keys of the authorities, but is no member of the store, which has been restored",
                                     "run 'fleetd follow ADDRESS' here, with the address of a member. To make it a member, run 'fleetd join --store' afterwards" },
         [VERDICT_RESTORE_UNFINISHED] = { "'fleetd restore' has not finished",

@@ -156,6 +156,7 @@ class OtherHardware(CloneTest):
         former = m2.id
         give_new_id(m2)
         self.await_finding(m2, "only the ID has changed, run 'fleetd init --force'")
+        wait_for(lambda: "its member of the store still answers" in m1.fleetctl("doctor").out, 40, pause_s=1)
         fleetd(m2, "init", "--force").ok()
         m1.fleetctl("remove", former).ok()
         self.assertEqual([member["machine"] for member in m1.api("GET", "/fleet/v1/cluster").body["members"]], [m1.id, m2.id])

@@ -385,7 +385,7 @@ static int check_own_address(const Setup *setup, const Contents *contents, Diag 
                 return 0;
         return diag_set(
                 diag, -EALREADY,
-                "the backup has this machine's ID at %s, where another machine still runs fleet. If this is its clone, give it an ID of its own: " MACHINE_NEW_ID_COMMAND
+                "the backup has this machine's ID at %s, where another machine still listens on fleet's port. If this is its clone, give it an ID of its own: " MACHINE_NEW_ID_COMMAND
                 ". Otherwise give --force",
                 address);
 }

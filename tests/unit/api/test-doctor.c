@@ -398,7 +398,7 @@ START_TEST(test_a_copy_that_cannot_be_stopped_is_a_problem) {
         put(f, "/fleet/state/m1/x.service",
             STATE("active", HASH, 4, ",\"stuck\":true,\"why\":\"no\""));
         body = doctor(f);
-        ck_assert_msg(strstr(body, "but still runs: no") && strstr(body, "systemctl kill") &&
+        ck_assert_msg(strstr(body, "but still runs: no") && strstr(body, "Conflicts=UNIT") &&
                               strstr(body, "2 more findings"),
                       "%s", body);
         free(body);
