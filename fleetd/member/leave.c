@@ -26,7 +26,7 @@
  * restart, and its remaining units keep running.
  *
  * Throughout, the daemon keeps asking the service manager for more time, so TimeoutStopSec= only
- * affects a daemon that hangs.
+ * affects a daemon that hangs. A reload of systemd forgets those requests, so it finds a drop-in.
  */
 
 #include "fleetd/daemon-private.h"
@@ -41,6 +41,7 @@ enum {
 static void end_as_it_is(Daemon *daemon) {
         timer_clear(&daemon->leave.beat);
         daemon->leave.takeover = takeover_free(daemon->leave.takeover);
+        (void)host_set_stop_timeout(daemon->host, 0);
         daemon_close(daemon, EXIT_SUCCESS);
 }
 
@@ -144,11 +145,27 @@ static void leave_check(Daemon *daemon) {
         }
 }
 
+/* Allows the sum of all stages. Most daemons have ended before their first tick, and need no file. */
+static void outlast_reloads(Daemon *daemon) {
+        const int r = host_set_stop_timeout(daemon->host,
+                                            daemon->config->leave_timeout_us + LEAVE_STOP_US +
+                                                    2 * (uint64_t)LEAVE_STORE_US + LEAVE_EXTEND_US);
+
+        daemon->leave.outlasts_reloads = true;
+        if (r < 0)
+                log_line(
+                        LOG_WARNING,
+                        "Cannot extend TimeoutStopSec=: %s; a daemon-reload may kill fleetd before it has left the cluster",
+                        strerror(-r));
+}
+
 static void on_beat(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, leave.beat);
 
         timer_set_in(daemon->loop, &daemon->leave.beat, LEAVE_BEAT_US);
         notify_extend(&daemon->notify, LEAVE_EXTEND_US);
+        if (daemon->leave.stage != LEAVE_ASKS && !daemon->leave.outlasts_reloads)
+                outlast_reloads(daemon);
         leave_check(daemon);
 }
 

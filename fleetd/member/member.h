@@ -97,11 +97,12 @@ typedef enum LeaveStage {
 /* The progress of a shutdown. */
 typedef struct DaemonLeave {
         LeaveStage stage;
-        bool is_shutdown;   /* the whole machine is going down */
-        uint64_t until_us;  /* the deadline of this stage */
-        uint64_t member_us; /* when this machine was last seen to be a member */
-        LoopTimer beat;     /* set from the signal until the daemon closes */
-        Takeover *takeover; /* owned; NULL unless the store is served here */
+        bool is_shutdown;      /* the whole machine is going down */
+        bool outlasts_reloads; /* host_set_stop_timeout() has been called */
+        uint64_t until_us;     /* the deadline of this stage */
+        uint64_t member_us;    /* when this machine was last seen to be a member */
+        LoopTimer beat;        /* set from the signal until the daemon closes */
+        Takeover *takeover;    /* owned; NULL unless the store is served here */
 } DaemonLeave;
 
 /* Handler of SIGTERM and SIGINT: shut down, and leave the cluster first if the service is being

@@ -135,6 +135,9 @@ typedef struct HostVtable {
         /* Find out why this process is being terminated, and call host_end_is(), now or later. */
         void (*ask_end)(Host *host);
 
+        /* See host_set_stop_timeout(). May be NULL. */
+        int (*set_stop_timeout)(Host *host, uint64_t timeout_us);
+
         /* Could a unit file be written now? Returns 0 or a negative errno. May be NULL. */
         int (*check_writable)(Host *host);
 

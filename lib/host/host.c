@@ -453,6 +453,11 @@ int host_force_unload(Host *host, HostRequest *request, const char *name, HostDo
         return force(request, host_unload(host, request, name, done));
 }
 
+int host_set_stop_timeout(Host *host, uint64_t timeout_us) {
+        return host->vtable->set_stop_timeout ? host->vtable->set_stop_timeout(host, timeout_us)
+                                              : 0;
+}
+
 void host_hold(Host *host, const char *name) {
         QuadletName room;
 

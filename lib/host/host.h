@@ -316,6 +316,10 @@ typedef enum HostEnd {
  * pending. `on_end` runs once, from the loop, within a few seconds, unless the host is closed first. */
 void host_ask_end(Host *host, void (*on_end)(HostEnd end, void *userdata), void *userdata);
 
+/* Give the daemon's own stop this much time if the service manager reloads during it; 0 takes that
+ * back. Returns 0 or a negative errno. */
+int host_set_stop_timeout(Host *host, uint64_t timeout_us);
+
 /* Why this service manager cannot reboot the machine, as a static text; NULL if it can. */
 const char *host_why_no_reboot(const Host *host);
 

@@ -87,10 +87,14 @@ class Jobs(ClusterTest):
         wait_for(lambda: self.runs(leaver), what="it runs")
         leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
         wait_for(lambda: self.cluster.record(f"schedule/{leaver.id}/tick.service").get("leaving"), what="it has no other place")
-        let_pass(1)
+        # Beyond fleet's TimeoutStopSec=, whose extension systemd forgets in a reload.
+        let_pass(5.5)
+        leaver.exec("systemctl", "daemon-reload").ok()
         (leaver.root / "run/go-slow").unlink()
         wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
-        self.assertEqual(self.runs(leaver), ["begins", "ends"])
+        self.assertEqual((self.runs(leaver), leaver.show("fleet.service", "Result")), (["begins", "ends"], "success"))
+        leaver.exec("systemctl", "daemon-reload").ok()
+        self.assertEqual(leaver.show("fleet.service", "TimeoutStopUSec"), "5s")
 
     def test_a_job_that_ends_while_fleetd_is_away_is_done(self):
         for machine in self.machines:

@@ -150,10 +150,11 @@ void systemd_unload_end(SystemdOp *op);
 
 /* See HostVtable. */
 void systemd_end_begin(Host *base);
+int systemd_set_stop_timeout(Host *base, uint64_t timeout_us);
 void systemd_ping(Host *base);
 int systemd_reboot(Host *base);
 
-/* The connection has ended: drop the pending calls of the three functions above. */
+/* The connection has ended: drop the pending calls of the functions above. */
 void systemd_manager_drop(HostSystemd *host);
 
 /* signal.c */

@@ -508,6 +508,7 @@ static const HostVtable host_systemd_vtable = {
         .stamp_us = systemd_timer_stamp_us,
         .set_stamp = systemd_timer_set_stamp,
         .ask_end = systemd_end_begin,
+        .set_stop_timeout = systemd_set_stop_timeout,
         .check_writable = systemd_check_writable,
         .ping = systemd_ping,
         .reboot = systemd_reboot,

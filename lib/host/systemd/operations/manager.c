@@ -3,9 +3,14 @@
 /* Requests to systemd that concern no unit of fleet. */
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
+#include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/steps.h"
+
+static const char own_service[] = "fleet.service", leave_drop_in[] = "zz-fleet-leave.conf";
 
 /* Finds out why this process is being terminated, from the type of the job that systemd runs for
  * its service.
@@ -72,6 +77,21 @@ void systemd_end_begin(Host *base) {
         if (systemd_manager_call(host, &call, "GetUnitByPID", "u", (uint32_t)getpid()) < 0 ||
             systemd_call_send(host, &host->end_call, call, END_TIMEOUT_US, on_own_unit) < 0)
                 host_end_is(base, HOST_END_UNKNOWN);
+}
+
+/* A reload makes systemd forget EXTEND_TIMEOUT_USEC=, so that it kills a daemon which has been stopping
+ * for longer than TimeoutStopSec=. But the same reload reads this drop-in. */
+int systemd_set_stop_timeout(Host *base, uint64_t timeout_us) {
+        const char *directory = systemd_of(base)->link_directory;
+        char text[64];
+
+        if (!directory)
+                return 0;
+        if (timeout_us == 0)
+                return drop_in_set(directory, own_service, leave_drop_in, NULL);
+        (void)snprintf(text, sizeof(text), "[Service]\nTimeoutStopSec=%" PRIu64 "\n",
+                       timeout_us / US_PER_S);
+        return drop_in_write(directory, own_service, leave_drop_in, text);
 }
 
 static void on_ping(HostSystemd *host, sd_bus_message *reply) {
