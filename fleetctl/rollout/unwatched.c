@@ -130,9 +130,11 @@ void rollout_list_activators(const Rollout *rollout, StrList *ret_names) {
                 const bool has_recovered = step->state == STEP_REVERTED ||
                                            (step->state == STEP_DONE &&
                                             (change->has_failed || change->is_marked));
+                /* The socket follows its service, and may fail on the new machine. */
+                const bool may_have_moved = step->state == STEP_DONE && change->may_move;
 
-                if (has_recovered && change->workload == WORKLOAD_ON_DEMAND && change->activator &&
-                    !rollout_find_step(rollout, change->activator->name))
+                if ((has_recovered || may_have_moved) && change->workload == WORKLOAD_ON_DEMAND &&
+                    change->activator && !rollout_find_step(rollout, change->activator->name))
                         xstrlist_add_once(ret_names, change->activator->name);
         }
 }
@@ -147,10 +149,10 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
         };
         Health health;
 
-        if (!state || unit_desired(unit) != JOB_STATE_LAUNCHED || !unit->options)
+        if ((!state && !is_suspect) || unit_desired(unit) != JOB_STATE_LAUNCHED || !unit->options)
                 return;
         change.file = unit->options;
-        health = unit_state_health(state, EXPECT_START).health;
+        health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_WAITING;
         /* Do not restart a failed unit in its healthy period: that failure belongs to the update. */
         if (is_suspect || state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
                 change.kind = machine ? CHANGE_RESTART : CHANGE_STATE;

@@ -122,6 +122,21 @@ class Leaving(ClusterTest):
         connect(second)
         wait_for(lambda: second.show("idle.socket", "ActiveState") == "failed", what="the socket finds no service")
 
+    def test_apply_fails_if_a_socket_cannot_follow_its_service(self):
+        desk, first, second = self.machines
+
+        def apply(machine):
+            desk.exec("sh", "-c", "cat >/root/moved/k.service", stdin=service(fleet_lines=[f"MachineID={machine.id}"])).ok()
+            return desk.fleetctl("apply", "/root/moved")
+
+        desk.exec("sh", "-c", "mkdir /root/moved; cat >/root/moved/k.socket", stdin=f"[Socket]\nListenStream=8102\nExecStartPre=test %H != {second.name}\n").ok()
+        apply(first).ok()
+        failed = apply(second)
+        self.assertEqual(failed.rc, 1, str(failed))
+        self.assertIn("k.socket", failed.err)
+        apply(desk).ok()
+        self.assertTrue(desk.is_active("k.socket"))
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

@@ -111,7 +111,7 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.says("d", "d.service: stranded on ffffffff, which is missing")
         self.cluster.add("web@1.container", "[Container]\nImage=a\n")
         self.says("web@1", "web@1.container: inactive")
-        self.assertIn("To name web@1.container, write it with its suffix.\n", self.run_raw("events", "web@1").stderr)
+        self.assertIn("To name web@1.container, write it with its suffix.\n", self.run_raw("events", "--since=-1h", "web@1").stderr)
         self.check("why e", err="Error: neither the cluster nor its history has a unit or a machine e\n", code=1)
         self.assertIn("template", self.run_raw("why", "web*").stderr)
 
