@@ -122,7 +122,7 @@ static void print_restored(const char *path, const char *from, const SqliteResto
         (void)printf(
                 "Once fleetd uses this file, units added since the backup stop and units removed since return.\nRun `systemctl restart fleet` on every other machine that uses this store: it touches no unit, and makes\nthem report again.\n");
         (void)printf(
-                "Units that have been changed since keep running, and `fleetctl doctor` names them.\n");
+                "Units that have been changed since keep running, and `fleetctl doctor` names them.\nAn Exclusive unit may be stopped, and then starts with the content of the backup.\n");
 }
 
 /* A restart before this message, while the backup is being checked, would go unnoticed. */
