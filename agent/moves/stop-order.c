@@ -110,8 +110,16 @@ static void stop_order_planned(AgentUnit *unit, AgentStep step) {
                 leaving_free(unit);
 }
 
+/* One stop is enough. A waiting connection starts a service again until its socket has stopped, too. */
+static bool stop_order_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        if (step == AGENT_STEP_STOP && outcome == AGENT_SUCCEEDED)
+                leaving_free(unit);
+        return false;
+}
+
 const AgentFeature stop_order_feature = {
         .agent_bytes = sizeof(List),
         .planned = stop_order_planned,
+        .ended = stop_order_ended,
         .free = leaving_free,
 };
