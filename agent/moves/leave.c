@@ -27,7 +27,7 @@
 /* Is there nothing to wait for before this running unit is stopped? A job, or the run that a timer
  * has begun, may still finish. */
 static bool unit_has_no_successor(const AgentUnit *unit) {
-        if (agent_has_job(unit) || agent_timer_keeps(unit))
+        if (agent_has_job(unit) || agent_timer_keeps(unit) || agent_needs_is_timed_run(unit))
                 return false;
         /* It has been let go, and stays only because its stop has failed. */
         if (unit->is_stuck)

@@ -480,6 +480,15 @@ static bool serves_until_replaced(const AgentUnit *trigger) {
                !(agent_wait(trigger) && agent_wait(trigger)->is_relieved);
 }
 
+static bool is_running_timer(const AgentUnit *trigger) {
+        return agent_unit_has_type(trigger, ".timer") && agent_unit_is_running(trigger);
+}
+
+bool agent_needs_is_timed_run(const AgentUnit *service) {
+        return agent_progress(agent_unit_active(service)) == 1 &&
+               find_trigger(service, is_running_timer);
+}
+
 const AgentUnit *agent_needs_old_trigger(const AgentUnit *service) {
         return find_trigger(service, serves_until_replaced);
 }

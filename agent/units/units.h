@@ -19,6 +19,10 @@ bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
  * would stop with `other`; or NULL. */
 const AgentUnit *agent_needs_keeper(const AgentUnit *other);
 
+/* Is the service starting, as a oneshot is during its run, while a timer for it runs? Unlike
+ * agent_timer_keeps(), this also knows global timers. */
+bool agent_needs_is_timed_run(const AgentUnit *service);
+
 /* A socket or path that starts this service, and runs on here until its successor does; or NULL. */
 const AgentUnit *agent_needs_old_trigger(const AgentUnit *service);
 

@@ -96,6 +96,20 @@ class Jobs(ClusterTest):
         leaver.exec("systemctl", "daemon-reload").ok()
         self.assertEqual(leaver.show("fleet.service", "TimeoutStopUSec"), "5s")
 
+    def test_the_run_of_a_global_timer_may_finish_on_a_machine_that_leaves(self):
+        leaver = self.machines[0]
+        (leaver.root / "run/go-slow").touch()
+        self.cluster.put_unit("all.service", GLOBAL_JOB)
+        self.cluster.fleetctl("load", "all.service").ok()
+        self.cluster.start({"all.timer": "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n[X-Fleet]\nGlobal=true\n"}).ok()
+        wait_for(lambda: self.runs(leaver), what="it runs")
+        leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
+        wait_for(lambda: self.cluster.record(f"schedule/{leaver.id}/all.service").get("leaving"), what="it has no other place")
+        let_pass(1)
+        (leaver.root / "run/go-slow").unlink()
+        wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
+        self.assertEqual(self.runs(leaver), ["begins", "ends"])
+
     def test_a_job_that_ends_while_fleetd_is_away_is_done(self):
         for machine in self.machines:
             machine.configure(ttl_s=60)
