@@ -7,6 +7,7 @@
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
+#include "agent/units/units.h"
 #include "lib/base/text.h"
 
 /* A unit that runs here, and is no longer scheduled here. */
@@ -96,7 +97,8 @@ const AgentUnit *agent_await_later_stop(const AgentUnit *unit) {
                 return NULL;
         own->later = NULL;
         FOREACH_IN_LIST (Leaving, other, leaving_units_of(unit->agent), node)
-                if (stops_first(other, own) && !other->unit->is_stuck && !waits_for(other, own)) {
+                if (stops_first(other, own) && !agent_needs_listens_for(unit, other->unit) &&
+                    !other->unit->is_stuck && !waits_for(other, own)) {
                         own->later = other;
                         return other->unit;
                 }
@@ -110,16 +112,8 @@ static void stop_order_planned(AgentUnit *unit, AgentStep step) {
                 leaving_free(unit);
 }
 
-/* One stop is enough. A waiting connection starts a service again until its socket has stopped, too. */
-static bool stop_order_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        if (step == AGENT_STEP_STOP && outcome == AGENT_SUCCEEDED)
-                leaving_free(unit);
-        return false;
-}
-
 const AgentFeature stop_order_feature = {
         .agent_bytes = sizeof(List),
         .planned = stop_order_planned,
-        .ended = stop_order_ended,
         .free = leaving_free,
 };

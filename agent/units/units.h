@@ -23,6 +23,9 @@ const AgentUnit *agent_needs_keeper(const AgentUnit *other);
  * agent_timer_keeps(), this also knows global timers. */
 bool agent_needs_is_timed_run(const AgentUnit *service);
 
+/* Is `trigger` a socket or path that starts this service? If both leave, it stops first. */
+bool agent_needs_listens_for(const AgentUnit *trigger, const AgentUnit *service);
+
 /* A socket or path that starts this service, and runs on here until its successor does; or NULL. */
 const AgentUnit *agent_needs_old_trigger(const AgentUnit *service);
 

@@ -116,6 +116,10 @@ class Leaving(ClusterTest):
             (machine.root / "run/go-slow").unlink()
         self.cluster.fleetctl("drain", "--wait", first.name).ok()
         self.assertFalse(first.is_active("idle.service"))
+        # The connection still waited when they stopped.
+        self.assertEqual(first.journal("idle.service").count("Started idle.service"), 1)
+        journal = first.exec("journalctl", "-u", "idle.service", "-u", "idle.socket").ok()
+        self.assertLess(journal.index("Closed idle.socket"), journal.index("Stopping idle.service"))
         self.cluster.fleetctl("undrain", first.name).ok()
 
         self.cluster.fleetctl("destroy", "idle.service").ok()
