@@ -23,6 +23,7 @@ class Deb(FreshTest):
         self.form_cluster()
         self.start_units()
         self.upgrade()
+        self.check_examples(store)
         self.assertLessEqual(float(re.search(r"level for fleet.service: ([\d.]+)", sh(store, "systemd-analyze security fleet"))[1]), 2.0)
 
         for machine in others:
@@ -49,6 +50,12 @@ class Deb(FreshTest):
             sh(machine, "dpkg --purge fleet fleet-client")
             self.cluster.lab.call("install", before, machine.name).ok()
             sh(machine, "rm /usr/share/man/man?/fleet*")  # as docs/guides/install.md says
+
+    def check_examples(self, machine):
+        """Each example that the installed manual names by its path is there."""
+        paths = sh(machine, "grep -rhoI '/usr/share/doc/fleet/examples/[a-z]*' /usr/share/doc/fleet* | sort -u").split()
+        self.assertTrue(paths)
+        sh(machine, f"ls -d {' '.join(paths)}")
 
     def upgrade(self):
         before = self.processes()
