@@ -27,6 +27,7 @@ agent = static_library('agent', [
     'moves/handover.c',
     'moves/leave.c',
     'moves/takeover.c',
+    'moves/triggers.c',
     'moves/try-elsewhere.c',
     'moves/wait.c',
     'moves/stop-order.c',

@@ -44,6 +44,7 @@ engine = static_library('engine', [
     'drain/moves.c',
     'drain/operation-step.c',
     'drain/operations.c',
+    'drain/trial.c',
     'failure/eviction-pause.c',
     'failure/eviction-rule.c',
     'failure/failover.c',

@@ -19,6 +19,7 @@
  *                        copy is refused; then lead again
  */
 
+#include "engine/drain/trial.h"
 #include "engine/schedule/placement.h"
 #include "engine/standby.h"
 #include "engine/state.h"
@@ -158,12 +159,14 @@ static void engine_plan(Engine *engine) {
                 loop_wake(engine->loop);
 }
 
-/* Runs drains and rebalancing once all else is committed. Returns whether the view is still valid. */
+/* Runs drains and rebalancing once all else is committed. Returns whether the turn may commit. */
 static bool engine_run_operations(Engine *engine) {
         int r = 0;
 
         if (list_is_empty(&engine->cluster.dirty) && list_is_empty(&engine->cluster.uncommitted))
                 r = operations_turn(&engine->operations, engine->pause.missing_set.is_retaining);
+        if (r == 0 && !list_is_empty(&engine->cluster.uncommitted))
+                r = trials_decide(&engine->operations.moves);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot drain or rebalance: %s", strerror(-r));
                 engine_rebuild_later(engine);

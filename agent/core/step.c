@@ -434,7 +434,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 /* Requests completed with the old content must be carried out again. */
                 if (unit->failure != AGENT_FAILURE_LACK)
                         unit->done_generation = 0;
-                unit->may_run_old = unit->assignment.starts_once;
+                unit->may_run_old = unit->assignment.starts_once && agent_unit_is_present(unit);
                 __attribute__((fallthrough));
         case AGENT_STEP_INSTALL:
         case AGENT_STEP_PREPARE:

@@ -23,11 +23,11 @@
  * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
  * would never take such a move back.
  *
- * In such a move, a unit also waits for the successors of the units that systemd would stop with it
- * (agent/units/dependencies.c), and until the units that start after it have stopped
+ * A unit also waits for the successors of the units that systemd would stop with it
+ * (agent/units/dependencies.c), and in such a move until the units that start after it have stopped
  * (stop-order.c). It does not wait if its own successor is waiting for it.
  *
- * The service of a socket or path stays loaded, whether or not it runs, until that has a successor.
+ * A socket and its service stay until both have successors (triggers.c).
  *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
  * run (agent/units/timer.c).
@@ -74,6 +74,16 @@ typedef enum HandoverWatch {
         WATCH_MACHINE,   /* the placement, and the schedule and state of the unit on base.machine */
 } HandoverWatch;
 
+/* What the successor's assignment asks for. */
+typedef enum SuccessorGoal {
+        GOAL_RUN,       /* it is launched, or its assignment is not known */
+        GOAL_TRIAL,     /* it is loaded, and started once to see whether it works */
+        GOAL_ON_DEMAND, /* it is loaded, by the same request as the copy here */
+        GOAL_STOP,      /* it is loaded, by a later request */
+        GOAL_OWN_DATA,  /* it uses the unit's data, as after a restore, so writes here are lost */
+        GOAL_AWAIT_US,  /* it starts when the copy here has stopped */
+} SuccessorGoal;
+
 /* The successor's present run. Zeroed if it is not up. */
 typedef struct SuccessorRun {
         uint64_t seen_us; /* when this machine learned of it */
@@ -86,18 +96,16 @@ typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
-        bool is_to_run;      /* the unit's own record, if we read it, says that it is to run */
-        bool is_planned;     /* the leader moves it: PlacementRecord.from */
-        bool is_over;        /* the wait for a new assignment here (COMEBACK_US) has ended */
-        bool must_end;       /* base.machine waits for our copy to stop, or will not run the unit */
-        bool is_awaited;     /* base.machine waits for our copy to stop */
-        bool has_data_there; /* the unit's data is in use on base.machine */
-        bool is_loaded;      /* base.machine has the unit's file */
-        bool is_watched;     /* the assignment on base.machine has a healthy period */
+        SuccessorGoal goal;
+        bool is_to_run;       /* the unit's own record, if we read it, says that it is to run */
+        bool is_planned;      /* the leader moves it: PlacementRecord.from */
+        bool is_over;         /* the wait for a new assignment here (COMEBACK_US) has ended */
+        bool is_loaded;       /* base.machine has the unit's file */
+        bool is_watched;      /* the assignment on base.machine has a healthy period */
         bool shares_hostname; /* another machine has the host name of base.machine */
         char hostname[MACHINE_HOSTNAME_MAX + 1]; /* of base.machine, or empty */
         unsigned progress;                       /* agent_progress() of the copy on base.machine */
-        Health health[EXPECT_RUNNING + 1];       /* of that copy, for each Expectation */
+        Health health[_EXPECT_MAX];              /* of that copy, for each Expectation */
         uint64_t generation;                     /* of the placement */
         uint64_t successor_generation; /* the generation that the state of that copy reports */
         SuccessorRun run;
@@ -125,28 +133,47 @@ static void handover_let_go(Handover *handover) {
                 log_unit(LOG_NOTICE, unit->name,
                          "%s runs here, and the cluster has it on no machine: stopping it",
                          unit->name);
-        unit->is_replaced = handover->place == PLACE_MACHINE && !handover->is_awaited;
+        unit->is_replaced = handover->place == PLACE_MACHINE && handover->goal != GOAL_AWAIT_US;
         agent_wait_is_over(unit);
+}
+
+/* Another unit for whose sake this one must stay here, or NULL. */
+static const AgentUnit *handover_keeper(const Handover *handover) {
+        const SuccessorGoal goal = handover->goal;
+        AgentUnit *unit = handover->base.unit;
+        const AgentUnit *keeper = NULL;
+
+        if (handover->place != PLACE_MACHINE || goal == GOAL_AWAIT_US ||
+            agent_timer_is_persistent(unit))
+                return NULL;
+        if (handover->is_planned)
+                keeper = agent_needs_keeper(unit) ?: agent_await_later_stop(unit);
+        else if (goal != GOAL_STOP && goal != GOAL_OWN_DATA)
+                keeper = agent_needs_keeper(unit);
+        if (!keeper && goal != GOAL_OWN_DATA)
+                keeper = agent_old_trigger(unit);
+        if (!keeper && goal == GOAL_RUN)
+                keeper = agent_await_old_service(unit);
+        return keeper;
 }
 
 /* The unit itself need not run here any more, but other units may still need it. */
 static void handover_relieve(Handover *handover, bool was_relieved) {
-        const AgentUnit *unit = handover->base.unit, *keeper = NULL;
+        AgentUnit *unit = handover->base.unit;
+        const AgentUnit *keeper;
 
         handover->base.is_relieved = true;
-        if (handover->is_planned && !handover->is_awaited && !agent_timer_is_persistent(unit))
-                keeper = agent_needs_keeper(unit) ?: agent_await_later_stop(unit);
-        if (!keeper && handover->place == PLACE_MACHINE && !handover->is_awaited &&
-            !handover->has_data_there)
-                keeper = agent_needs_old_trigger(unit);
+        keeper = handover_keeper(handover);
         if (!keeper) {
                 handover_let_go(handover);
                 return;
         }
         agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
         /* Wake the units that stayed only for this one: it may now wait for them (PartOf=). */
-        if (!was_relieved)
+        if (!was_relieved) {
                 agent_needs_release(unit);
+                agent_mark_work(unit); /* for its sockets */
+        }
 }
 
 /* Is it a service that is not a oneshot? */
@@ -164,6 +191,8 @@ static bool unit_keeps_running(const AgentUnit *unit) {
 static Expectation expectation_of(const Handover *handover) {
         if (!handover->is_watched)
                 return EXPECT_START;
+        if (handover->goal == GOAL_TRIAL)
+                return EXPECT_ACTIVATION;
         return unit_keeps_running(handover->base.unit) ? EXPECT_RUNNING : EXPECT_STABLE;
 }
 
@@ -242,6 +271,23 @@ static AgentMove successor_progress(Handover *handover) {
                                                                       : AGENT_MOVE_OPEN;
 }
 
+/* Must the copy here stay until successor_progress() says that the other one works? */
+static bool needs_successor(const Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+
+        switch (handover->goal) {
+        case GOAL_RUN:
+                return true;
+        case GOAL_TRIAL:
+                return agent_progress(agent_unit_active(unit)) == 2;
+        case GOAL_ON_DEMAND:
+                /* Nobody would take a planned move back if this successor kept restarting. */
+                return !handover->is_planned && can_stand_in(unit);
+        default:
+                return false;
+        }
+}
+
 static void handover_follow_again(Handover *handover, HandoverWatch watch) {
         AgentUnit *unit = handover->base.unit;
 
@@ -316,11 +362,11 @@ static void handover_check(Handover *handover) {
                 return;
         else if (may_get_its_assignment(handover))
                 handover_await_assignment(handover);
-        else if (handover->place == PLACE_MACHINE && !handover->is_awaited &&
+        else if (handover->place == PLACE_MACHINE && handover->goal != GOAL_AWAIT_US &&
                  agent_timer_keeps(handover->base.unit))
                 agent_wait_say(&handover->base,
                                "runs on: the run that the timer began has not ended");
-        else if (handover->place != PLACE_MACHINE || handover->must_end ||
+        else if (handover->place != PLACE_MACHINE || !needs_successor(handover) ||
                  (!is_here(handover) && move == AGENT_MOVE_OVER))
                 handover_relieve(handover, was_relieved);
         else {
@@ -381,21 +427,25 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->watch = WATCH_PLACEMENT;
 }
 
+static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assignment) {
+        if (assignment->exclusive_s > 0 || strlist_has(&assignment->after, unit->agent->machine))
+                return GOAL_AWAIT_US;
+        if (assignment->data_use == DATA_USED)
+                return GOAL_OWN_DATA;
+        if (assignment->desired == JOB_STATE_LAUNCHED)
+                return GOAL_RUN;
+        if (assignment->starts_once)
+                return GOAL_TRIAL;
+        return agent_note_has_loaded(unit, assignment) ? GOAL_ON_DEMAND : GOAL_STOP;
+}
+
 static void on_assignment(Handover *handover, const Record *record) {
         const ScheduleRecord *assignment = &record->schedule;
         bool is_there = !record->is_deleted && !record->is_bad;
 
-        handover->is_awaited = is_there && (assignment->exclusive_s > 0 ||
-                                            strlist_has(&assignment->after,
-                                                        handover->base.unit->agent->machine));
-
+        handover->goal = is_there ? goal_of(handover->base.unit, assignment) : GOAL_RUN;
         handover->base.unit->successor_group = is_there ? assignment->trial_group : 0;
         handover->is_watched = is_there && assignment->healthy_ms > 0;
-        /* If the unit's data is in use there, as after a restore, our copy takes writes that are
-         * lost. */
-        handover->has_data_there = is_there && assignment->data_use == DATA_USED;
-        handover->must_end = handover->is_awaited || handover->has_data_there ||
-                             (is_there && assignment->desired != JOB_STATE_LAUNCHED);
 }
 
 static void note_run(Handover *handover, const UnitFacts *facts) {
@@ -418,7 +468,7 @@ static void on_state(Handover *handover, const Record *record) {
         handover->progress = is_there ? agent_progress(state->active) : 0;
         handover->is_loaded = is_there && state->hash[0] != '\0';
         handover->successor_generation = is_there ? state->generation : 0;
-        for (Expectation i = 0; i <= EXPECT_RUNNING; i++)
+        for (Expectation i = 0; i < _EXPECT_MAX; i++)
                 handover->health[i] = is_there ? health_judge(state, i).health : HEALTH_IDLE;
         handover->is_cut_short = is_there && (state->fell || state->is_stopped);
         note_run(handover, &state->facts);
@@ -428,9 +478,9 @@ static void on_reset(RegistryFollow *follow) {
         Handover *handover = handover_of(follow);
 
         handover->place = PLACE_UNDECIDED;
-        handover->must_end = handover->is_watched = handover->is_to_run = false;
-        handover->is_awaited = handover->is_loaded = handover->is_planned = false;
-        handover->has_data_there = false;
+        handover->goal = GOAL_RUN;
+        handover->is_watched = handover->is_to_run = false;
+        handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;
         handover->run = (SuccessorRun){ 0 };
         memset(handover->health, 0, sizeof(handover->health));
@@ -517,7 +567,7 @@ static int handover_begin(AgentUnit *unit) {
 static bool is_on_call(const AgentUnit *unit, AgentStep step) {
         return step == AGENT_STEP_UNLOAD && !agent_assignment(unit) &&
                unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) &&
-               agent_needs_old_trigger(unit);
+               agent_old_trigger(unit);
 }
 
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {

@@ -7,7 +7,6 @@
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
-#include "agent/units/units.h"
 #include "lib/base/text.h"
 
 /* A unit that runs here, and is no longer scheduled here. */
@@ -97,7 +96,7 @@ const AgentUnit *agent_await_later_stop(const AgentUnit *unit) {
                 return NULL;
         own->later = NULL;
         FOREACH_IN_LIST (Leaving, other, leaving_units_of(unit->agent), node)
-                if (stops_first(other, own) && !agent_needs_listens_for(unit, other->unit) &&
+                if (stops_first(other, own) && !agent_listens_for(unit, other->unit) &&
                     !other->unit->is_stuck && !waits_for(other, own)) {
                         own->later = other;
                         return other->unit;

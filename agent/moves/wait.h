@@ -57,5 +57,15 @@ void agent_wait_end(AgentUnit *unit);
  * NULL. When that other unit is down, `unit` is marked to be looked at again. */
 const AgentUnit *agent_await_later_stop(const AgentUnit *unit);
 
+/* triggers.c: is `trigger` a socket or path that starts this service? If both leave, it stops first. */
+bool agent_listens_for(const AgentUnit *trigger, const AgentUnit *service);
+
+/* triggers.c: a socket or path of this service that runs on here until its successor does; or NULL. */
+const AgentUnit *agent_old_trigger(const AgentUnit *service);
+
+/* triggers.c: if the unit is a socket whose service runs on here until its successor does, returns that
+ * service, and marks the unit after the next decision on it. Otherwise returns NULL. */
+const AgentUnit *agent_await_old_service(AgentUnit *unit);
+
 /* The other machines have done their part: end the wait, and decide on the unit again. */
 void agent_wait_is_over(AgentUnit *unit);

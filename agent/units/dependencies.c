@@ -14,8 +14,7 @@
  * this file starts them, after the unit that they need. Until then their last request counts as
  * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
- * A socket or path needs its service. When both leave, the service stays while the other serves, and
- * stops after it. A service that is unloaded while its trigger runs makes systemd reload.
+ * A socket, path or timer needs its service. If that is unloaded while they run, systemd must reload.
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
  * that an earlier run of the daemon started are read when one is first stopped to be started again,
@@ -44,7 +43,6 @@ typedef struct AgentNeeds {
         const char *missing; /* borrowed from `names`: a unit that the last start lacked */
         bool is_to_return;   /* it stops with a unit that is restarted, so start it again too */
         bool lacks_alias;    /* its start waits for the units that are being loaded */
-        bool delays_service; /* a socket or path whose service waits until it is down */
         bool is_visited;     /* scratch of a search */
         char text[AGENT_WAIT_TEXT_BYTES];
         AgentObject object;
@@ -465,68 +463,20 @@ const AgentUnit *agent_needs_keeper(const AgentUnit *other) {
         return find_keeper(other);
 }
 
-/* Finds a running socket, path or timer that starts the service, and that `counts` accepts. */
-static const AgentUnit *find_trigger(const AgentUnit *service,
-                                     bool (*counts)(const AgentUnit *trigger)) {
-        needs_read_all(service->agent);
-        FOREACH_IN_LIST (const AgentNeeds, needs, &dependencies_of(service->agent)->needing, node)
-                if (STREQ_ANY(strrchr(needs->unit->name, '.'), ".path", ".socket", ".timer") &&
-                    unit_is_among(&needs->names.to_start, service->name) && counts(needs->unit))
-                        return needs->unit;
-        return NULL;
-}
-
-/* A timer is left out: it stops before its successor starts (timer.c). */
-static bool serves_until_replaced(const AgentUnit *trigger) {
-        return is_up(trigger) && !agent_unit_has_type(trigger, ".timer") &&
-               trigger->assignment_state == AGENT_ASSIGNMENT_NONE &&
-               !agent_unit_is_let_go(trigger) &&
-               !(agent_wait(trigger) && agent_wait(trigger)->is_relieved);
-}
-
-bool agent_needs_listens_for(const AgentUnit *trigger, const AgentUnit *service) {
+bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service) {
         needs_read_all(trigger->agent);
-        return STREQ_ANY(strrchr(trigger->name, '.'), ".path", ".socket") && needs_of(trigger) &&
+        return STREQ_ANY(strrchr(trigger->name, '.'), ".path", ".socket", ".timer") &&
+               needs_of(trigger) &&
                unit_is_among(&needs_of(trigger)->names.to_start, service->name);
 }
 
-/* Is it a socket or path that is about to stop? In a shutdown, those stop only after fleetd. */
-static bool is_closing(const AgentUnit *trigger) {
-        return agent_unit_is_let_go(trigger) && agent_unit_is_running(trigger) &&
-               !trigger->is_stuck && !agent_unit_has_type(trigger, ".timer") &&
-               !trigger->agent->is_shutdown;
-}
-
-/* A waiting connection would start a service again that has stopped before its socket. */
-static AgentStep closing_filter(AgentUnit *unit, AgentStep step) {
-        const AgentUnit *trigger;
-
-        if ((step != AGENT_STEP_STOP && step != AGENT_STEP_UNLOAD) || agent_assignment(unit) ||
-            unit->bar != AGENT_BAR_NONE ||
-            (!agent_unit_has_type(unit, ".service") &&
-             quadlet_kind(unit->name) != QUADLET_CONTAINER))
-                return step;
-        trigger = find_trigger(unit, is_closing);
-        if (!trigger)
-                return step;
-        needs_of(trigger)->delays_service = true;
-        return AGENT_STEP_DEFER;
-}
-
-static void closing_planned(AgentUnit *unit, AgentStep step) {
-        AgentNeeds *needs = needs_of(unit);
-
-        (void)step;
-        if (!needs || !needs->delays_service || is_closing(unit))
-                return;
-        needs->delays_service = false;
-        FOREACH_IN_ARRAY (char *, name, needs->names.to_start.items,
-                          needs->names.to_start.n_items) {
-                AgentUnit *service = agent_find_meant(unit->agent, *name);
-
-                if (service)
-                        agent_mark_work(service);
-        }
+const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
+                                          bool (*counts)(const AgentUnit *trigger)) {
+        needs_read_all(service->agent);
+        FOREACH_IN_LIST (const AgentNeeds, needs, &dependencies_of(service->agent)->needing, node)
+                if (agent_needs_is_trigger(needs->unit, service) && counts(needs->unit))
+                        return needs->unit;
+        return NULL;
 }
 
 static bool is_running_timer(const AgentUnit *trigger) {
@@ -535,11 +485,7 @@ static bool is_running_timer(const AgentUnit *trigger) {
 
 bool agent_needs_is_timed_run(const AgentUnit *service) {
         return agent_progress(agent_unit_active(service)) == 1 &&
-               find_trigger(service, is_running_timer);
-}
-
-const AgentUnit *agent_needs_old_trigger(const AgentUnit *service) {
-        return find_trigger(service, serves_until_replaced);
+               agent_needs_find_trigger(service, is_running_timer);
 }
 
 static void release_from(const AgentUnit *unit);
@@ -584,7 +530,7 @@ static int dependencies_begin(AgentOp *op) {
         /* In a shutdown, systemd starts nothing any more. */
         if (op->step == AGENT_STEP_UNLOAD && !agent_assignment(op->unit) &&
             !op->unit->agent->is_shutdown)
-                op->has_trigger = find_trigger(op->unit, agent_unit_is_running);
+                op->has_trigger = agent_needs_find_trigger(op->unit, agent_unit_is_running);
         return 0;
 }
 
@@ -610,8 +556,6 @@ static void dependencies_report(const AgentUnit *unit, StateRecord *state) {
 static unsigned dependencies_uses(const AgentUnit *unit) {
         return needs_of(unit) && needs_of(unit)->awaited ? AGENT_USES_TIME : 0;
 }
-
-const AgentFeature closing_feature = { .planned = closing_planned, .filter = closing_filter };
 
 const AgentFeature dependencies_feature = {
         .agent_bytes = sizeof(Dependencies),

@@ -87,7 +87,7 @@ static void update_note(AgentUnit *unit) {
                 return;
         }
         if (!assignment) {
-                if (!predates || note.mark == NOTE_DIFFERS)
+                if (note.mark == NOTE_DIFFERS || (note.mark == NOTE_RAN && !predates))
                         agent_note_write(unit, plain);
                 return;
         }

@@ -8,7 +8,7 @@
  *
  * "loaded" means that a request to only load the unit is done. The state in the store says so too, but
  * expires with the lease. Without the note, the next fleetd would stop a service that a socket, a path
- * or another unit has started.
+ * or another unit has started. So would this one when a move is taken back.
  *
  * A second link, whose name begins with a dot, has the generation of the last restart that has stopped
  * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one. */
@@ -65,26 +65,33 @@ void agent_link_write(const AgentUnit *unit, const char *prefix, const char *tar
                 log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
 }
 
-/* Has an earlier fleetd loaded the unit as requested, although no state in the store says so? */
-static bool was_loaded(const AgentUnit *unit, const RequestNote *note) {
-        return note->mark == NOTE_LOADED && agent_assignment(unit) && unit->done_generation == 0 &&
-               agent_request(&unit->assignment) <= note->request &&
-               note->request <= unit->assignment.generation;
+bool agent_note_has_loaded(const AgentUnit *unit, const ScheduleRecord *assignment) {
+        const RequestNote *note = note_of(unit);
+
+        return note->mark == NOTE_LOADED && assignment->desired == JOB_STATE_LOADED &&
+               agent_request(assignment) <= note->request &&
+               note->request <= assignment->generation;
 }
 
-void agent_note_recall(AgentUnit *unit) {
+static void note_read(const AgentUnit *unit, RequestNote *note) {
         char target[NOTE_LINK_BYTES], *rest;
-        RequestNote *note = note_of(unit);
 
-        if (note->request != 0 || !agent_link_read(unit, "", target))
+        if (!agent_link_read(unit, "", target))
                 return;
         note->request = strtoull(target, &rest, 10);
         note->written = strtoull(rest, &rest, 10);
         for (NoteMark mark = 0; mark < ELEMENTSOF(marks); mark++)
                 if (streq(rest, marks[mark]))
                         note->mark = mark;
+}
 
-        if (was_loaded(unit, note) && agent_unit_is_running(unit)) {
+void agent_note_recall(AgentUnit *unit) {
+        RequestNote *note = note_of(unit);
+
+        if (note->request == 0)
+                note_read(unit, note);
+        if (agent_assignment(unit) && unit->done_generation == 0 &&
+            agent_note_has_loaded(unit, &unit->assignment) && agent_unit_is_running(unit)) {
                 unit->reached = JOB_STATE_LOADED;
                 agent_set_done(unit, note->request, NULL);
         }

@@ -23,11 +23,12 @@ const AgentUnit *agent_needs_keeper(const AgentUnit *other);
  * agent_timer_keeps(), this also knows global timers. */
 bool agent_needs_is_timed_run(const AgentUnit *service);
 
-/* Is `trigger` a socket or path that starts this service? If both leave, it stops first. */
-bool agent_needs_listens_for(const AgentUnit *trigger, const AgentUnit *service);
+/* Is `trigger` a socket, path or timer that needs this service, as it needs the one that it starts? */
+bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service);
 
-/* A socket or path that starts this service, and runs on here until its successor does; or NULL. */
-const AgentUnit *agent_needs_old_trigger(const AgentUnit *service);
+/* Returns such a trigger that `counts` accepts, or NULL. */
+const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
+                                          bool (*counts)(const AgentUnit *trigger));
 
 /* The unit need not run here any more: mark for work the units that stayed because it needs them. */
 void agent_needs_release(const AgentUnit *unit);
@@ -112,6 +113,9 @@ RequestNote agent_note(const AgentUnit *unit);
 /* If the unit has no note in memory, read the one that an earlier fleetd has left. If it says that the
  * unit was loaded as requested, the request counts as done. */
 void agent_note_recall(AgentUnit *unit);
+
+/* Does the note say that this assignment's request, which only loads the unit, is done here? */
+bool agent_note_has_loaded(const AgentUnit *unit, const ScheduleRecord *assignment);
 
 /* Did the unit get its request before the store was last restored? Calls agent_note_recall(). */
 bool agent_note_predates_restore(AgentUnit *unit);

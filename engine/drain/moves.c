@@ -23,9 +23,18 @@ static void copy_clear(MoveCopy *copy) {
         *copy = (MoveCopy){ .machine = copy->machine, .was_up = copy->was_up };
 }
 
-static void copy_take(MoveCopy *copy, const StateRecord *state) {
+/* Is the unit only loaded, but started once on its new machine (trial.h)? */
+static bool is_tried(const Move *move) {
+        const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
+        const ClusterAssignment *successor = unit ? cluster_find_assignment(unit, move->to.machine)
+                                                  : NULL;
+
+        return successor && successor->wanted.starts_once;
+}
+
+static void copy_take(MoveCopy *copy, const StateRecord *state, Expectation expectation) {
         const HealthVerdict started = health_judge(state, EXPECT_START),
-                            running = health_judge(state, EXPECT_RUNNING);
+                            running = health_judge(state, expectation);
         const char *why = started.health == HEALTH_FAILED ? started.why
                                                           : state_record_reason(state);
 
@@ -52,7 +61,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 copy->is_stuck = state.is_stuck;
                 if (is_old && !state.is_stuck)
                         state.why = state.waits = NULL;
-                copy_take(copy, &state);
+                copy_take(copy, &state, is_tried(move) ? EXPECT_ACTIVATION : EXPECT_RUNNING);
         }
         note_change(move);
 }
@@ -65,7 +74,14 @@ static void on_reset(RegistryFollow *follow) {
 }
 
 static void on_synced(RegistryFollow *follow) {
-        note_change(container_of(follow, Move, follow));
+        Move *move = container_of(follow, Move, follow);
+
+        timer_clear(&move->first_read);
+        note_change(move);
+}
+
+static void on_read_overdue(LoopTimer *timer) {
+        note_change(container_of(timer, Move, first_read));
 }
 
 static void on_move_deadline(LoopTimer *timer) {
@@ -78,6 +94,7 @@ static void on_confirmation_overdue(LoopTimer *timer) {
 
 static void move_free(Move *move) {
         registry_follow_stop(&move->follow);
+        timer_clear(&move->first_read);
         timer_clear(&move->deadline);
         timer_clear(&move->confirmation);
         list_remove(&move->node);
@@ -103,6 +120,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit, Move *before) {
 
         *move = (Move){
                 .moves = moves,
+                .first_read.fn = on_read_overdue,
                 .deadline.fn = on_move_deadline,
                 .confirmation.fn = on_confirmation_overdue,
                 .from.machine = cluster_find_machine(moves->cluster, unit->wanted->from),
@@ -120,6 +138,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit, Move *before) {
         memcpy(move->unit, unit->name, strlen(unit->name) + 1);
         list_append(&moves->all, &move->node);
         moves->n_moves++;
+        timer_set_in(registry_loop(moves->registry), &move->first_read, MOVE_READ_US);
         r = registry_follow_start(moves->registry, &move->follow, keys, ELEMENTSOF(keys), &fns);
         if (r < 0)
                 move_free(move);
@@ -202,7 +221,7 @@ static void update_timers(Move *move, const ClusterUnit *unit) {
         if (!is_answered(move, unit) ||
             (move->to.running == HEALTH_PROVISIONAL && move->to.is_held_up))
                 move->period = PERIOD_AHEAD;
-        else if (move->to.running == HEALTH_UP)
+        else if (move->to.running == HEALTH_UP || move->to.running == HEALTH_ENDED)
                 move->period = PERIOD_PASSED;
         else if (move->to.running == HEALTH_PROVISIONAL && move->period != PERIOD_RUNNING) {
                 move->period = PERIOD_RUNNING;
@@ -226,14 +245,15 @@ static bool must_try_next(const Move *move) {
         return may_return(move) && !move->from.machine->is_present;
 }
 
-static bool is_meant_to_run(const ClusterUnit *unit) {
-        return fit_is_placeable(unit) && unit->record.desired == JOB_STATE_LAUNCHED &&
+static bool is_meant_to_run(const Move *move, const ClusterUnit *unit) {
+        return fit_is_placeable(unit) &&
+               (unit->record.desired == JOB_STATE_LAUNCHED || is_tried(move)) &&
                !unit->file->runs_once;
 }
 
 /* Does the new copy replace a copy that ran, and was meant to keep running? */
 static bool must_run(const Move *move, const ClusterUnit *unit) {
-        return move->from.was_up && may_return(move) && is_meant_to_run(unit);
+        return move->from.was_up && may_return(move) && is_meant_to_run(move, unit);
 }
 
 /* Why the new copy cannot replace the old one, or NULL. */
@@ -279,7 +299,7 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
         if (why)
                 *ret_why = why;
         /* A shutdown may have stopped the old copy before it was seen to be up. */
-        if (why && must_try_next(move) && is_meant_to_run(unit))
+        if (why && must_try_next(move) && is_meant_to_run(move, unit))
                 return MOVE_FAILED;
         if (!from->has_state && why && must_run(move, unit))
                 return MOVE_FAILED;

@@ -18,6 +18,7 @@ enum {
          * is itself at fault fails everywhere. */
         MOVE_TRIES_MAX = 3,
         MOVE_WHY_BYTES = 512,
+        MOVE_READ_US = 2 * US_PER_S, /* the longest delay of a commit by trial.h */
         /* How long a move waits for the new copy to come up once the old copy is gone, or for the new
          * machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period is
          * not part of it. */
@@ -40,7 +41,7 @@ typedef struct MoveCopy {
         bool has_state;
         bool is_stuck;   /* it cannot be stopped */
         Health health;   /* as health_judge() finds it with EXPECT_START */
-        Health running;  /* as health_judge() finds it with EXPECT_RUNNING */
+        Health running;  /* as health_judge() finds it in the healthy period */
         bool is_held_up; /* its machine waits for something, such as its check */
         bool was_up;     /* it has been up at some time since the watch began */
         uint64_t generation;
@@ -60,6 +61,7 @@ typedef struct Move {
         ListNode node; /* Moves.all */
         Moves *moves;  /* borrowed */
         RegistryFollow follow;
+        LoopTimer first_read; /* set until the states are known, for at most MOVE_READ_US */
         LoopTimer deadline;
         bool is_alone; /* the old copy or the new machine is gone, and `deadline` was set */
         LoopTimer confirmation; /* by when the new copy must no longer be provisional */

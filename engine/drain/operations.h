@@ -11,7 +11,7 @@
 /* Automatic rebalancing begins when no machine, unit or operation has changed for this time. */
 enum { OPERATIONS_CALM_US = 30 * US_PER_S };
 
-/* Embed it. The members are private. */
+/* Embed it. The members are private, except `moves`. */
 typedef struct Operations {
         Moves moves;   /* its `has_changes` is set for any change since the last turn */
         List all;      /* all operations; the next one to advance comes first */

@@ -118,6 +118,18 @@ ClusterMachine *pair_machine(Cluster *cluster, const ClusterUnit *unit) {
         return partner ? machine_of(partner) : NULL;
 }
 
+bool pair_has_socket(const Cluster *cluster, const ClusterUnit *unit,
+                     const ClusterMachine *machine) {
+        const List *activators = activators_of(cluster, unit);
+
+        FOREACH_IN_LIST (const ClusterUnitExtra, activator, activators, activator_node)
+                if (streq(strrchr(activator->unit->name, '.'), ".socket") &&
+                    activator->unit->record.desired == JOB_STATE_LAUNCHED &&
+                    fit_is_on(activator->unit, machine))
+                        return true;
+        return false;
+}
+
 bool pair_separate(Cluster *cluster, ClusterUnit *unit) {
         const ClusterUnit *service = followed_service(unit);
         const ClusterMachine *machine = service ? machine_of(service) : NULL;

@@ -17,6 +17,10 @@ void pair_mark_activators(Cluster *cluster, const ClusterUnit *unit);
 /* The machine of the unit's service, or else of its first activator that has one; or NULL. */
 ClusterMachine *pair_machine(Cluster *cluster, const ClusterUnit *unit);
 
+/* Does a launched socket on this machine activate the unit? */
+bool pair_has_socket(const Cluster *cluster, const ClusterUnit *unit,
+                     const ClusterMachine *machine);
+
 /* Stop following the service if the unit's own MachineMetadata or Conflicts rule out the service's
  * machine. Returns whether the two were separated. */
 bool pair_separate(Cluster *cluster, ClusterUnit *unit);

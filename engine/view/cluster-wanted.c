@@ -734,6 +734,13 @@ static int successor_skip_origin(Cluster *cluster, ClusterAssignment *successor,
         return 0;
 }
 
+void cluster_try_successor(ClusterAssignment *successor) {
+        assert(successor->is_wanted && !successor->is_stored);
+
+        successor->wanted.starts_once = true;
+        successor->wanted.healthy_ms = successor->unit->file->healthy_ms;
+}
+
 int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to,
                        const char *former) {
         ClusterUnit *unit = assignment->unit;
@@ -752,6 +759,8 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
                 return -ENOMEM;
         if (!is_return)
                 assignment_watch_successor(successor, former);
+        else /* An Exclusive service has stopped for its trial, and the next move must find it up. */
+                successor->wanted.starts_once = assignment->wanted.starts_once;
         cluster_unwant_assignment(cluster, assignment);
         if (cluster_want_placement(cluster, unit, to->id, NULL) < 0)
                 return -ENOMEM;

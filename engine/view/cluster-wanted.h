@@ -113,3 +113,7 @@ int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts
 /* End the transaction of commit_fill(). With `is_undone`, it has certainly written nothing: the view
  * reverts its changes, and all uncommitted decisions. Returns as commit_fill(). */
 int commit_end(Cluster *cluster, bool is_undone);
+
+/* Have a loaded unit started once and watched on its new machine. The assignment must be wanted and not
+ * stored yet, and the unit's file must be known. */
+void cluster_try_successor(ClusterAssignment *successor);

@@ -15,10 +15,15 @@ bool health_reason_is_differs(const char *reason) {
 }
 
 static bool is_watched(Expectation expectation) {
-        return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING;
+        return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING ||
+               expectation == EXPECT_ACTIVATION;
 }
 
-static HealthVerdict judge_inactive(Expectation expectation, bool is_stopped) {
+static HealthVerdict judge_inactive(const StateRecord *state, Expectation expectation) {
+        if (expectation == EXPECT_ACTIVATION && state->facts.run_ms == 0)
+                return (HealthVerdict){ HEALTH_FAILED,
+                                        "it has not run, since a condition does not hold there" };
+
         switch (expectation) {
         case EXPECT_NOTHING:
                 return (HealthVerdict){ HEALTH_IDLE };
@@ -27,7 +32,7 @@ static HealthVerdict judge_inactive(Expectation expectation, bool is_stopped) {
         case EXPECT_RUNNING:
                 return (HealthVerdict){
                         HEALTH_FAILED,
-                        is_stopped
+                        state->is_stopped
                                 ? "it must keep running, but systemd has stopped it: at someone's request, or with a unit that it needs"
                                 : "it must keep running, but it has ended, or a Condition...= does not hold there"
                 };
@@ -64,6 +69,6 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
         if (state->waits)
                 return (HealthVerdict){ HEALTH_WAITING, state->waits };
         if (streq(active, "inactive"))
-                return judge_inactive(expectation, state->is_stopped);
+                return judge_inactive(state, expectation);
         return (HealthVerdict){ streq(active, "deactivating") ? HEALTH_STOPPING : HEALTH_STARTING };
 }

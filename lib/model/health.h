@@ -31,9 +31,12 @@ typedef enum Expectation {
         EXPECT_START,   /* it was started; a clean end or a restart is noted, but is no failure */
         EXPECT_STABLE,  /* in its healthy period: it may end cleanly, but must not need a restart */
         EXPECT_RUNNING, /* in its healthy period, replacing a running copy: it must not end */
+        /* The same for a socket's service: it may end cleanly, but no condition may skip it. */
+        EXPECT_ACTIVATION,
+        _EXPECT_MAX,
 } Expectation;
 
-/* What the copy actually does. "Watched" means EXPECT_STABLE or EXPECT_RUNNING. */
+/* What the copy actually does. "Watched" means an expectation of the healthy period. */
 typedef enum Health {
         HEALTH_IDLE,     /* it does not run, and need not */
         HEALTH_WAITING,  /* its machine waits for something before it acts */
@@ -54,8 +57,8 @@ typedef struct HealthVerdict {
         const char *why; /* static, or borrowed from the state; never NULL for HEALTH_FAILED */
 } HealthVerdict;
 
-/* Classify a state by its `active`, `sub`, `waits`, `why`, `fell`, `is_provisional` and `is_stopped`;
- * each string may be NULL. The caller checks that the state has the right generation. */
+/* Classify a state by its `active`, `sub`, `waits`, `why`, `fell`, `is_provisional`, `is_stopped` and
+ * `facts`; each string may be NULL. The caller checks that the state has the right generation. */
 HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
 
 /* Does the copy run and do its work at this moment? */

@@ -141,6 +141,40 @@ class Leaving(ClusterTest):
         apply(desk).ok()
         self.assertTrue(desk.is_active("k.socket"))
 
+    def test_a_drain_tries_the_running_service_of_a_socket(self):
+        def prepare(machines, name):
+            for machine in machines:
+                (machine.root / f"run/on-call.{name}").touch()
+
+        def runs(machine):
+            return [machine.show(name, "InvocationID") for name in ("on-call.socket", "on-call.service")]
+
+        self.cluster.put_unit("on-call.socket", "[Socket]\nListenStream=8102\n")
+        self.cluster.put_unit("on-call.service", "[Unit]\nConditionPathExists=/run/on-call.a\n[Service]\nExecCondition=test -e /run/on-call.b\n"
+                              "ExecStart=sh -c 'test -S /dev/fd/3 && exec sleep $(cat /run/on-call.seconds || echo infinity)'\n")
+        self.cluster.fleetctl("load", "on-call.socket", "on-call.service").ok()
+        self.cluster.fleetctl("start", "on-call.socket").ok()
+        first = self.cluster.placed_on("on-call.socket")
+        second, third = self.others(first)
+        prepare([first, second], "a")
+        prepare([first, third], "b")
+        first.exec("bash", "-c", ": >/dev/tcp/127.0.0.1/8102").ok()
+        self.cluster.wait_active("on-call.service")
+        before = runs(first)
+
+        refused = self.cluster.fleetctl("drain", "--wait", first.name)
+        self.assertEqual(refused.rc, 1, refused)
+        self.assertIn("a condition does not hold", refused.out + refused.err)
+        self.assertEqual(runs(first), before)
+
+        # Unlike a launched service, it may end when it is idle.
+        prepare([third], "a")
+        (third.root / "run/on-call.seconds").write_text("0.5")
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        self.assertIs(self.cluster.placed_on("on-call.socket"), third)
+        self.assertFalse(first.is_active("on-call.service"))
+        self.cluster.fleetctl("undrain", first.name).ok()
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

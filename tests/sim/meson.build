@@ -15,7 +15,7 @@ sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
   link_with: [rig, fakes, agent, engine, api],
   include_directories: root)
 
-foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'standby', 'ttl', 'unhealthy', 'wait-for']
+foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'socket-moves', 'standby', 'ttl', 'unhealthy', 'wait-for']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
     suite: name in ['cluster', 'jobs', 'overload'] ? ['sim', 'slow'] : 'sim', env: ['CK_FORK=no'], timeout: 120)

@@ -92,6 +92,9 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
         end.run_ms = former.n_restarts > 0 || host_unit_is_restarting(&entry->unit) || !has_run
                              ? span_ms(forked_us, exited_us)
                              : span_ms(times->began_us, times->changed_us);
+        /* A start that was skipped is no run. */
+        if (streq(word, "exec-condition"))
+                end.run_ms = 0;
         host_facts_set_end(&host->base, entry, &end);
 }
 

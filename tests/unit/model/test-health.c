@@ -5,14 +5,14 @@
 #include "tests/unit/fault.h"
 
 #define ALWAYS(health) \
-        { health, health, health, health, health }
+        { health, health, health, health, health, health }
 #define UNLESS_WATCHED(health) \
-        { health, health, health, HEALTH_FAILED, HEALTH_FAILED }
+        { health, health, health, HEALTH_FAILED, HEALTH_FAILED, HEALTH_FAILED }
 
 /* A state, and its health under each expectation, in the order of the enum. */
 static const struct {
         StateRecord state;
-        Health health[EXPECT_RUNNING + 1];
+        Health health[_EXPECT_MAX];
         const char *why; /* under every expectation; NULL = not checked */
 } rows[] = {
         { { .active = "active", .sub = "running" }, ALWAYS(HEALTH_UP) },
@@ -37,9 +37,14 @@ static const struct {
         { { .active = "failed" }, ALWAYS(HEALTH_FAILED) },
         { { .active = "failed", .waits = "for m2" }, ALWAYS(HEALTH_FAILED) },
         { { .active = "inactive" },
-          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED } },
+          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED,
+            HEALTH_FAILED } },
+        { { .active = "inactive", .facts = { .result = UNIT_RESULT_SUCCESS, .run_ms = 1 } },
+          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED,
+            HEALTH_ENDED } },
         { { .active = "inactive", .is_provisional = true },
-          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED } },
+          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED,
+            HEALTH_FAILED } },
         { { .active = "inactive", .waits = "for m2" }, ALWAYS(HEALTH_WAITING), "for m2" },
         { { .active = "inactive", .waits = "for m2", .why = "refused" },
           ALWAYS(HEALTH_FAILED),
@@ -51,7 +56,7 @@ static const struct {
 
 START_TEST(test_health_rows) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
-                for (Expectation expectation = 0; expectation <= EXPECT_RUNNING; expectation++) {
+                for (Expectation expectation = 0; expectation < _EXPECT_MAX; expectation++) {
                         HealthVerdict verdict = health_judge(&rows[i].state, expectation);
 
                         ck_assert_msg(verdict.health == rows[i].health[expectation],

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: the order of a socket or path (a trigger) and its service when both move.
+ *
+ *   new machine   the socket starts --> the service starts, if the move tries it (engine/drain/trial.h)
+ *   old machine   both successors work --> the trigger stops --> the service stops
+ *
+ * A service that starts before its socket gets no descriptor, and a waiting connection starts one again
+ * that has stopped before it. Neither stops while the other still serves: if the move is taken back,
+ * systemd cannot start a socket again without a stop of its service.
+ *
+ * Timers have no part in this: they stop before their successors start (agent/units/timer.c). */
+
+#include "agent/moves/wait.h"
+#include "agent/units/units.h"
+#include "lib/unit/quadlet.h"
+
+/* A unit that is to be decided on again after the next decision on `awaited`. */
+typedef struct Waiter {
+        ListNode node; /* in waiters_of() */
+        AgentUnit *unit;
+        const AgentUnit *awaited;
+        AgentObject object;
+} Waiter;
+
+DEFINE_AGENT_STATE(waiters_of, List, triggers_feature)
+DEFINE_UNIT_OBJECT(waiter, Waiter, triggers_feature)
+
+static void waiter_free(AgentUnit *unit) {
+        if (!waiter_of(unit))
+                return;
+        list_remove(&waiter_of(unit)->node);
+        free(waiter_detach(unit));
+}
+
+static void await_unit(AgentUnit *unit, const AgentUnit *awaited) {
+        Waiter *waiter = malloc(sizeof(*waiter));
+
+        waiter_free(unit);
+        if (!waiter) {
+                agent_retry_later(unit);
+                return;
+        }
+        *waiter = (Waiter){ .unit = unit, .awaited = awaited };
+        list_append(waiters_of(unit->agent), &waiter->node);
+        waiter_attach(unit, waiter);
+}
+
+static void end_waits(AgentUnit *unit) {
+        waiter_free(unit);
+        FOREACH_IN_LIST_SAFE (Waiter, waiter, waiters_of(unit->agent), node)
+                if (waiter->awaited == unit) {
+                        agent_mark_work(waiter->unit);
+                        waiter_free(waiter->unit);
+                }
+}
+
+bool agent_listens_for(const AgentUnit *trigger, const AgentUnit *service) {
+        return !agent_unit_has_type(trigger, ".timer") && agent_needs_is_trigger(trigger, service);
+}
+
+static bool serves_until_replaced(const AgentUnit *unit) {
+        return agent_progress(agent_unit_active(unit)) > 0 &&
+               !agent_unit_has_type(unit, ".timer") &&
+               unit->assignment_state == AGENT_ASSIGNMENT_NONE && !agent_unit_is_let_go(unit) &&
+               !(agent_wait(unit) && agent_wait(unit)->is_relieved);
+}
+
+const AgentUnit *agent_old_trigger(const AgentUnit *service) {
+        return agent_needs_find_trigger(service, serves_until_replaced);
+}
+
+const AgentUnit *agent_await_old_service(AgentUnit *unit) {
+        const AgentUnit *service = agent_unit_has_type(unit, ".socket") ? agent_socket_service(unit)
+                                                                        : NULL;
+
+        if (!service || service->bar != AGENT_BAR_NONE || !serves_until_replaced(service))
+                return NULL;
+        await_unit(unit, service);
+        return service;
+}
+
+/* Is it a socket or path that is about to stop? In a shutdown, those stop only after fleetd. */
+static bool is_closing(const AgentUnit *trigger) {
+        return agent_unit_is_let_go(trigger) && agent_unit_is_running(trigger) &&
+               !trigger->is_stuck && !agent_unit_has_type(trigger, ".timer") &&
+               !trigger->agent->is_shutdown;
+}
+
+static bool is_opening(const AgentUnit *trigger) {
+        return agent_unit_has_type(trigger, ".socket") && agent_unit_is_to_run(trigger) &&
+               !agent_unit_is_done(trigger);
+}
+
+/* The trigger that must start or stop before this step, or NULL. */
+static const AgentUnit *find_earlier(const AgentUnit *unit, AgentStep step) {
+        /* With `may_run_old`, an update has replaced the service here, and socket.c orders the two. */
+        if (step == AGENT_STEP_START && unit->assignment.starts_once && !unit->may_run_old)
+                return agent_needs_find_trigger(unit, is_opening);
+        if ((step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD) && !agent_assignment(unit) &&
+            unit->bar == AGENT_BAR_NONE)
+                return agent_needs_find_trigger(unit, is_closing);
+        return NULL;
+}
+
+static AgentStep triggers_filter(AgentUnit *unit, AgentStep step) {
+        const AgentUnit *trigger;
+
+        if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
+                return step;
+        trigger = find_earlier(unit, step);
+        if (!trigger)
+                return step;
+        await_unit(unit, trigger);
+        return AGENT_STEP_DEFER;
+}
+
+static void triggers_planned(AgentUnit *unit, AgentStep step) {
+        (void)step;
+        end_waits(unit);
+}
+
+const AgentFeature triggers_feature = {
+        .agent_bytes = sizeof(List),
+        .planned = triggers_planned,
+        .filter = triggers_filter,
+        .free = end_waits,
+};
