@@ -19,6 +19,7 @@ const AgentFeature *const agent_features[] = {
         &stop_order_feature,   /* moves/stop-order.c: until the units ordered after it are down */
         &wait_feature,         /* moves/wait.c: ends the waits of moves when they are not needed */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
+        &triggers_feature,     /* moves/triggers.c: until its socket or path has stopped */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */
@@ -27,7 +28,6 @@ const AgentFeature *const agent_features[] = {
         &data_check_feature,   /* units/data-check.c: until its data is there, and free */
         &unstarted_feature,    /* health/unstarted.c: while systemd hangs */
         &together_feature,     /* order/together.c: until units that arrived with it are loaded */
-        &triggers_feature,     /* moves/triggers.c: until its socket has started or stopped */
 
         /* Features that replace a step */
         &socket_feature,       /* units/socket.c: stops the service first */

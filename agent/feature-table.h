@@ -21,8 +21,10 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
 
-/* Is the unit's start part of the batch that order/together.c is gathering or sending? Then systemd
- * gets it no later than any start that passes the filters now. */
+/* Is the unit's start part of the batch that order/together.c is gathering or sending? */
+bool agent_is_gathered(const AgentUnit *unit);
+
+/* The same, if systemd also gets it no later than any start that passes the filters now. */
 bool agent_starts_with_others(const AgentUnit *unit);
 
 /* Resume the units that are After= this one, unless its start is still pending (order/after.c). */

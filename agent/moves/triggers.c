@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: the order of a socket or path (a trigger) and its service when both move.
+/* The agent: the order in which a socket or path (a trigger) and its service leave this machine.
  *
- *   new machine   the socket starts --> the service starts, if the move tries it (engine/drain/trial.h)
- *   old machine   both successors work --> the trigger stops --> the service stops
+ *   both successors work --> the trigger stops --> the service stops
  *
- * A service that starts before its socket gets no descriptor, and a waiting connection starts one again
- * that has stopped before it. Neither stops while the other still serves: if the move is taken back,
- * systemd cannot start a socket again without a stop of its service.
+ * A waiting connection would start a service again that has stopped before its socket. Neither stops
+ * while the other still serves: if the move is taken back, systemd cannot start a socket again without
+ * a stop of its service.
  *
  * Timers have no part in this: they stop before their successors start (agent/units/timer.c). */
 
@@ -87,28 +86,15 @@ static bool is_closing(const AgentUnit *trigger) {
                !trigger->agent->is_shutdown;
 }
 
-static bool is_opening(const AgentUnit *trigger) {
-        return agent_unit_has_type(trigger, ".socket") && agent_unit_is_to_run(trigger) &&
-               !agent_unit_is_done(trigger);
-}
-
-/* The trigger that must start or stop before this step, or NULL. */
-static const AgentUnit *find_earlier(const AgentUnit *unit, AgentStep step) {
-        /* With `may_run_old`, an update has replaced the service here, and socket.c orders the two. */
-        if (step == AGENT_STEP_START && unit->assignment.starts_once && !unit->may_run_old)
-                return agent_needs_find_trigger(unit, is_opening);
-        if ((step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD) && !agent_assignment(unit) &&
-            unit->bar == AGENT_BAR_NONE)
-                return agent_needs_find_trigger(unit, is_closing);
-        return NULL;
-}
-
 static AgentStep triggers_filter(AgentUnit *unit, AgentStep step) {
         const AgentUnit *trigger;
 
+        if ((step != AGENT_STEP_STOP && step != AGENT_STEP_UNLOAD) || agent_assignment(unit) ||
+            unit->bar != AGENT_BAR_NONE)
+                return step;
         if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
                 return step;
-        trigger = find_earlier(unit, step);
+        trigger = agent_needs_find_trigger(unit, is_closing);
         if (!trigger)
                 return step;
         await_unit(unit, trigger);

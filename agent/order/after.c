@@ -3,7 +3,7 @@
 /* The agent: honours After= if fleet has not yet sent the start of the earlier unit to systemd,
  * because that unit pulls an image, or waits for a lock, another machine or WaitFor=. systemd
  * orders only the starts that it knows of. So the agent defers the later unit until the earlier
- * unit's start is under way, or its request has ended.
+ * unit's start is under way, or its request has ended. As in systemd, a service comes after its socket.
  *
  * After= is no requirement, so the wait must not cause an outage. It has the time limit of WaitFor=. A
  * unit that is updated, reverted or restarted does not wait at all: its process has been stopped by
@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
 
@@ -43,11 +43,20 @@ static bool waits_for(const AgentUnit *unit, const AgentUnit *other) {
         return unit;
 }
 
+/* A socket in the batch is not deferred again while its service is down (agent/units/socket.c). */
+static bool is_late_socket(const AgentUnit *unit) {
+        return agent_unit_has_type(unit, ".socket") && is_yet_to_start(unit) &&
+               !agent_is_gathered(unit);
+}
+
 /* Finds a unit that must start before this one and has not yet. NULL if none, or on a read error. */
 static const AgentUnit *find_earlier(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
+        const AgentUnit *listener = agent_needs_find_trigger(unit, is_late_socket);
 
+        if (listener && agent_socket_service(listener) == unit && !waits_for(listener, unit))
+                return listener;
         FOREACH_IN_LIST (const After, other, waiting_of(unit->agent), node)
                 if (unit_is_among(&other->later, unit->name) && !waits_for(other->unit, unit))
                         return other->unit;

@@ -40,9 +40,13 @@ static void set_gathering(const AgentUnit *unit, Gathering gathering) {
                 timer_clear(&together->timer);
 }
 
+bool agent_is_gathered(const AgentUnit *unit) {
+        return *gathering_of(unit) >= GATHERING_WAITS;
+}
+
 /* False for jobs, sockets and timers: later features may defer their start again. */
 bool agent_starts_with_others(const AgentUnit *unit) {
-        return *gathering_of(unit) >= GATHERING_WAITS && unit->job_kind == AGENT_JOB_NONE &&
+        return agent_is_gathered(unit) && unit->job_kind == AGENT_JOB_NONE &&
                !agent_unit_has_type(unit, ".socket") && !agent_unit_has_type(unit, ".timer");
 }
 

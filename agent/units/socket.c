@@ -81,6 +81,13 @@ static void socket_planned(AgentUnit *unit, AgentStep step) {
         release_services(unit->agent);
 }
 
+/* Is the service being started, other than in the socket's batch, which systemd puts in order? */
+static bool starts_apart(const AgentUnit *service, AgentStep socket_step) {
+        return service->op && agent_step_starts(service->op->step) &&
+               (socket_step != AGENT_STEP_START || !agent_is_gathered(service) ||
+                agent_unit_is_running(service));
+}
+
 static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
         AgentUnit *service;
 
@@ -92,8 +99,7 @@ static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
                 return step;
 
         /* Retry later if the service is being started, since that may start the socket too. */
-        if (find_service(unit, &service) < 0 ||
-            (service && service->op && agent_step_starts(service->op->step))) {
+        if (find_service(unit, &service) < 0 || (service && starts_apart(service, step))) {
                 agent_retry_later(unit);
                 return AGENT_STEP_NONE;
         }

@@ -175,6 +175,20 @@ class Leaving(ClusterTest):
         self.assertFalse(first.is_active("on-call.service"))
         self.cluster.fleetctl("undrain", first.name).ok()
 
+    def test_a_launched_service_gets_its_socket_on_the_next_machine(self):
+        # Several pairs, since the agent takes units in a random order. The last socket has to wait.
+        services, sockets = ([f"pair{i}.{kind}" for i in range(6)] for kind in ("service", "socket"))
+        self.cluster.start({"base.service": service(service_lines=["ExecStartPre=sleep 0.5"])}).ok()
+        for i in range(6):
+            self.cluster.put_unit(sockets[i], f"[Socket]\nListenStream=811{i}\n" + ("[X-Fleet]\nWaitFor=base.service\n" if i == 5 else ""))
+            self.cluster.put_unit(services[i], service("sh -c 'test -S /dev/fd/3 && exec sleep infinity'", fleet_lines=["MachineOf=base.service"]))
+        self.cluster.fleetctl("start", *services, *sockets).ok()
+        first = self.cluster.placed_on("base.service")
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        self.cluster.fleetctl("undrain", first.name).ok()
+        for machine in self.machines:
+            self.assertNotIn("FAILURE", machine.journal("pair*.service"))
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")
