@@ -288,6 +288,19 @@ static int sqlite_examine(SqliteFile *file, Diag *diag) {
         return r == 0 ? sqlite_file_read_revisions(file, diag) : r;
 }
 
+/* A process that was killed during a commit may have written the log without syncing it. SQLite shows
+ * that transaction, although a power cut could still undo it. A failure is left to the next commit:
+ * the store must open even on a full disk. */
+static void sqlite_sync_log(SqliteFile *file) {
+        sqlite3_file *log = NULL;
+        sqlite3_int64 n_bytes = 0;
+
+        (void)sqlite3_file_control(file->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+        if (log && log->pMethods && log->pMethods->xFileSize(log, &n_bytes) == SQLITE_OK &&
+            n_bytes > 0)
+                (void)log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
+}
+
 static void sqlite_disconnect(SqliteFile *file) {
         for (size_t i = 0; i < _STATEMENT_MAX; i++)
                 (void)sqlite3_finalize(TAKE(file->statements[i]));
@@ -369,6 +382,7 @@ int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag) {
         if (r < 0)
                 return r;
 
+        sqlite_sync_log(file);
         (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
         *ret_file = TAKE(file);
         return 0;
