@@ -2,8 +2,11 @@
 #pragma once
 
 /* The witness is a file with the last change that this machine has seen in the store, and survives a
- * reboot. A store that lacks this change has lost records. The file is one line with the members below,
- * separated by blanks. */
+ * reboot. A store that lacks this change has lost records. The first line has the members below,
+ * separated by blanks.
+ *
+ * For the built-in store, a second line may have a later revision and a checksum. Only that line is
+ * written in place, so the first one still counts after a torn write. Older versions ignore it. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,5 +28,13 @@ typedef struct Witness {
 /* Read the file. Returns 0, -ENOENT, or -EBADMSG if it cannot be used; then the witness is zeroed. */
 int witness_read(Witness *ret_witness);
 
-/* Write the file. Returns as state_write(). */
+/* Replace the file durably. Returns as state_write(). */
 int witness_write(const Witness *witness, Diag *diag);
+
+/* Note the witness's revision in place, without a sync, if the file exists and is about the same
+ * built-in store. The revision must be durable in that store. Returns 0, or a negative errno if
+ * witness_write() is needed: -ESTALE if machine, cluster, epoch, file or base differ. */
+int witness_advance(const Witness *witness);
+
+/* Wait until what witness_advance() has written is on the disk. Returns 0 or a negative errno. */
+int witness_sync(void);
