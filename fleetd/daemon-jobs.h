@@ -22,6 +22,9 @@ void daemon_check_state(Daemon *daemon, bool is_urgent);
 /* Implements BuiltinOptions.check: may the built-in store's file be used? */
 int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
 
+/* Implements BuiltinOptions.committed: notes the position in the witness file. */
+void daemon_note_builtin(BuiltinPosition position, void *userdata);
+
 /* The latest verdict on the state on disk. */
 StateJudgement daemon_judge(const Daemon *daemon);
 

@@ -3,8 +3,9 @@
 /* The daemon's part in judging the state on disk (judge.h).
  *
  * The daemon judges the store by the witness (machine/state/witness.h): a file with the last change
- * seen there, which a child process writes. The keys need OpenSSL, so `fleet-admin check` judges those,
- * at the start and whenever a file has changed. */
+ * seen there. With etcd, a child process writes it. With the built-in store, each commit does, and the
+ * child only syncs it. The keys need OpenSSL, so `fleet-admin check` judges those, at the start and
+ * whenever a file has changed. */
 
 #include <glob.h>
 #include <stdio.h>
@@ -30,7 +31,7 @@ typedef struct DiskState {
         bool was_member; /* of this cluster, in an earlier run of the daemon since the boot */
         Periodic check;
         uint64_t stamp, polled_us; /* digest of the files' ctimes; time of the last poll */
-        LoopTimer save;            /* set while the witness file is out of date */
+        LoopTimer save;            /* set while the witness file is out of date or not synced */
         Child *saver;              /* owned; or NULL */
         uint64_t cluster;          /* as in Witness */
         int64_t saved_revision;
@@ -63,11 +64,15 @@ static void read_witness(DiskState *state) {
         state->facts.is_witness_damaged = witness_read(&state->facts.witness) == -EBADMSG;
 }
 
+/* Replacing the built-in store's witness would drop what the daemon has noted since the fork. */
 static void saver_run(int fd, void *userdata) {
         const DiskState *state = userdata;
 
         (void)fd;
-        (void)witness_write(&state->facts.witness, NULL);
+        if (state->daemon->sqlite)
+                (void)witness_sync();
+        else
+                (void)witness_write(&state->facts.witness, NULL);
 }
 
 /* A failure leaves the previous witness on disk. That one detects less, but is still correct. */
@@ -78,33 +83,70 @@ static void saver_on_end(size_t n_bytes, void *userdata) {
         state->saver = child_free(state->saver);
 }
 
-/* Updates the witness in memory. Returns whether it has changed, and is to be saved. */
+/* Updates the witness in memory. Returns whether it can be saved. */
 static bool take_witness(DiskState *state) {
         const Daemon *daemon = state->daemon;
         const RegistryWitness seen = registry_witness(daemon->registry);
         Witness *witness = &state->facts.witness;
 
-        if (state->saved_revision == current_revision(daemon) || current_revision(daemon) == 0)
+        if (current_revision(daemon) == 0)
                 return false;
-        state->saved_revision = current_revision(daemon);
         *witness = (Witness){ .cluster = state->cluster,
                               .epoch = registry_epoch(daemon->registry),
                               .file = daemon->sqlite ? builtin_position(daemon->sqlite).identity
                                                      : 0,
                               .base = seen.base,
-                              .revision = state->saved_revision,
+                              .revision = current_revision(daemon),
                               .is_deletion = seen.is_deletion };
         (void)snprintf(witness->machine, sizeof(witness->machine), "%s", daemon->identity->machine);
         return snprintf(witness->key, sizeof(witness->key), "%s", daemon->sqlite ? "-" : seen.key) <
                (int)sizeof(witness->key);
 }
 
+/* Only a member knows all that a new witness needs. But the store also serves other machines while this
+ * one joins or leaves, so a witness that exists advances in any case. */
+void daemon_note_builtin(BuiltinPosition position, void *userdata) {
+        const Daemon *daemon = userdata;
+        Witness *witness = &daemon->state->facts.witness;
+        const bool is_complete = !daemon->is_closing && daemon_is_available(daemon) &&
+                                 take_witness(daemon->state);
+
+        if (position.identity == 0 || witness->file != position.identity)
+                return;
+        witness->revision = position.revision;
+        /* A new witness of a store that a command has set aside would refuse the next store. */
+        if (witness_advance(witness) < 0 && is_complete && !builtin_is_gone(daemon->sqlite))
+                (void)witness_write(witness, NULL);
+}
+
 static void on_save(LoopTimer *timer) {
         DiskState *state = container_of(timer, DiskState, save);
+        Daemon *daemon = state->daemon;
 
-        if (!state->saver && daemon_is_available(state->daemon) && take_witness(state))
-                (void)child_new(&state->saver, state->daemon->loop,
-                                &(ChildWork){ saver_run, saver_on_end, state });
+        if (state->saver || !daemon_is_available(daemon) ||
+            state->saved_revision == current_revision(daemon))
+                return;
+        state->saved_revision = current_revision(daemon);
+        /* The built-in store may have had no commit since this machine became a member. */
+        if (daemon->sqlite)
+                daemon_note_builtin(builtin_position(daemon->sqlite), daemon);
+        else if (!take_witness(state))
+                return;
+        (void)child_new(&state->saver, daemon->loop,
+                        &(ChildWork){ saver_run, saver_on_end, state });
+}
+
+/* Moves the built-in store's position to the first line, since an older version may run next. */
+static void close_witness(DiskState *state) {
+        const BuiltinPosition position = builtin_position(state->daemon->sqlite);
+        Witness witness;
+
+        if (position.identity == 0)
+                return;
+        if (state->saved_revision != position.revision)
+                daemon_note_builtin(position, state->daemon);
+        if (witness_read(&witness) == 0 && witness.file == position.identity)
+                (void)witness_write(&witness, NULL);
 }
 
 static bool has_failed_to_serve(const Daemon *daemon) {
@@ -372,9 +414,7 @@ void daemon_stop_state(Daemon *daemon) {
 
         periodic_stop(&state->check);
         timer_clear(&state->save);
-        if (state->saver)
-                state->saved_revision = 0;
         state->saver = child_free(state->saver);
-        if (daemon->sqlite && daemon_is_available(daemon) && take_witness(state))
-                (void)witness_write(&state->facts.witness, NULL);
+        if (daemon->sqlite)
+                close_witness(state);
 }

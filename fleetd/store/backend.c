@@ -251,6 +251,7 @@ static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
         const StatePath path = state_path(STATE_STORE);
         const BuiltinOptions options = { .path = path.text,
                                          .check = daemon_check_builtin,
+                                         .committed = daemon_note_builtin,
                                          .userdata = daemon };
         int r;
 

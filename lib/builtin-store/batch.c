@@ -379,8 +379,11 @@ static void batch_succeed(SqliteBatch *batch) {
                 builtin->is_full = false;
                 builtin->busy_us = 0;
         }
-        if (builtin->engine->revision(builtin->file) > batch->revision)
+        if (builtin->engine->revision(builtin->file) > batch->revision) {
+                if (builtin->committed)
+                        builtin->committed(builtin_position(builtin), builtin->userdata);
                 builtin_notify(builtin, batch->revision + 1);
+        }
         if (batch->compact_to > builtin->engine->compacted(builtin->file))
                 builtin_compact(builtin, batch->compact_to);
         sqlite_limit_history(builtin);

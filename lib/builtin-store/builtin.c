@@ -279,6 +279,7 @@ int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options
 
         builtin->loop = loop;
         builtin->check = options->check;
+        builtin->committed = options->committed;
         builtin->userdata = options->userdata;
         builtin->batch.fn = builtin_on_batch;
         builtin->retry.fn = builtin_on_retry;

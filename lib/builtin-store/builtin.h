@@ -32,6 +32,9 @@ typedef struct BuiltinOptions {
         /* Called before the file is used or created; may be NULL. Returns 0, or a negative errno with a
          * message to refuse: the file is then left unchanged, and opening it is retried later. */
         int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
+
+        /* Called when a new revision is on the disk, before any client hears of it; may be NULL. */
+        void (*committed)(BuiltinPosition position, void *userdata);
         void *userdata;
 } BuiltinOptions;
 

@@ -34,6 +34,7 @@ struct Builtin {
         LoopTimer history;          /* compacts by age */
         int64_t history_revisions;
         int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
+        void (*committed)(BuiltinPosition position, void *userdata);
         void *userdata;
         int64_t compact_to; /* for the next batch; 0 = nothing to compact */
         int64_t mark; /* the revision when the timer `history` was set; it compacts up to here */

@@ -8,7 +8,7 @@ from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait
 
 STORE = "/var/lib/fleet/store.db"
 LISTENER = "import socket, time; s = socket.create_server(('127.0.0.1', 2379)); print('on', flush=True); time.sleep(600)"
-BACKUP = f"import sqlite3; sqlite3.connect('{STORE}').backup(sqlite3.connect('/root/backup.db'))"
+BACKUP = "import sqlite3; sqlite3.connect('/root/store.db').backup(sqlite3.connect('/root/backup.db'))"
 UNITS = {f"unit{number}.service": service() for number in range(5)}
 
 
@@ -112,16 +112,15 @@ class Builtin(unittest.TestCase):
         self.up()
         self.start_units()
         pids = self.pids()
-        self.machine.exec("python3", "-c", BACKUP).ok()  # while fleetd has it open
         daemon = self.machine.daemon_pid()
         self.machine.exec("kill", "-STOP", daemon).ok()
+        self.machine.exec("cp", STORE, f"{STORE}-wal", "/root").ok()  # only now: fleetd refuses a copy that lacks a change
+        self.machine.exec("python3", "-c", BACKUP).ok()
         self.machine.exec("sh", "-c", f"echo nonsense >{STORE}; rm {STORE}-wal; kill -KILL {daemon}").ok()
         self.said(f"{STORE} is corrupt and was moved aside as {STORE}.corrupt")
         self.assertEqual(self.machine.api("GET", "/fleet/v1/units").status, 503)
         self.machine.exec("systemctl", "kill", "-s", "KILL", "fleet.service").ok()
-        # Which of the two it says depends on whether the first daemon had time to write its witness file or a backup.
-        refusals = f"{STORE} was found corrupt and is kept as {STORE}.corrupt", "cannot be used: the store has lost its records"
-        wait_for(lambda: any(text in self.machine.journal() for text in refusals), 10, "it still refuses to begin with an empty store")
+        self.said("cannot be used: the store has lost its records")
         self.assertEqual(self.pids(), pids)
 
         self.machine.exec("mv", "/root/backup.db", STORE).ok()
@@ -129,6 +128,24 @@ class Builtin(unittest.TestCase):
         self.cluster.wait_active(*UNITS)
         self.assertEqual(self.pids(), pids)
         self.assertEqual(self.machine.exec("cat", f"{STORE}.corrupt").ok(), "nonsense\n")
+
+    def test_a_file_without_the_last_change_before_a_crash_is_refused(self):
+        self.run_fleet()
+        self.up()
+        self.start_units()
+        self.machine.put_unit("last.service", service())
+        daemon = self.machine.daemon_pid()
+        # One command, so that fleetd has no time to catch up after it has answered.
+        self.machine.exec("sh", "-ec", f"""fleetd store backup /root/older.db
+            fleetctl start /root/units/last.service
+            kill -STOP {daemon}
+            rm {STORE}*
+            mv /root/older.db {STORE}""").ok()
+        pid = self.machine.main_pid("last.service")
+        self.machine.exec("kill", "-KILL", daemon).ok()
+        self.said("cannot be used: the store has lost its records")
+        self.assertEqual(self.machine.fleetctl("doctor").rc, 1)
+        self.assertEqual(self.machine.main_pid("last.service"), pid)
 
     def test_what_was_chosen_is_kept_to(self):
         self.machine.exec("systemd-run", "--unit=listener", "python3", "-c", LISTENER).ok()
