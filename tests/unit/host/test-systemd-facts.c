@@ -120,7 +120,7 @@ START_TEST(test_which_process_explains_a_result) {
                 UnitFacts wanted = rows[i].facts, facts;
 
                 wanted.since_s = wanted.ended_s = BOOT_S + 4;
-                wanted.run_ms = 3000;
+                wanted.run_ms = streq(rows[i].word, "exec-condition") ? 0 : 3000;
                 tell_service(harness, "a.service", rows[i].word, rows[i].code, rows[i].status);
                 tell_unit(harness, "a.service", "failed", "failed", 4);
                 facts = facts_of(harness, "a.service");
