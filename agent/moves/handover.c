@@ -30,7 +30,7 @@
  * A socket and its service stay until both have successors (triggers.c).
  *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
- * run (agent/units/timer.c).
+ * run (agent/units/timer.c), and so may any other oneshot that is only loaded.
  *
  * A global unit has no placement. While the machine was away for long, its assignment here may have
  * been removed (engine/failure/failover.h); the leader writes it again when it sees the machine
@@ -288,6 +288,14 @@ static bool needs_successor(const Handover *handover) {
         }
 }
 
+/* Is it a oneshot at work for a path, a socket or another unit? No successor would repeat this run. */
+static bool is_in_run(const Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+
+        return handover->goal == GOAL_ON_DEMAND && agent_progress(agent_unit_active(unit)) == 1 &&
+               !host_unit_is_restarting(agent_host_unit(unit)) && !unit_keeps_running(unit);
+}
+
 static void handover_follow_again(Handover *handover, HandoverWatch watch) {
         AgentUnit *unit = handover->base.unit;
 
@@ -366,6 +374,8 @@ static void handover_check(Handover *handover) {
                  agent_timer_keeps(handover->base.unit))
                 agent_wait_say(&handover->base,
                                "runs on: the run that the timer began has not ended");
+        else if (handover->place == PLACE_MACHINE && is_in_run(handover))
+                agent_wait_say(&handover->base, "runs on: its run has not ended");
         else if (handover->place != PLACE_MACHINE || !needs_successor(handover) ||
                  (!is_here(handover) && move == AGENT_MOVE_OVER))
                 handover_relieve(handover, was_relieved);

@@ -24,10 +24,18 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
-/* Is there nothing to wait for before this running unit is stopped? A job, or the run that a timer
- * has begun, may still finish. */
+/* Is the service starting, as a oneshot is during its run, while its timer, path or socket runs? Unlike
+ * agent_timer_keeps(), this also knows global units. */
+static bool is_triggered_run(const AgentUnit *unit) {
+        return agent_progress(agent_unit_active(unit)) == 1 &&
+               !host_unit_is_restarting(agent_host_unit(unit)) &&
+               agent_needs_find_trigger(unit, agent_unit_is_running);
+}
+
+/* Is there nothing to wait for before this running unit is stopped? A job, or a run that has been
+ * triggered, may still finish. */
 static bool unit_has_no_successor(const AgentUnit *unit) {
-        if (agent_has_job(unit) || agent_timer_keeps(unit) || agent_needs_is_timed_run(unit))
+        if (agent_has_job(unit) || agent_timer_keeps(unit) || is_triggered_run(unit))
                 return false;
         /* It has been let go, and stays only because its stop has failed. */
         if (unit->is_stuck)

@@ -73,7 +73,9 @@ const AgentUnit *agent_await_old_service(AgentUnit *unit) {
         const AgentUnit *service = agent_unit_has_type(unit, ".socket") ? agent_socket_service(unit)
                                                                         : NULL;
 
-        if (!service || service->bar != AGENT_BAR_NONE || !serves_until_replaced(service))
+        /* A oneshot is never up. Its socket must close, or one run would follow another. */
+        if (!service || agent_progress(agent_unit_active(service)) < 2 ||
+            service->bar != AGENT_BAR_NONE || !serves_until_replaced(service))
                 return NULL;
         await_unit(unit, service);
         return service;

@@ -479,15 +479,6 @@ const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
         return NULL;
 }
 
-static bool is_running_timer(const AgentUnit *trigger) {
-        return agent_unit_has_type(trigger, ".timer") && agent_unit_is_running(trigger);
-}
-
-bool agent_needs_is_timed_run(const AgentUnit *service) {
-        return agent_progress(agent_unit_active(service)) == 1 &&
-               agent_needs_find_trigger(service, is_running_timer);
-}
-
 static void release_from(const AgentUnit *unit);
 
 static void release_named(const Agent *agent, const StrList *names) {

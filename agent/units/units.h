@@ -19,10 +19,6 @@ bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
  * would stop with `other`; or NULL. */
 const AgentUnit *agent_needs_keeper(const AgentUnit *other);
 
-/* Is the service starting, as a oneshot is during its run, while a timer for it runs? Unlike
- * agent_timer_keeps(), this also knows global timers. */
-bool agent_needs_is_timed_run(const AgentUnit *service);
-
 /* Is `trigger` a socket, path or timer that needs this service, as it needs the one that it starts? */
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service);
 

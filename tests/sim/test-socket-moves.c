@@ -120,6 +120,30 @@ START_TEST(test_a_move_that_is_taken_back_leaves_a_timers_run_alone) {
 }
 END_TEST
 
+START_TEST(test_the_run_of_a_sockets_oneshot_may_finish) {
+        static const char *const services[] = {
+                "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=30000\n",
+                "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=30000\n"
+                "[X-Fleet]\nMachineID=00000000000000000000000000000000\n",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(services); i++) {
+                Sim sim;
+
+                set_up(&sim, "a.socket", services[i]);
+                add_machine(&sim, good);
+                activate(&sim, 0, "a.socket");
+                sim_leave(&sim, 0);
+                rig_run_ms(&sim.rig, 20000);
+                ck_assert(fake_machine_unit_is_running(sim.machines[0].fake, "a.service"));
+                rig_run_ms(&sim.rig, 10000);
+                ck_assert(sim.machines[0].has_left);
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[1].fake, "a.service"), 0);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 START_TEST(test_a_returning_machine_keeps_a_sockets_service_until_it_is_stopped) {
         Sim sim;
 
@@ -172,6 +196,7 @@ int main(void) {
                 test_each_successor_of_a_sockets_service_is_tried,
                 test_a_move_starts_no_idle_service_and_none_of_a_timer,
                 test_a_move_that_is_taken_back_leaves_a_timers_run_alone,
+                test_the_run_of_a_sockets_oneshot_may_finish,
                 test_a_returning_machine_keeps_a_sockets_service_until_it_is_stopped,
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
         };
