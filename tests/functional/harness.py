@@ -369,7 +369,7 @@ class Machine(Station):
     def unit_files(self):
         """List the unit files that fleet has installed on this machine."""
         folder = self.root / "run/fleet/units"
-        return sorted(path.name for path in folder.iterdir()) if folder.is_dir() else []
+        return sorted(path.name for path in folder.iterdir() if path.name != ".reload") if folder.is_dir() else []
 
     def journal(self, unit="fleet.service"):
         return self.exec("journalctl", "--no-pager", "-o", "short-precise", "-u", unit).out

@@ -93,8 +93,8 @@ class Jobs(ClusterTest):
         (leaver.root / "run/go-slow").unlink()
         wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
         self.assertEqual((self.runs(leaver), leaver.show("fleet.service", "Result")), (["begins", "ends"], "success"))
-        leaver.exec("systemctl", "daemon-reload").ok()
-        self.assertEqual(leaver.show("fleet.service", "TimeoutStopUSec"), "5s")
+        leaver.exec("systemctl", "start", "fleet.service").ok()
+        wait_for(lambda: leaver.show("fleet.service", "TimeoutStopUSec") == "5s", what="the next run has its usual time to stop")
 
     def test_the_run_of_a_global_timer_may_finish_on_a_machine_that_leaves(self):
         leaver = self.machines[0]

@@ -293,6 +293,22 @@ class Leaving(ClusterTest):
         wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 5, "it has left")
         self.assert_empty(leaver)
 
+    def test_a_daemon_is_killed_while_it_leaves(self):
+        leaver = self.machines[2]
+        drop_in = leaver.root / "run/systemd/system/fleet.service.d/zz-fleet-leave.conf"
+        job = f"[Service]\nType=oneshot\nExecStart=/bin/sleep 600\n[X-Fleet]\nMachineID={leaver.id}\n"
+        (self.machines[0].root / "run/long.service").write_text(job)
+        self.machines[0].exec("fleetctl", "start", "--no-block", "/run/long.service").ok()
+        wait_for(lambda: leaver.show("long.service", "ActiveState") == "activating", what="the job runs")
+        leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
+        wait_for(drop_in.exists, what="fleetd has extended its time to stop")
+        leaver.exec("systemctl", "daemon-reload").ok()
+        leaver.exec("systemctl", "kill", "--kill-whom=main", "--signal=KILL", "fleet.service").ok()
+        wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "failed", what="fleetd has ended")
+        leaver.exec("systemctl", "start", "fleet.service").ok()
+        wait_for(lambda: leaver.show("fleet.service", "TimeoutStopUSec") == "5s", what="the next run has its usual time to stop")
+        self.assertFalse(drop_in.exists())
+
     def test_without_etcd_a_stop_touches_no_unit(self):
         leaver = self.machines[0]
         self.cluster.start({f"x{i}.service": service() for i in range(3)}).ok()
@@ -325,3 +341,7 @@ class Leaving(ClusterTest):
         self.assertNotIn(goes_id, self.cluster.machine_ids(others[0]))
         for name in here:
             self.assertEqual(len([s for s in self.cluster.states(others[0]) if s["name"] == name]), 1, "reported once, and not as failed")
+        wait_for(lambda: "left" in others[0].exec("fleetctl", "why", goes_id).out, what="the history has its departure")
+        stop = others[0].exec("fleetctl", "stop", "late.socket", *here)
+        stop.ok()
+        self.assertNotIn("may still run", stop.err)

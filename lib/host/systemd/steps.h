@@ -157,6 +157,10 @@ int systemd_reboot(Host *base);
 /* The connection has ended: drop the pending calls of the functions above. */
 void systemd_manager_drop(HostSystemd *host);
 
+/* Remove the drop-in of systemd_set_stop_timeout(), also that of a run that was killed. If there was
+ * one, the next connection reloads systemd. */
+void systemd_reset_stop_timeout(HostSystemd *host);
+
 /* signal.c */
 
 /* Handle systemd's signals, subscribing on a message bus. Returns 0 or a negative errno. */

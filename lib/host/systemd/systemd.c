@@ -357,6 +357,7 @@ static int host_systemd_start(Host *base) {
         if (r < 0)
                 return r;
 
+        systemd_reset_stop_timeout(host);
         systemd_reload_unit_adopt(host);
         systemd_slices_adopt(host);
         secret_files_sweep(host->files_directory, host->directory.path);

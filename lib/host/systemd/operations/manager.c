@@ -87,11 +87,22 @@ int systemd_set_stop_timeout(Host *base, uint64_t timeout_us) {
 
         if (!directory)
                 return 0;
-        if (timeout_us == 0)
-                return drop_in_set(directory, own_service, leave_drop_in, NULL);
+        if (timeout_us == 0) {
+                systemd_reset_stop_timeout(systemd_of(base));
+                return 0;
+        }
         (void)snprintf(text, sizeof(text), "[Service]\nTimeoutStopSec=%" PRIu64 "\n",
                        timeout_us / US_PER_S);
         return drop_in_write(directory, own_service, leave_drop_in, text);
+}
+
+/* systemd may have read the drop-in, and would then wait minutes for a later run that hangs. The
+ * mark comes first, so that a kill in between does not lose the reload. */
+void systemd_reset_stop_timeout(HostSystemd *host) {
+        if (!drop_in_exists(host->link_directory, own_service, leave_drop_in))
+                return;
+        (void)unit_directory_set_stale(&host->directory, true);
+        (void)drop_in_remove(host->link_directory, own_service, leave_drop_in);
 }
 
 static void on_ping(HostSystemd *host, sd_bus_message *reply) {
