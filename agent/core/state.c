@@ -92,8 +92,17 @@ static unsigned unit_uses(const AgentUnit *unit) {
         return uses;
 }
 
+/* Is the daemon ending after it has left the cluster? A running state that ends with the lease tells
+ * clients that the leave was cut short (fleetctl/units/lost.c), so the last report must leave none. */
+static bool is_last_report(const Agent *agent) {
+        return agent->is_closing && agent->stay == AGENT_EMPTIES && !agent->left;
+}
+
 /* Does the unit have a state to report? If not, its record is deleted. */
 static bool unit_has_state(const AgentUnit *unit) {
+        /* The machine is shutting down, and systemd stops this unit after fleetd. */
+        if (is_last_report(unit->agent) && agent_unit_is_running(unit))
+                return false;
         return agent_assignment(unit) || unit->assignment_state == AGENT_ASSIGNMENT_BAD ||
                (agent_unit_is_present(unit) && !unit_name_is_template(unit->name));
 }
@@ -395,6 +404,8 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         uint64_t middle_us = is_in_progress ? unit->state_since_us + unit_timeout_us(unit) : 0;
         uint64_t pace_us = unit_paced_us(unit, host_unit);
 
+        if (is_last_report(unit->agent))
+                return 0;
         /* Withdraw an endpoint at once, because clients are still sent to it. The pace limits how often
          * it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
@@ -610,6 +621,9 @@ void agent_write_states(Agent *agent) {
 void agent_flush_states(Agent *agent, void (*flushed)(Agent *agent)) {
         assert(agent->is_closing);
 
+        if (is_last_report(agent))
+                FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                        agent_mark_state(unit);
         agent->flushed = flushed;
         agent->grace.fn = flush_end;
         timer_clear(&agent->state_timer);
