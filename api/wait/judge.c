@@ -10,6 +10,7 @@
  */
 
 #include "api/wait/wait.h"
+#include "lib/unit/active-state.h"
 
 static const char why_lost[] = "its machine was lost during the update";
 static const char why_stale[] = "waits for systemd on its machine, which does not answer";
@@ -347,6 +348,20 @@ static WaitOutcome judge_unplaced_stop(const WaitUnit *unit, const char **ret_wh
         return stuck ? WAIT_FAILED : WAIT_PENDING;
 }
 
+/* A unit that is stopped during a move has not ended while its old machine reports it as running. */
+static WaitOutcome judge_old_copy(const WaitUnit *unit, const char **ret_why) {
+        for (size_t i = 0; i < unit->n_states; i++) {
+                const StateRecord *state = &unit->states[i].record;
+
+                if (!streq_optional(unit->states[i].machine, unit->placement.from) ||
+                    !state->active || active_state_is_down(state->active))
+                        continue;
+                *ret_why = state->is_stuck ? state->why : "waits for its old copy to stop";
+                return state->is_stuck ? WAIT_FAILED : WAIT_HELD_UP;
+        }
+        return WAIT_REACHED;
+}
+
 WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         const JobState target = unit->wait->target;
         WaitOutcome outcome;
@@ -357,6 +372,9 @@ WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         outcome = time_health(unit, outcome, ret_why);
         if (outcome == WAIT_UNPLACED && target == JOB_STATE_LOADED)
                 return judge_unplaced_stop(unit, ret_why);
+        if (outcome == WAIT_REACHED && target == JOB_STATE_LOADED && unit->placement.from &&
+            unit_record_is_stopped(&unit->record))
+                return judge_old_copy(unit, ret_why);
         /* Wait until the old copy has stopped: the next instance may need its machine. */
         if (outcome == WAIT_REACHED && target == JOB_STATE_LAUNCHED && unit->placement.former) {
                 *ret_why = "runs, and waits for its old copy to stop";

@@ -270,6 +270,10 @@ static int narrow_add_machines(WaitUnit *unit) {
                 r = narrow_add_machine(narrow, unit->placement.machine);
         else if (unit->hint && narrow->machines.n_items == 0)
                 r = narrow_add_machine(narrow, unit->hint);
+        if (r >= 0 && unit->placement.from && unit->wait->target == JOB_STATE_LOADED) {
+                news = r;
+                r = narrow_add_machine(narrow, unit->placement.from);
+        }
         for (size_t i = 0; r >= 0 && i < unit->placement.left.n_items; i++) {
                 news |= r;
                 r = narrow_add_machine(narrow, unit->placement.left.items[i]);
