@@ -12,7 +12,12 @@
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 
-enum { RECORDING_MS = 1500 }; /* the leader writes the history once a second */
+enum {
+        RECORDING_MS = 1500, /* the leader writes the history once a second */
+        LEAVE_S = 3600,      /* how far back to look for the beginning of a leave */
+};
+
+static const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER);
 
 /* The copies that may still run on lost machines. */
 typedef struct Losses {
@@ -38,24 +43,6 @@ static uint32_t exclusive_stop_s(const Unit *unit) {
                        : 0;
 }
 
-void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
-        _cleanup_(strlist_done) StrList globals = { 0 };
-        _cleanup_(page_done) Page states = { 0 };
-
-        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                if (found_is_global(unit))
-                        xstrlist_add(&globals, unit->name);
-                else if (unit->machine_id && !streq_optional(unit->current_state, "inactive") &&
-                         exclusive_stop_s(unit) == 0)
-                        xstrlist_add_once(ret_machines, unit->machine_id);
-        if (globals.n_items > 0)
-                (void)client_list(client, LIST_STATES, (ListScope){ .units = &globals }, &states,
-                                  &(Diag){ 0 });
-        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
-                if (strlist_has(&globals, state->name))
-                        xstrlist_add_once(ret_machines, state->machine_id);
-}
-
 static void list_absent(Client *client, const StrList *machines, StrList *ret_absent) {
         _cleanup_(page_done) Page present = { 0 };
 
@@ -79,13 +66,14 @@ static const Event *find_last(const HistoryPage *page, const char *machine, unsi
 }
 
 /* A state that has expired with the machine, and is older than the history, may have been any. */
-static bool was_running(const HistoryPage *states, const char *unit, const Event *loss) {
+static bool was_running(const HistoryPage *states, const char *unit, const char *machine,
+                        uint64_t until_revision) {
         bool runs = false, is_known = false;
 
         FOREACH_IN_ARRAY (const Event, event, states->events, states->n_events) {
-                if (!streq_optional(event->unit, unit))
+                if (!streq_optional(event->unit, unit) || !streq_optional(event->machine, machine))
                         continue;
-                if (event->revision >= loss->revision)
+                if (event->revision >= until_revision)
                         return runs || !is_known;
                 runs = event->active && !STREQ_ANY(event->active, "inactive", "failed");
                 is_known = true;
@@ -114,31 +102,88 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
         }
 }
 
-static int check_machine(Client *client, Losses *losses, const Event *loss, bool is_given_up,
-                         Diag *diag) {
-        _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
-        _cleanup_(history_page_done) HistoryPage states = { 0 };
-        const Found *found = losses->found;
+/* Reads the states of the units on the machines whose last event in `page` is of this kind, and lists
+ * these machines. */
+static int read_states(Client *client, const Found *found, const HistoryPage *page, EventKind kind,
+                       StrList *ret_machines, HistoryPage *ret_states, Diag *diag) {
+        _cleanup_(strlist_done) StrList units = { 0 };
         const HistoryQuery query = {
                 .units = &units,
-                .machines = &machines,
+                .machines = ret_machines,
                 .kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED),
         };
-        int r;
 
-        xstrlist_add(&machines, loss->machine);
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
+                if (event->kind == kind && event->machine &&
+                    find_last(page, event->machine, presence | HISTORY_KIND(kind)) == event)
+                        xstrlist_add(ret_machines, event->machine);
+        if (ret_machines->n_items == 0)
+                return 0;
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
                 xstrlist_add(&units, unit->name);
-        r = client_history(client, &query, &states, diag);
+        return client_history(client, &query, ret_states, diag);
+}
+
+/* Adds the leaving machines that still run one of the units. No list shows such an old copy. */
+static void list_leaving(Client *client, const Found *found, StrList *machines) {
+        const uint64_t now_s = env_system_wall_s();
+        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_LEAVING),
+                                     .since_ms = now_s > LEAVE_S ? (now_s - LEAVE_S) * 1000 : 0 };
+        _cleanup_(history_page_done) HistoryPage page = { 0 }, states = { 0 };
+        _cleanup_(strlist_done) StrList leaving = { 0 };
+        Diag diag = { 0 };
+
+        if (client_history(client, &query, &page, &diag) < 0 ||
+            read_states(client, found, &page, EVENT_LEAVING, &leaving, &states, &diag) < 0)
+                return;
+        for (size_t i = 0; i < leaving.n_items; i++)
+                FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
+                        if (was_running(&states, unit->name, leaving.items[i], UINT64_MAX) &&
+                            exclusive_stop_s(unit) == 0)
+                                xstrlist_add_once(machines, leaving.items[i]);
+}
+
+void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
+        _cleanup_(strlist_done) StrList globals = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                if (was_running(&states, unit->name, loss))
-                        note_copy(losses, unit, loss, is_given_up);
+                if (found_is_global(unit))
+                        xstrlist_add(&globals, unit->name);
+                else if (unit->machine_id && !streq_optional(unit->current_state, "inactive") &&
+                         exclusive_stop_s(unit) == 0)
+                        xstrlist_add_once(ret_machines, unit->machine_id);
+        if (globals.n_items > 0)
+                (void)client_list(client, LIST_STATES, (ListScope){ .units = &globals }, &states,
+                                  &(Diag){ 0 });
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
+                if (strlist_has(&globals, state->name))
+                        xstrlist_add_once(ret_machines, state->machine_id);
+        list_leaving(client, found, ret_machines);
+}
+
+/* Machines that have "left" count, too: the history says so of each one that had begun to leave. Only
+ * their last states show whether they have stopped their units. */
+static int check_gone(Client *client, const HistoryPage *page, Losses *losses, Diag *diag) {
+        _cleanup_(history_page_done) HistoryPage states = { 0 };
+        _cleanup_(strlist_done) StrList gone = { 0 };
+        const Found *found = losses->found;
+        const int r = read_states(client, found, page, EVENT_GONE, &gone, &states, diag);
+
+        for (size_t i = 0; i < gone.n_items; i++) {
+                const Event *loss = find_last(page, gone.items[i], presence);
+                const bool is_given_up = find_last(page, gone.items[i],
+                                                   presence | HISTORY_KIND(EVENT_EVICTED)) != loss;
+
+                FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
+                        if (was_running(&states, unit->name, loss->machine, loss->revision))
+                                note_copy(losses, unit, loss, is_given_up);
+        }
         return r;
 }
 
 /* Fills in `losses`, and prints the warnings. Fails only if a stop depends on the missing answer. */
 static int find_losses(Client *client, const StrList *awaited, Losses *losses, Diag *diag) {
-        const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER);
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         bool is_needed;
@@ -148,13 +193,7 @@ static int find_losses(Client *client, const StrList *awaited, Losses *losses, D
         is_needed = losses->absent.n_items > 0;
         if (is_needed)
                 sleep_ms(RECORDING_MS);
-        r = client_history(client, &query, &page, diag);
-        FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
-                if (r == 0 && event->machine && streq_optional(event->change, "lost") &&
-                    find_last(&page, event->machine, presence) == event)
-                        r = check_machine(client, losses, event,
-                                          find_last(&page, event->machine, query.kinds) != event,
-                                          diag);
+        r = client_history(client, &query, &page, diag) ?: check_gone(client, &page, losses, diag);
 
         /* A cluster need not keep a history. Then nothing shows that the machine was shut down. */
         for (size_t i = 0; i < losses->absent.n_items; i++) {

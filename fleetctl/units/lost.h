@@ -6,8 +6,8 @@
 
 #include "fleetctl/units/found.h"
 
-/* Before the request: add the machines that report one of the units, except Exclusive ones.
- * Errors are ignored. */
+/* Before the request: add the machines that report one of the units, except Exclusive ones, also
+ * as an old copy on a machine that leaves. Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, StrList *ret_machines);
 
 /* After the wait: warn of each unit that may still run on a lost machine which has not returned, and

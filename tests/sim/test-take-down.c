@@ -123,8 +123,92 @@ START_TEST(test_no_process_outlasts_the_command) {
 }
 END_TEST
 
+/* Starts the unit in a cluster with a history. Returns a worker that runs it. */
+static size_t start_recorded(const char *unit, const char *text) {
+        size_t machine = 1;
+
+        site_init(&site, 0, false);
+        site.sim.keeps_history = true;
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                sim_reload(&site.sim, i);
+        rig_run_ms(&site.sim.rig, LATE_MS);
+        site_write_file(&site, unit, text);
+        site_run(&site, "start %s/%s", site.folder, unit);
+        rig_run_ms(&site.sim.rig, LATE_MS);
+        while (!*sim_state(&site.sim, machine, unit))
+                machine++;
+        return machine;
+}
+
+static void expect_stop(const char *line, int exit_code, bool warns) {
+        Ctl ctl = { 0 };
+
+        site_start(&site, &ctl, "*", line);
+        ck_assert(ctl_wait(&ctl, LIMIT_MS));
+        ck_assert_msg(ctl.exit_code == exit_code &&
+                              !!strstr(ctl.output.data, "may still run") == warns,
+                      "exit code %d after: %s", ctl.exit_code, ctl.output.data);
+        ctl_done(&ctl);
+}
+
+static void kill_while_leaving(const char *text) {
+        const size_t machine = start_recorded("a.service", text);
+
+        sim_leave(&site.sim, machine);
+        rig_run_ms(&site.sim.rig, EARLY_MS);
+        sim_crash(&site.sim, machine);
+}
+
+START_TEST(test_stop_warns_after_a_leave_was_cut_short) {
+        kill_while_leaving(SERVICE ON("worker"));
+        rig_run_ms(&site.sim.rig, LIMIT_MS);
+        expect_stop("stop a", 0, true);
+        ck_assert_uint_eq(sim_running(&site.sim, "a.service"), 1);
+        expect_stop("destroy a", 0, true);
+        site_done(&site);
+}
+END_TEST
+
+START_TEST(test_stop_fails_if_a_leaving_machine_is_lost) {
+        static const char *const texts[] = {
+                "[X-Fake]\nStartDelayMs=3000\n[Service]\nExecStart=/bin/a\n" ON("worker"),
+                SERVICE GLOBAL,
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                kill_while_leaving(texts[i]);
+                expect_stop("stop a", 1, true);
+                site_done(&site);
+        }
+}
+END_TEST
+
+static bool has_left(void *machine) {
+        return ((SimMachine *)machine)->has_left;
+}
+
+/* In a shutdown, systemd stops a socket only after fleetd has ended. */
+START_TEST(test_stop_trusts_a_completed_leave) {
+        for (int is_shutdown = 0; is_shutdown <= 1; is_shutdown++) {
+                const size_t machine = start_recorded("a.socket",
+                                                      SLOW SOCKET "Accept=yes\n" GLOBAL);
+
+                if (is_shutdown)
+                        agent_expect_shutdown(site.sim.machines[machine].agent);
+                sim_leave(&site.sim, machine);
+                rig_wait(&site.sim.rig, LIMIT_MS, has_left, &site.sim.machines[machine]);
+                sim_stop(&site.sim, machine);
+                expect_stop("stop a.socket", 0, false);
+                site_done(&site);
+        }
+}
+END_TEST
+
 int main(int argc, char **argv) {
-        const TTest *const tests[] = { test_no_process_outlasts_the_command };
+        const TTest *const tests[] = { test_no_process_outlasts_the_command,
+                                       test_stop_warns_after_a_leave_was_cut_short,
+                                       test_stop_fails_if_a_leaving_machine_is_lost,
+                                       test_stop_trusts_a_completed_leave };
 
         wanted = argc > 1 ? argv[1] : NULL;
         return tests_run("sim take-down", tests, ELEMENTSOF(tests));

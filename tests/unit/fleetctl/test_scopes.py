@@ -39,6 +39,7 @@ class Scopes(CommandTest):
             ("list-machines 1d", ["machines?pages=large&facts=true", "machines?pages=large&machinePrefix=1d"]),
             ("status -o json db", ["state?unitPrefix=db.service"]),
             ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@",
+                               "history?sinceMs=TIME&event=member&event=leaving&event=gone",
                                f"machines?pages=large&machinePrefix={self.ids[0]}", "history?sinceMs=TIME&event=member&event=gone&event=evicted"]),
         ):
             with self.subTest(command):
