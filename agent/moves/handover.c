@@ -37,6 +37,10 @@
  * return. So a machine that has just returned also reads the unit's own record, and keeps a unit that
  * is to run for a while. The same holds for a unit that fitted on no other machine meanwhile.
  *
+ * An assignment may also have been removed by hand. So unless the placement says that the leader has
+ * taken the unit off this machine, the unit's record and its content are read, too. While they are
+ * damaged, no machine can be assigned the unit, and it keeps running: is_orphan().
+ *
  * Assignment and placement change in one transaction, so whatever is read after the assignment was
  * deleted is at least as new as that deletion.
  */
@@ -70,7 +74,7 @@ typedef enum HandoverPlace {
  * first the placement is only read. */
 typedef enum HandoverWatch {
         WATCH_NOTHING,
-        WATCH_PLACEMENT, /* the placement; if this machine has just returned, also unit/<unit> */
+        WATCH_PLACEMENT, /* the placement, and the UnitRecords if they matter */
         WATCH_MACHINE,   /* the placement, and the schedule and state of the unit on base.machine */
 } HandoverWatch;
 
@@ -92,12 +96,33 @@ typedef struct SuccessorRun {
         uint32_t former_ms; /* how long the run before it took */
 } SuccessorRun;
 
+/* What unit/<unit> and its file/<sha1> say. Zeroed if they are not read. */
+typedef struct UnitRecords {
+        bool is_bad;
+        bool is_to_run;
+        bool is_single; /* it is not global */
+        bool has_file;
+        char file[UNIT_HASH_BYTES]; /* empty unless it is to run */
+} UnitRecords;
+
+/* Whether the leader has the records that it needs to assign the unit. */
+typedef enum HandoverDamage {
+        DAMAGE_NONE,
+        DAMAGE_PRESENT,
+        DAMAGE_REPAIRED,
+} HandoverDamage;
+
 typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
         SuccessorGoal goal;
-        bool is_to_run;       /* the unit's own record, if we read it, says that it is to run */
+        HandoverDamage damage;
+        uint64_t repaired_us;
+        UnitRecords records;
+        char followed_file[UNIT_HASH_BYTES]; /* or empty */
+        bool follows_unit;
+        bool may_be_orphan;   /* the placement names no machine, nor this one in `left` */
         bool is_planned;      /* the leader moves it: PlacementRecord.from */
         bool is_over;         /* the wait for a new assignment here (COMEBACK_US) has ended */
         bool is_loaded;       /* base.machine has the unit's file */
@@ -321,7 +346,53 @@ static bool may_get_its_assignment(const Handover *handover) {
         if (unit->agent->lease && unit->put_revision > unit->agent->member_revision)
                 return false;
         return (handover->place == PLACE_UNDECIDED || handover->place == PLACE_WANTED) &&
-               handover->is_to_run && !handover->is_over;
+               handover->records.is_to_run && !handover->is_over &&
+               handover->watch != WATCH_MACHINE &&
+               loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent);
+}
+
+/* Must more records be read to tell whether they are damaged? */
+static bool lacks_records(const Handover *handover) {
+        return handover->may_be_orphan &&
+               (!handover->follows_unit || !streq(handover->records.file, handover->followed_file));
+}
+
+/* A launched unit that is not global always has a placement, if only to say why it has no machine. */
+static void note_damage(Handover *handover) {
+        const UnitRecords *records = &handover->records;
+
+        if (!handover->may_be_orphan || !(records->is_bad || records->is_to_run))
+                handover->damage = DAMAGE_NONE;
+        else if (records->is_bad || !records->has_file ||
+                 (records->is_single && handover->place == PLACE_UNDECIDED))
+                handover->damage = DAMAGE_PRESENT;
+        else if (handover->damage == DAMAGE_PRESENT) {
+                handover->damage = DAMAGE_REPAIRED;
+                handover->repaired_us = loop_now_us(handover->base.unit->agent->loop);
+        }
+}
+
+/* Does the unit lack an assignment only because of damage? After the repair, the leader gets time to
+ * write one. It may find no machine, as when the lost placement leaves the unit's data in doubt: then
+ * the only copy stays for as long as it has the wanted content. May set the timer. */
+static bool is_orphan(Handover *handover) {
+        const HostUnit *copy = agent_host_unit(handover->base.unit);
+        const Agent *agent = handover->base.unit->agent;
+        const uint64_t until_us = handover->repaired_us + COMEBACK_US;
+
+        if (handover->damage != DAMAGE_REPAIRED)
+                return handover->damage == DAMAGE_PRESENT;
+        if (loop_now_us(agent->loop) >= until_us)
+                return handover->records.is_single && copy &&
+                       streq(copy->hash, handover->records.file);
+        timer_set_at(agent->loop, &handover->base.timer, until_us);
+        return true;
+}
+
+static void handover_await_repair(Handover *handover) {
+        /* A machine that leaves need not wait for a successor. */
+        handover->base.unit->move = AGENT_MOVE_STUCK;
+        agent_wait_say(&handover->base, "runs on: it has no machine after damage to its records");
 }
 
 static void handover_await_assignment(Handover *handover) {
@@ -351,7 +422,8 @@ static void handover_explain(Handover *handover, AgentMove move) {
 
 /* Which records are to be watched, by what is known now? */
 static HandoverWatch handover_wanted_watch(const Handover *handover) {
-        bool is_open = handover->place == PLACE_UNREADABLE || may_get_its_assignment(handover);
+        bool is_open = handover->place == PLACE_UNREADABLE || handover->damage != DAMAGE_NONE ||
+                       may_get_its_assignment(handover);
 
         if (handover->place == PLACE_MACHINE)
                 return WATCH_MACHINE;
@@ -359,15 +431,18 @@ static HandoverWatch handover_wanted_watch(const Handover *handover) {
 }
 
 static void handover_check(Handover *handover) {
-        HandoverWatch watch = handover_wanted_watch(handover);
         AgentMove move = successor_progress(handover);
         const bool was_relieved = handover->base.is_relieved;
 
         handover->base.is_relieved = false;
-        if (watch != handover->watch)
-                handover_follow_again(handover, watch);
+        if (!lacks_records(handover))
+                note_damage(handover);
+        if (handover_wanted_watch(handover) != handover->watch || lacks_records(handover))
+                handover_follow_again(handover, handover_wanted_watch(handover));
         else if (handover->place == PLACE_UNREADABLE)
                 return;
+        else if (is_orphan(handover))
+                handover_await_repair(handover);
         else if (may_get_its_assignment(handover))
                 handover_await_assignment(handover);
         else if (handover->place == PLACE_MACHINE && handover->goal != GOAL_AWAIT_US &&
@@ -415,6 +490,9 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->place = PLACE_WANTED;
         else
                 handover->place = machine ? PLACE_MACHINE : PLACE_NOWHERE;
+        handover->may_be_orphan = record->is_deleted ||
+                                  (!machine && !strlist_has(&record->placement.left,
+                                                            handover->base.unit->agent->machine));
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
         handover->is_planned = machine && record->placement.from;
         handover->shares_hostname = machine && record->placement.shares_hostname;
@@ -435,6 +513,15 @@ static void on_placement(Handover *handover, const Record *record) {
         /* The unit's schedule and state on the new machine are not watched yet. */
         if (handover->watch == WATCH_MACHINE)
                 handover->watch = WATCH_PLACEMENT;
+}
+
+static void on_unit(UnitRecords *records, const Record *record) {
+        records->is_bad = record->is_bad;
+        records->is_to_run = !record->is_deleted && !record->is_bad &&
+                             record->unit.desired == JOB_STATE_LAUNCHED;
+        records->is_single = records->is_to_run && record->unit.scope == UNIT_SCOPE_SINGLE;
+        (void)snprintf(records->file, sizeof(records->file), "%s",
+                       records->is_to_run ? record->unit.file : "");
 }
 
 static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assignment) {
@@ -489,8 +576,9 @@ static void on_reset(RegistryFollow *follow) {
 
         handover->place = PLACE_UNDECIDED;
         handover->goal = GOAL_RUN;
-        handover->is_watched = handover->is_to_run = false;
-        handover->is_loaded = handover->is_planned = false;
+        handover->may_be_orphan = true;
+        handover->records = (UnitRecords){ 0 };
+        handover->is_watched = handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;
         handover->run = (SuccessorRun){ 0 };
         memset(handover->health, 0, sizeof(handover->health));
@@ -503,8 +591,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->key.kind == RECORD_PLACEMENT)
                 on_placement(handover, record);
         else if (record->key.kind == RECORD_UNIT)
-                handover->is_to_run = !record->is_deleted && !record->is_bad &&
-                                      record->unit.desired == JOB_STATE_LAUNCHED;
+                on_unit(&handover->records, record);
+        else if (record->key.kind == RECORD_FILE)
+                handover->records.has_file = !record->is_deleted && !record->is_bad;
         else if (record->key.kind == RECORD_SCHEDULE)
                 on_assignment(handover, record);
         else
@@ -525,7 +614,7 @@ static int handover_follow(Handover *handover, HandoverWatch watch) {
         const AgentUnit *unit = handover->base.unit;
         const char *machine = handover->base.machine;
         bool is_list_only = watch == WATCH_NOTHING;
-        RegistryFollowKey keys[3] = {
+        RegistryFollowKey keys[5] = {
                 { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
                   .is_list_only = is_list_only },
         };
@@ -534,8 +623,19 @@ static int handover_follow(Handover *handover, HandoverWatch watch) {
         if (watch == WATCH_MACHINE) {
                 keys[n_keys++].key = (RecordKey){ RECORD_SCHEDULE, machine, unit->name };
                 keys[n_keys++].key = (RecordKey){ RECORD_STATE, machine, unit->name };
-        } else if (loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent)) {
+        }
+        handover->follows_unit = handover->may_be_orphan ||
+                                 (watch != WATCH_MACHINE &&
+                                  loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent));
+        if (handover->follows_unit) {
                 keys[n_keys].key = (RecordKey){ .kind = RECORD_UNIT, .unit = unit->name };
+                keys[n_keys++].is_list_only = is_list_only;
+        }
+        (void)snprintf(handover->followed_file, sizeof(handover->followed_file), "%s",
+                       handover->may_be_orphan ? handover->records.file : "");
+        if (*handover->followed_file) {
+                keys[n_keys].key = (RecordKey){ .kind = RECORD_FILE,
+                                                .unit = handover->followed_file };
                 keys[n_keys++].is_list_only = is_list_only;
         }
 
