@@ -424,6 +424,18 @@ static bool is_placed(const ClusterUnit *unit) {
         return current && current->machine->is_present;
 }
 
+/* The machine on which a companion has outlasted the unit's assignment, if the unit fits there. */
+static ClusterMachine *place_of_companion(Cluster *cluster, const ClusterUnit *unit) {
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node) {
+                const char *id = link->companion->stored.machine;
+                ClusterMachine *machine = id ? cluster_find_machine(cluster, id) : NULL;
+
+                if (machine && fit_holds(cluster, unit, machine))
+                        return machine;
+        }
+        return NULL;
+}
+
 /* The machine that the unit was about to leave, if it fits there after all now that others have
  * left; or NULL. */
 static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) {
@@ -434,6 +446,8 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
                 stay = cluster_find_machine(cluster, unit->stored.machine);
                 return stay && fit_holds(cluster, unit, stay) ? stay : NULL;
         }
+        if (list_is_empty(&unit->assignments) && !affinity_preferred(unit))
+                return place_of_companion(cluster, unit);
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_stored &&
                     (!stay || strcmp(assignment->machine->id, stay->id) < 0) &&

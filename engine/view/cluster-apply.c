@@ -132,6 +132,13 @@ static int unit_take_requirements(ClusterUnit *unit) {
         return r;
 }
 
+/* Call this before the unit's records change: its companions may have stayed only because these were
+ * unreadable. */
+static void release_companions(Cluster *cluster, ClusterUnit *unit) {
+        if (cluster_unit_is_unreadable(unit))
+                cluster_mark_companions_dirty(cluster, unit);
+}
+
 /* Reads the unit's requirements from its file. */
 static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         cluster_forget_requirements(cluster, unit);
@@ -177,8 +184,10 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
 
         unit_file_free(file->fleet);
         file->fleet = fleet;
-        FOREACH_IN_LIST (ClusterUnit, unit, &file->units, file_node)
+        FOREACH_IN_LIST (ClusterUnit, unit, &file->units, file_node) {
+                release_companions(cluster, unit);
                 r = r ?: cluster_require(cluster, unit);
+        }
         if (!fleet) {
                 file->shared = requirements_free(file->shared);
                 free(TAKE(file->shared_by));
@@ -312,6 +321,7 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
         if (!unit)
                 return -ENOMEM;
 
+        release_companions(cluster, unit);
         unit->revision = record->mod_revision;
         cluster->n_bad += (size_t)record->is_bad - unit->is_bad;
         unit->is_bad = record->is_bad;

@@ -337,3 +337,8 @@ bool cluster_has_machine(const Cluster *cluster, const char *id);
 
 /* Free a unit that nothing refers to any more; does nothing for others. */
 void cluster_collect_unit(Cluster *cluster, ClusterUnit *unit);
+
+/* Is the unit's record damaged, or its content damaged, missing or still on its way? */
+static inline bool cluster_unit_is_unreadable(const ClusterUnit *unit) {
+        return unit->is_bad || (unit->is_known && !unit->requirements);
+}
