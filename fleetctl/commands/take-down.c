@@ -42,7 +42,7 @@ typedef struct Sorted {
         Unit *awaited; /* the units to wait for; only their names are set */
         size_t n_awaited;
         StrList globals; /* those of them whose copies are awaited one by one */
-        Unit *leaving;   /* the units that were inactive already, but may still be stopping */
+        Unit *leaving;   /* units that are damaged or were inactive already; awaited as inactive */
         size_t n_leaving;
         size_t n_refused;
         Buf triggered; /* the lines to print once the changes are sent */
@@ -56,6 +56,17 @@ static void sorted_done(Sorted *sorted) {
         buf_done(&sorted->triggered);
 }
 
+/* Without its content a unit cannot be assigned as loaded, so it is stopped by unloading it. */
+static void sort_damaged(const Unit *unit, Sorted *sorted) {
+        cli_warn(
+                "%s is damaged in the store, so it can only be unloaded or destroyed; to repair it, run fleetctl start --replace with its file",
+                unit->name);
+        *XARRAY_APPEND(sorted->changed, sorted->n_changed) = (Unit){
+                .name = unit->name, .desired_state = job_state_to_string(JOB_STATE_INACTIVE)
+        };
+        *XARRAY_APPEND(sorted->leaving, sorted->n_leaving) = (Unit){ .name = unit->name };
+}
+
 /* Adds a unit to `sorted`. A refused unit is no error if only a pattern selected it (`is_match`). */
 static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeDown *how,
                      Sorted *sorted) {
@@ -63,6 +74,10 @@ static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeD
         const char *desired = unit->desired_state ?: inactive;
         const bool is_global = found_is_global(unit);
 
+        if (found_is_damaged(unit)) {
+                sort_damaged(unit, sorted);
+                return;
+        }
         if (!is_global && how->refuse_inactive && streq(desired, inactive)) {
                 if (!is_match)
                         (void)cli_fail("Unable to %s unit %s in state inactive", how->verb,
@@ -91,13 +106,13 @@ static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag
 
         /* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md,
          * stop). */
-        for (size_t i = 0; i < sorted->n_awaited; i++)
-                xbuf_printf(&names, "%s%s", i > 0 ? " " : "", sorted->awaited[i].name);
+        for (size_t i = 0; i < sorted->n_changed; i++)
+                xbuf_printf(&names, "%s%s", i > 0 ? " " : "", sorted->changed[i].name);
 
         if (r != 0)
                 return cli_fail("Failed to %s units [%s]. err: %s", how->verb, names.data ?: "",
                                 diag_cause(diag, r));
-        if (sorted->n_refused > 0 && sorted->n_awaited == 0)
+        if (sorted->n_refused > 0 && sorted->n_changed == 0)
                 return EXIT_FAILED;
 
         (void)fprintf(stderr, "Successfully %s units [%s].\n", how->done, names.data ?: "");
@@ -156,6 +171,7 @@ static int wait_for_all(const Cli *cli, const Sorted *sorted, const TakeDown *ho
         r = wait_for_units(cli->client, &spec, others, n_others, diag);
         for (size_t i = 0; r == 0 && i < sorted->globals.n_items; i++)
                 r = wait_for_copies(cli->client, &spec, sorted->globals.items[i], diag);
+        spec.state = job_state_to_string(JOB_STATE_INACTIVE);
         spec.voice = WAIT_SAYS_FAILURES;
         return r ?: wait_for_units(cli->client, &spec, sorted->leaving, sorted->n_leaving, diag);
 }
@@ -220,7 +236,7 @@ static int take_down(Cli *cli, const TakeDown *how) {
         _cleanup_(found_done) Found found = { 0 };
         int code;
 
-        if (found_look_up(cli, &found) < 0)
+        if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
         /* A template never runs, so there is nothing to take down. */
         for (size_t i = 0; i < found.n_units; i++)

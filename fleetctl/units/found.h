@@ -54,6 +54,11 @@ int found_look_up(Cli *cli, Found *ret_found);
 /* Like found_look_up(), but a unit whose record is damaged is returned too, with only its name. */
 int found_look_up_even_damaged(Cli *cli, Found *ret_found);
 
+/* Is it such a unit? */
+static inline bool found_is_damaged(const Unit *unit) {
+        return !unit->desired_state && !unit->options;
+}
+
 /* The last line of an error about a unit that the cluster does not have. */
 #define FOUND_ADVICE "Run 'fleetctl list-unit-files' to see the units of the cluster."
 
