@@ -30,6 +30,7 @@ agent = static_library('agent', [
     'moves/triggers.c',
     'moves/try-elsewhere.c',
     'moves/wait.c',
+    'moves/orphan.c',
     'moves/stop-order.c',
     'order/after.c',
     'order/hold.c',

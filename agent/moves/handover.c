@@ -37,9 +37,7 @@
  * return. So a machine that has just returned also reads the unit's own record, and keeps a unit that
  * is to run for a while. The same holds for a unit that fitted on no other machine meanwhile.
  *
- * An assignment may also have been removed by hand. So unless the placement says that the leader has
- * taken the unit off this machine, the unit's record and its content are read, too. While they are
- * damaged, no machine can be assigned the unit, and it keeps running: is_orphan().
+ * An assignment may also have been removed by hand (orphan.h).
  *
  * Assignment and placement change in one transaction, so whatever is read after the assignment was
  * deleted is at least as new as that deletion.
@@ -48,7 +46,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "agent/moves/wait.h"
+#include "agent/moves/orphan.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
@@ -56,7 +54,6 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        COMEBACK_US = 30 * US_PER_S, /* time for a leader, even a new one, to notice our return */
         STEADY_AFTER_RESTART_MS = 10 * 1000,
         STEADY_MAX_MS = 300 * 1000, /* two copies run meanwhile */
 };
@@ -96,35 +93,14 @@ typedef struct SuccessorRun {
         uint32_t former_ms; /* how long the run before it took */
 } SuccessorRun;
 
-/* What unit/<unit> and its file/<sha1> say. Zeroed if they are not read. */
-typedef struct UnitRecords {
-        bool is_bad;
-        bool is_to_run;
-        bool is_single; /* it is not global */
-        bool has_file;
-        char file[UNIT_HASH_BYTES]; /* empty unless it is to run */
-} UnitRecords;
-
-/* Whether the leader has the records that it needs to assign the unit. */
-typedef enum HandoverDamage {
-        DAMAGE_NONE,
-        DAMAGE_PRESENT,
-        DAMAGE_REPAIRED,
-} HandoverDamage;
-
 typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
         SuccessorGoal goal;
-        HandoverDamage damage;
-        uint64_t repaired_us;
-        UnitRecords records;
-        char followed_file[UNIT_HASH_BYTES]; /* or empty */
-        bool follows_unit;
-        bool may_be_orphan;   /* the placement names no machine, nor this one in `left` */
+        Orphan orphan;
         bool is_planned;      /* the leader moves it: PlacementRecord.from */
-        bool is_over;         /* the wait for a new assignment here (COMEBACK_US) has ended */
+        bool is_over;         /* the wait for a new assignment here has ended */
         bool is_loaded;       /* base.machine has the unit's file */
         bool is_watched;      /* the assignment on base.machine has a healthy period */
         bool shares_hostname; /* another machine has the host name of base.machine */
@@ -335,7 +311,7 @@ static void handover_follow_again(Handover *handover, HandoverWatch watch) {
 static uint64_t comeback_until_us(const Agent *agent) {
         uint64_t since_us = agent->lease ? agent->member_since_us : loop_now_us(agent->loop);
 
-        return since_us + COMEBACK_US;
+        return since_us + ASSIGNMENT_WAIT_US;
 }
 
 /* May the leader still assign the unit to this machine? Not if it has written the assignment since the
@@ -346,47 +322,9 @@ static bool may_get_its_assignment(const Handover *handover) {
         if (unit->agent->lease && unit->put_revision > unit->agent->member_revision)
                 return false;
         return (handover->place == PLACE_UNDECIDED || handover->place == PLACE_WANTED) &&
-               handover->records.is_to_run && !handover->is_over &&
+               handover->orphan.records.is_to_run && !handover->is_over &&
                handover->watch != WATCH_MACHINE &&
                loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent);
-}
-
-/* Must more records be read to tell whether they are damaged? */
-static bool lacks_records(const Handover *handover) {
-        return handover->may_be_orphan &&
-               (!handover->follows_unit || !streq(handover->records.file, handover->followed_file));
-}
-
-/* A launched unit that is not global always has a placement, if only to say why it has no machine. */
-static void note_damage(Handover *handover) {
-        const UnitRecords *records = &handover->records;
-
-        if (!handover->may_be_orphan || !(records->is_bad || records->is_to_run))
-                handover->damage = DAMAGE_NONE;
-        else if (records->is_bad || !records->has_file ||
-                 (records->is_single && handover->place == PLACE_UNDECIDED))
-                handover->damage = DAMAGE_PRESENT;
-        else if (handover->damage == DAMAGE_PRESENT) {
-                handover->damage = DAMAGE_REPAIRED;
-                handover->repaired_us = loop_now_us(handover->base.unit->agent->loop);
-        }
-}
-
-/* Does the unit lack an assignment only because of damage? After the repair, the leader gets time to
- * write one. It may find no machine, as when the lost placement leaves the unit's data in doubt: then
- * the only copy stays for as long as it has the wanted content. May set the timer. */
-static bool is_orphan(Handover *handover) {
-        const HostUnit *copy = agent_host_unit(handover->base.unit);
-        const Agent *agent = handover->base.unit->agent;
-        const uint64_t until_us = handover->repaired_us + COMEBACK_US;
-
-        if (handover->damage != DAMAGE_REPAIRED)
-                return handover->damage == DAMAGE_PRESENT;
-        if (loop_now_us(agent->loop) >= until_us)
-                return handover->records.is_single && copy &&
-                       streq(copy->hash, handover->records.file);
-        timer_set_at(agent->loop, &handover->base.timer, until_us);
-        return true;
 }
 
 static void handover_await_repair(Handover *handover) {
@@ -422,8 +360,8 @@ static void handover_explain(Handover *handover, AgentMove move) {
 
 /* Which records are to be watched, by what is known now? */
 static HandoverWatch handover_wanted_watch(const Handover *handover) {
-        bool is_open = handover->place == PLACE_UNREADABLE || handover->damage != DAMAGE_NONE ||
-                       may_get_its_assignment(handover);
+        bool is_open = handover->place == PLACE_UNREADABLE ||
+                       handover->orphan.damage != DAMAGE_NONE || may_get_its_assignment(handover);
 
         if (handover->place == PLACE_MACHINE)
                 return WATCH_MACHINE;
@@ -435,13 +373,12 @@ static void handover_check(Handover *handover) {
         const bool was_relieved = handover->base.is_relieved;
 
         handover->base.is_relieved = false;
-        if (!lacks_records(handover))
-                note_damage(handover);
-        if (handover_wanted_watch(handover) != handover->watch || lacks_records(handover))
+        if (!orphan_judge(&handover->orphan, loop_now_us(handover->base.unit->agent->loop)) ||
+            handover_wanted_watch(handover) != handover->watch)
                 handover_follow_again(handover, handover_wanted_watch(handover));
         else if (handover->place == PLACE_UNREADABLE)
                 return;
-        else if (is_orphan(handover))
+        else if (orphan_stays(&handover->orphan, &handover->base))
                 handover_await_repair(handover);
         else if (may_get_its_assignment(handover))
                 handover_await_assignment(handover);
@@ -490,9 +427,6 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->place = PLACE_WANTED;
         else
                 handover->place = machine ? PLACE_MACHINE : PLACE_NOWHERE;
-        handover->may_be_orphan = record->is_deleted ||
-                                  (!machine && !strlist_has(&record->placement.left,
-                                                            handover->base.unit->agent->machine));
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
         handover->is_planned = machine && record->placement.from;
         handover->shares_hostname = machine && record->placement.shares_hostname;
@@ -513,15 +447,6 @@ static void on_placement(Handover *handover, const Record *record) {
         /* The unit's schedule and state on the new machine are not watched yet. */
         if (handover->watch == WATCH_MACHINE)
                 handover->watch = WATCH_PLACEMENT;
-}
-
-static void on_unit(UnitRecords *records, const Record *record) {
-        records->is_bad = record->is_bad;
-        records->is_to_run = !record->is_deleted && !record->is_bad &&
-                             record->unit.desired == JOB_STATE_LAUNCHED;
-        records->is_single = records->is_to_run && record->unit.scope == UNIT_SCOPE_SINGLE;
-        (void)snprintf(records->file, sizeof(records->file), "%s",
-                       records->is_to_run ? record->unit.file : "");
 }
 
 static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assignment) {
@@ -576,8 +501,7 @@ static void on_reset(RegistryFollow *follow) {
 
         handover->place = PLACE_UNDECIDED;
         handover->goal = GOAL_RUN;
-        handover->may_be_orphan = true;
-        handover->records = (UnitRecords){ 0 };
+        orphan_reset(&handover->orphan);
         handover->is_watched = handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;
         handover->run = (SuccessorRun){ 0 };
@@ -588,15 +512,12 @@ static void on_reset(RegistryFollow *follow) {
 static void on_record(RegistryFollow *follow, const Record *record) {
         Handover *handover = handover_of(follow);
 
+        orphan_note(&handover->orphan, handover->base.unit, record);
         if (record->key.kind == RECORD_PLACEMENT)
                 on_placement(handover, record);
-        else if (record->key.kind == RECORD_UNIT)
-                on_unit(&handover->records, record);
-        else if (record->key.kind == RECORD_FILE)
-                handover->records.has_file = !record->is_deleted && !record->is_bad;
         else if (record->key.kind == RECORD_SCHEDULE)
                 on_assignment(handover, record);
-        else
+        else if (record->key.kind == RECORD_STATE)
                 on_state(handover, record);
         if (registry_follow_is_synced(follow))
                 handover_check(handover);
@@ -613,10 +534,9 @@ static int handover_follow(Handover *handover, HandoverWatch watch) {
                                                .on_synced = on_synced };
         const AgentUnit *unit = handover->base.unit;
         const char *machine = handover->base.machine;
-        bool is_list_only = watch == WATCH_NOTHING;
-        RegistryFollowKey keys[5] = {
-                { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
-                  .is_list_only = is_list_only },
+        const bool is_just_back = loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent);
+        RegistryFollowKey keys[3 + ORPHAN_KEYS_MAX] = {
+                { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name } },
         };
         size_t n_keys = 1;
 
@@ -624,20 +544,10 @@ static int handover_follow(Handover *handover, HandoverWatch watch) {
                 keys[n_keys++].key = (RecordKey){ RECORD_SCHEDULE, machine, unit->name };
                 keys[n_keys++].key = (RecordKey){ RECORD_STATE, machine, unit->name };
         }
-        handover->follows_unit = handover->may_be_orphan ||
-                                 (watch != WATCH_MACHINE &&
-                                  loop_now_us(unit->agent->loop) < comeback_until_us(unit->agent));
-        if (handover->follows_unit) {
-                keys[n_keys].key = (RecordKey){ .kind = RECORD_UNIT, .unit = unit->name };
-                keys[n_keys++].is_list_only = is_list_only;
-        }
-        (void)snprintf(handover->followed_file, sizeof(handover->followed_file), "%s",
-                       handover->may_be_orphan ? handover->records.file : "");
-        if (*handover->followed_file) {
-                keys[n_keys].key = (RecordKey){ .kind = RECORD_FILE,
-                                                .unit = handover->followed_file };
-                keys[n_keys++].is_list_only = is_list_only;
-        }
+        n_keys += orphan_choose_keys(&handover->orphan, unit,
+                                     is_just_back && watch != WATCH_MACHINE, keys + n_keys);
+        for (size_t i = 0; i < n_keys; i++)
+                keys[i].is_list_only = watch == WATCH_NOTHING;
 
         handover->watch = watch;
         return registry_follow_start(unit->agent->registry, &handover->base.follow, keys, n_keys,

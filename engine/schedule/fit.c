@@ -231,7 +231,7 @@ bool fit_is_on(const ClusterUnit *unit, const ClusterMachine *machine) {
 
 /* The first of the unit's peers that is not on the machine, or NULL. A unit that names itself is
  * always with itself. Nor does a unit leave its machine for a peer that cannot be planned: that may
- * still run there without an assignment (agent/moves/handover.c). */
+ * still run there without an assignment (agent/moves/orphan.h). */
 static const ClusterUnit *missing_peer(const ClusterUnit *unit, const ClusterMachine *machine) {
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
                 if (link->peer != unit && !fit_is_on(link->peer, machine) &&

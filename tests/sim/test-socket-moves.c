@@ -2,6 +2,8 @@
 
 /* Moves of a service that is only loaded, and that a socket or timer has started on machine 0. */
 
+#include <stdio.h>
+
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
 
@@ -190,6 +192,25 @@ START_TEST(test_a_returning_machine_keeps_what_its_only_working_copy_requires) {
 }
 END_TEST
 
+START_TEST(test_a_sockets_service_outlasts_its_content_and_assignment) {
+        char hash[UNIT_HASH_BYTES], key[64];
+        Sim sim;
+
+        set_up(&sim, "a.socket", SERVICE);
+        activate(&sim, 0, "a.socket");
+        rig_set_file(&sim.rig, SERVICE, hash);
+        (void)snprintf(key, sizeof(key), "file/%s", hash);
+        rig_set(&sim.rig, key, "junk");
+        rig_remove(&sim.rig, "placement/a.service");
+        rig_remove(&sim.rig, "schedule/00000000000000000000000000000000/a.service");
+        rig_run_ms(&sim.rig, 60000);
+        rig_set_file(&sim.rig, SERVICE, hash);
+        rig_run_ms(&sim.rig, 60000);
+        expect_pair_on(&sim, 0);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_a_socket_and_its_service_stay_if_the_successor_fails,
@@ -199,6 +220,7 @@ int main(void) {
                 test_the_run_of_a_sockets_oneshot_may_finish,
                 test_a_returning_machine_keeps_a_sockets_service_until_it_is_stopped,
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
+                test_a_sockets_service_outlasts_its_content_and_assignment,
         };
 
         return tests_run("socket-moves", tests, ELEMENTSOF(tests));
