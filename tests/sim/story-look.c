@@ -49,11 +49,12 @@ static bool is_settled(const Story *story, size_t machine) {
                !story->no_quorum_until_us && !story->is_full_until_us;
 }
 
-/* No unit of a story has a period of its own. */
+/* No unit of a story has a period of its own. Outside a planned move, the old machine times it. */
 static bool is_provisional(const Story *story, const MirrorUnit *record, size_t machine) {
-        return record->is_provisional[machine] &&
-               now_us(story) - record->state_us[machine] <
-                       (uint64_t)(UPDATE_HEALTHY_DEFAULT_MS + HEALTH_OVERDUE_MS) * US_PER_MS;
+        const uint64_t late_ms = record->is_provisional[machine] ? HEALTH_OVERDUE_MS : 100;
+
+        return now_us(story) - record->state_us[machine] <
+               (UPDATE_HEALTHY_DEFAULT_MS + late_ms) * US_PER_MS;
 }
 
 /* Is the unit scheduled to a machine that does not run it, for example because it failed there, or
