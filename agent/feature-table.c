@@ -19,7 +19,7 @@ const AgentFeature *const agent_features[] = {
         &stop_order_feature,   /* moves/stop-order.c: until the units ordered after it are down */
         &wait_feature,         /* moves/wait.c: ends the waits of moves when they are not needed */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
-        &triggers_feature,     /* moves/triggers.c: until its socket or path has stopped */
+        &keeper_feature,       /* moves/keeper.c: until its socket or path has stopped */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */

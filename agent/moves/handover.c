@@ -23,11 +23,9 @@
  * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
  * would never take such a move back.
  *
- * A unit also waits for the successors of the units that systemd would stop with it
- * (agent/units/dependencies.c), and in such a move until the units that start after it have stopped
- * (stop-order.c). It does not wait if its own successor is waiting for it.
- *
- * A socket and its service stay until both have successors (triggers.c).
+ * A unit also waits for the successors of the units that it works with (keeper.h), and in such a move
+ * until the units that start after it have stopped (stop-order.c). It does not wait if its own
+ * successor is waiting for it.
  *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
  * run (agent/units/timer.c), and so may any other oneshot that is only loaded.
@@ -46,6 +44,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "agent/moves/keeper.h"
 #include "agent/moves/orphan.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -147,14 +146,14 @@ static const AgentUnit *handover_keeper(const Handover *handover) {
         if (handover->place != PLACE_MACHINE || goal == GOAL_AWAIT_US ||
             agent_timer_is_persistent(unit))
                 return NULL;
-        if (handover->is_planned)
-                keeper = agent_needs_keeper(unit) ?: agent_await_later_stop(unit);
-        else if (goal != GOAL_STOP && goal != GOAL_OWN_DATA)
-                keeper = agent_needs_keeper(unit);
-        if (!keeper && goal != GOAL_OWN_DATA)
-                keeper = agent_old_trigger(unit);
-        if (!keeper && goal == GOAL_RUN)
-                keeper = agent_await_old_service(unit);
+        if (goal != GOAL_OWN_DATA && !agent_unit_is_running(unit))
+                return keeper_await_trigger(unit);
+        if (handover->is_planned || (goal != GOAL_STOP && goal != GOAL_OWN_DATA))
+                keeper = keeper_await_dependency(unit);
+        if (!keeper && goal == GOAL_ON_DEMAND && handover->progress == 0)
+                keeper = keeper_await_fellow(unit);
+        if (!keeper && handover->is_planned)
+                keeper = agent_await_later_stop(unit);
         return keeper;
 }
 
@@ -171,10 +170,8 @@ static void handover_relieve(Handover *handover, bool was_relieved) {
         }
         agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
         /* Wake the units that stayed only for this one: it may now wait for them (PartOf=). */
-        if (!was_relieved) {
-                agent_needs_release(unit);
-                agent_mark_work(unit); /* for its sockets */
-        }
+        if (!was_relieved)
+                keeper_release(unit);
 }
 
 /* Is it a service that is not a oneshot? */
@@ -229,12 +226,15 @@ static uint64_t steady_from_us(const Handover *handover) {
 }
 
 /* Is the copy here a healthy service, which can keep running for as long as it takes? */
-static bool can_stand_in(const AgentUnit *unit) {
-        return unit->agent->stay == AGENT_STAYS && agent_progress(agent_unit_active(unit)) == 2 &&
+static bool can_stand_in(const Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+
+        return (unit->agent->stay == AGENT_STAYS || handover->is_planned) &&
+               agent_progress(agent_unit_active(unit)) == 2 &&
                !host_check_reason(unit->agent->host, unit->name) && unit_keeps_running(unit);
 }
 
-/* Both copies are up, and no leader watches the move. May set the timer. */
+/* Both copies are up, and the other machine times no healthy period. May set the timer. */
 static AgentMove await_steady(Handover *handover) {
         const Agent *agent = handover->base.unit->agent;
         uint64_t from_us;
@@ -254,7 +254,8 @@ static AgentMove successor_progress(Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
         const unsigned progress = agent_progress(agent_unit_active(unit));
 
-        if (handover->is_planned && !agent_timer_is_persistent(unit) && progress == 2)
+        if (handover->is_planned && handover->goal != GOAL_ON_DEMAND &&
+            !agent_timer_is_persistent(unit) && progress == 2)
                 return planned_progress(handover);
         if (handover->progress == 0 && handover->health[EXPECT_START] == HEALTH_FAILED)
                 return AGENT_MOVE_STUCK;
@@ -262,9 +263,9 @@ static AgentMove successor_progress(Handover *handover) {
                 return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;
-        if (handover->progress == 2 && can_stand_in(unit))
+        if (handover->progress == 2 && can_stand_in(handover))
                 return await_steady(handover);
-        if (handover->progress == 0 && handover->is_cut_short && can_stand_in(unit))
+        if (handover->progress == 0 && handover->is_cut_short && can_stand_in(handover))
                 return AGENT_MOVE_OPEN;
         if (handover->progress > 0)
                 return handover->progress >= progress ? AGENT_MOVE_OVER : AGENT_MOVE_OPEN;
@@ -282,8 +283,7 @@ static bool needs_successor(const Handover *handover) {
         case GOAL_TRIAL:
                 return agent_progress(agent_unit_active(unit)) == 2;
         case GOAL_ON_DEMAND:
-                /* Nobody would take a planned move back if this successor kept restarting. */
-                return !handover->is_planned && can_stand_in(unit);
+                return can_stand_in(handover);
         default:
                 return false;
         }
@@ -572,7 +572,7 @@ static int handover_begin(AgentUnit *unit) {
 
         handover->base.unit = unit;
         handover->base.timer.fn = on_timer;
-        handover->base.ended = agent_needs_release;
+        handover->base.ended = keeper_release;
         r = handover_follow(handover, WATCH_NOTHING);
         if (r < 0) {
                 free(handover);
@@ -584,10 +584,10 @@ static int handover_begin(AgentUnit *unit) {
 }
 
 /* Is it a service that does not run, but that a socket or path may still need here? */
-static bool is_on_call(const AgentUnit *unit, AgentStep step) {
+static bool is_on_call(AgentUnit *unit, AgentStep step) {
         return step == AGENT_STEP_UNLOAD && !agent_assignment(unit) &&
                unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) &&
-               agent_old_trigger(unit);
+               keeper_await_trigger(unit);
 }
 
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {

@@ -6,7 +6,7 @@
  * that start after it are down. */
 
 #include "agent/feature-table.h"
-#include "agent/moves/wait.h"
+#include "agent/moves/keeper.h"
 #include "lib/base/text.h"
 
 /* A unit that runs here, and is no longer scheduled here. */
@@ -78,7 +78,9 @@ static bool must_precede(const Leaving *first, Leaving *stopped) {
 
 /* A unit that needs `other` also stops first if it can, so that its endpoint is withdrawn in time. */
 static bool stops_first(Leaving *first, Leaving *other) {
-        return must_precede(first, other) ||
+        if (keeper_listens_for(other->unit, first->unit))
+                return false;
+        return keeper_listens_for(first->unit, other->unit) || must_precede(first, other) ||
                (is_related(first, HOST_NEEDS, other) && !must_precede(other, first));
 }
 
@@ -96,8 +98,7 @@ const AgentUnit *agent_await_later_stop(const AgentUnit *unit) {
                 return NULL;
         own->later = NULL;
         FOREACH_IN_LIST (Leaving, other, leaving_units_of(unit->agent), node)
-                if (stops_first(other, own) && !agent_listens_for(unit, other->unit) &&
-                    !other->unit->is_stuck && !waits_for(other, own)) {
+                if (stops_first(other, own) && !other->unit->is_stuck && !waits_for(other, own)) {
                         own->later = other;
                         return other->unit;
                 }

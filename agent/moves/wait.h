@@ -25,6 +25,9 @@ void copy_watch_note(CopyWatch *watch, size_t machine, const Record *record);
  * depends on time, `timer` is set for the next call; otherwise it is cleared. */
 bool copy_watch_is_gone(CopyWatch *watch, size_t n_machines, Loop *loop, LoopTimer *timer);
 
+/* The directions in which keeper.c follows dependencies. */
+typedef enum WaitSearch { SEARCH_NEEDED, SEARCH_DEPENDENTS, _SEARCH_MAX } WaitSearch;
+
 /* What a unit waits for on other machines. First member of the structures of await-predecessor.c and
  * handover.c, which own no other memory. */
 typedef struct AgentWait {
@@ -33,6 +36,7 @@ typedef struct AgentWait {
         LoopTimer timer;  /* set while a state or assignment that is missing may still appear */
         char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
         bool is_relieved; /* handover.c: the unit runs on only because other units need it */
+        uint32_t visited_in[_SEARCH_MAX];     /* scratch of keeper.c */
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];
         AgentObject object;
@@ -56,16 +60,6 @@ void agent_wait_end(AgentUnit *unit);
 /* stop-order.c: returns another unit that is leaving this machine and must stop before `unit`, or
  * NULL. When that other unit is down, `unit` is marked to be looked at again. */
 const AgentUnit *agent_await_later_stop(const AgentUnit *unit);
-
-/* triggers.c: is `trigger` a socket or path that starts this service? If both leave, it stops first. */
-bool agent_listens_for(const AgentUnit *trigger, const AgentUnit *service);
-
-/* triggers.c: a socket or path of this service that runs on here until its successor does; or NULL. */
-const AgentUnit *agent_old_trigger(const AgentUnit *service);
-
-/* triggers.c: if the unit is a socket whose service runs on here until its successor does, returns that
- * service, and marks the unit after the next decision on it. Otherwise returns NULL. */
-const AgentUnit *agent_await_old_service(AgentUnit *unit);
 
 /* The other machines have done their part: end the wait, and decide on the unit again. */
 void agent_wait_is_over(AgentUnit *unit);

@@ -17,14 +17,12 @@
  * A socket, path or timer needs its service. If that is unloaded while they run, systemd must reload.
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
- * that an earlier run of the daemon started are read when one is first stopped to be started again,
- * is moved by a drain or rebalance, or is unloaded.
+ * that an earlier run of the daemon started are read when a unit is first started, moved or unloaded.
  */
 
 #include <stdio.h>
 
 #include "agent/core/step.h"
-#include "agent/moves/wait.h"
 #include "agent/units/units.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
@@ -244,10 +242,6 @@ static bool is_up(const AgentUnit *unit) {
         return agent_progress(agent_unit_active(unit)) > 0;
 }
 
-static bool is_handed_over(const AgentUnit *unit) {
-        return unit->assignment_state == AGENT_ASSIGNMENT_NONE && agent_wait(unit);
-}
-
 /* Has systemd stopped the unit, or has it failed? */
 static bool has_gone_down(const AgentUnit *unit, bool or_failed) {
         const HostUnit *host_unit = agent_host_unit(unit);
@@ -440,27 +434,19 @@ static void pod_on_host_unit(AgentUnit *pod, const HostUnit *host_unit) {
 
 const AgentFeature pod_feature = { .unit_bytes = sizeof(bool), .on_host_unit = pod_on_host_unit };
 
-/* Moving together */
+/* Queries */
 
-static const AgentUnit *find_keeper(const AgentUnit *other) {
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                const AgentUnit *keeper;
-
-                if (needs->is_visited || !is_handed_over(needs->unit) ||
-                    !unit_needs_stop_with(&needs->names, other->name))
-                        continue;
-                needs->is_visited = true;
-                keeper = agent_wait(needs->unit)->is_relieved ? find_keeper(needs->unit)
-                                                              : needs->unit;
-                if (keeper)
-                        return keeper;
-        }
-        return NULL;
+const UnitNeeds *agent_needs_names(const AgentUnit *unit) {
+        return needs_of(unit) ? &needs_of(unit)->names : NULL;
 }
 
-const AgentUnit *agent_needs_keeper(const AgentUnit *other) {
-        begin_search(other->agent);
-        return find_keeper(other);
+const AgentUnit *agent_needs_next(Agent *agent, const AgentUnit *unit) {
+        const List *needing = &dependencies_of(agent)->needing;
+        const ListNode *node;
+
+        needs_read_all(agent);
+        node = unit ? list_next(needing, &needs_of(unit)->node) : list_first(needing);
+        return node ? container_of(node, AgentNeeds, node)->unit : NULL;
 }
 
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service) {
@@ -477,35 +463,6 @@ const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
                 if (agent_needs_is_trigger(needs->unit, service) && counts(needs->unit))
                         return needs->unit;
         return NULL;
-}
-
-static void release_from(const AgentUnit *unit);
-
-static void release_named(const Agent *agent, const StrList *names) {
-        for (size_t i = 0; i < names->n_items; i++) {
-                AgentUnit *other = agent_find_meant(agent, names->items[i]);
-
-                if (!other || !agent_wait(other) || !agent_wait(other)->is_relieved)
-                        continue;
-                agent_mark_work(other);
-                release_from(other);
-        }
-}
-
-static void release_from(const AgentUnit *unit) {
-        if (!needs_of(unit) || needs_of(unit)->is_visited)
-                return;
-        needs_of(unit)->is_visited = true;
-        release_named(unit->agent, &needs_of(unit)->names.to_start);
-        release_named(unit->agent, &needs_of(unit)->names.part_of);
-}
-
-void agent_needs_release(const AgentUnit *unit) {
-        if (!needs_of(unit))
-                return;
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(unit->agent)->needing, node)
-                needs->is_visited = false;
-        release_from(unit);
 }
 
 /* Hooks */

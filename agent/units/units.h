@@ -4,6 +4,7 @@
 /* What the features of this folder offer to the rest of the agent. Each function takes any unit. */
 
 #include "agent/feature-table.h"
+#include "lib/unit/needs.h"
 
 /* dependencies.c */
 
@@ -15,9 +16,11 @@ void agent_needs_stop(const AgentUnit *other);
 bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, AgentUnit *data),
                        AgentUnit *data);
 
-/* Returns a unit that must keep running here until its copy on another machine runs, and that systemd
- * would stop with `other`; or NULL. */
-const AgentUnit *agent_needs_keeper(const AgentUnit *other);
+/* Iterate over the units that need others: returns the one after `unit`, or for NULL the first. */
+const AgentUnit *agent_needs_next(Agent *agent, const AgentUnit *unit);
+
+/* What such a unit needs, borrowed until the next decision on it; NULL for other units. */
+const UnitNeeds *agent_needs_names(const AgentUnit *unit);
 
 /* Is `trigger` a socket, path or timer that needs this service, as it needs the one that it starts? */
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service);
@@ -25,9 +28,6 @@ bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service);
 /* Returns such a trigger that `counts` accepts, or NULL. */
 const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
                                           bool (*counts)(const AgentUnit *trigger));
-
-/* The unit need not run here any more: mark for work the units that stayed because it needs them. */
-void agent_needs_release(const AgentUnit *unit);
 
 /* Read the unit's file: what it needs, and whether it is a job. Returns false if there is no memory
  * for that; then the unit is decided on again a little later. */

@@ -23,13 +23,16 @@ static void copy_clear(MoveCopy *copy) {
         *copy = (MoveCopy){ .machine = copy->machine, .was_up = copy->was_up };
 }
 
-/* Is the unit only loaded, but started once on its new machine (trial.h)? */
-static bool is_tried(const Move *move) {
+/* What the new copy must do. One that is only loaded is either started once (trial.h), or left to
+ * systemd: then it may stay idle, but must not fail if another unit pulls it in. */
+static Expectation expectation_of(const Move *move) {
         const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
         const ClusterAssignment *successor = unit ? cluster_find_assignment(unit, move->to.machine)
                                                   : NULL;
 
-        return successor && successor->wanted.starts_once;
+        if (!successor || successor->wanted.desired == JOB_STATE_LAUNCHED)
+                return EXPECT_RUNNING;
+        return successor->wanted.starts_once ? EXPECT_ACTIVATION : EXPECT_STABLE;
 }
 
 static void copy_take(MoveCopy *copy, const StateRecord *state, Expectation expectation) {
@@ -61,7 +64,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 copy->is_stuck = state.is_stuck;
                 if (is_old && !state.is_stuck)
                         state.why = state.waits = NULL;
-                copy_take(copy, &state, is_tried(move) ? EXPECT_ACTIVATION : EXPECT_RUNNING);
+                copy_take(copy, &state, expectation_of(move));
         }
         note_change(move);
 }
@@ -218,7 +221,7 @@ static void update_timers(Move *move, const ClusterUnit *unit) {
         if (!move->to.has_state || !assignment)
                 return;
         /* A machine that says what it waits for is not silent. */
-        if (!is_answered(move, unit) ||
+        if (!is_answered(move, unit) || expectation_of(move) == EXPECT_STABLE ||
             (move->to.running == HEALTH_PROVISIONAL && move->to.is_held_up))
                 move->period = PERIOD_AHEAD;
         else if (move->to.running == HEALTH_UP || move->to.running == HEALTH_ENDED)
@@ -247,7 +250,7 @@ static bool must_try_next(const Move *move) {
 
 static bool is_meant_to_run(const Move *move, const ClusterUnit *unit) {
         return fit_is_placeable(unit) &&
-               (unit->record.desired == JOB_STATE_LAUNCHED || is_tried(move)) &&
+               (expectation_of(move) != EXPECT_STABLE || move->from.was_up) &&
                !unit->file->runs_once;
 }
 
@@ -399,6 +402,8 @@ static int replace_successor(Moves *moves, ClusterUnit *unit, const ClusterMachi
                 return -ENOMEM;
         if (cluster_want_assignment(cluster, unit, next, cluster_find_assignment(unit, next)) < 0)
                 return -ENOMEM;
+        if (cluster_find_assignment(unit, failed)->wanted.starts_once)
+                cluster_try_successor(cluster_find_assignment(unit, next));
         cluster_unwant_assignment(cluster, cluster_find_assignment(unit, failed));
         return cluster_want_placement(cluster, unit, next->id, NULL);
 }

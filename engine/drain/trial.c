@@ -5,23 +5,34 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/fit.h"
 
-/* The unit's new assignment, if only the state of its old copy is needed to decide; or NULL. */
-static ClusterAssignment *find_undecided(const Cluster *cluster, const ClusterUnit *unit) {
+/* The unit's new assignment, if it only loads a unit that may be up, and is not committed; or NULL. */
+static ClusterAssignment *find_undecided(const ClusterUnit *unit) {
         ClusterAssignment *successor = cluster_present_assignment(unit);
 
         if (!successor || successor->is_stored || successor->wanted.starts_once ||
             successor->wanted.desired != JOB_STATE_LOADED || unit->wanted->is_return)
                 return NULL;
+        return fit_is_placeable(unit) && !unit->file->runs_once ? successor : NULL;
+}
+
+static bool needs_trial(const Move *move, const ClusterUnit *unit) {
+        const uint64_t request = unit->record.keeps ?: unit->record.generation;
+
         /* An older agent may start the service before its socket. */
-        if (successor->machine->level < LEVEL_2_4 || !fit_is_placeable(unit) ||
-            unit->file->runs_once)
-                return NULL;
-        return pair_has_socket(cluster, unit, successor->machine) ? successor : NULL;
+        if (move->to.machine->level < LEVEL_2_4 || unit->file->refuses_start ||
+            !pair_has_socket(move->moves->cluster, unit, move->to.machine))
+                return false;
+        /* Without an answer, a needless start does less harm than a successor that fails. */
+        if (!registry_follow_is_synced(&move->follow))
+                return true;
+        /* A copy that has yet to answer its request is about to stop. A surplus one answers none. */
+        return health_is_up(move->from.health) &&
+               (move->from.generation == 0 || move->from.generation >= request);
 }
 
 static bool is_any_undecided(const Cluster *cluster) {
         FOREACH_IN_LIST (const ClusterUnitExtra, moving, &cluster->moving, moving_node)
-                if (find_undecided(cluster, moving->unit))
+                if (find_undecided(moving->unit))
                         return true;
         return false;
 }
@@ -37,14 +48,14 @@ int trials_decide(Moves *moves) {
 
         FOREACH_IN_LIST (const Move, move, &moves->all, node) {
                 const ClusterUnit *unit = cluster_find_unit(moves->cluster, move->unit);
-                ClusterAssignment *successor = find_undecided(moves->cluster, unit);
+                ClusterAssignment *successor = find_undecided(unit);
 
                 if (!successor)
                         continue;
+                /* Even without a trial: an Exclusive copy could stop before it was seen to be up. */
                 if (timer_is_set(&move->first_read))
                         return 1;
-                /* Without an answer, a needless start does less harm than a successor that fails. */
-                if (move->from.was_up || !registry_follow_is_synced(&move->follow))
+                if (needs_trial(move, unit))
                         cluster_try_successor(successor);
         }
         return 0;

@@ -212,6 +212,7 @@ static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         file->podman = parsed ? podman_need(parsed) : (PodmanNeed){ 0 };
         file->feature = parsed ? feature_of_content(parsed) : FEATURE_NONE;
         file->runs_once = parsed && unit_runs_once(parsed);
+        file->refuses_start = parsed && unit_file_is_true(parsed, "Unit", "RefuseManualStart");
         file->has_wait_for = parsed && wait_for_is_used(parsed);
         file->has_secrets = parsed && secret_is_used(parsed);
         file->declares_data = parsed && unit_data_is_declared(parsed);

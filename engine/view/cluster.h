@@ -41,6 +41,7 @@ struct ClusterFile {
         bool declares_data;  /* the result of unit_data_is_declared() */
         bool waives_data;    /* the result of unit_data_is_waived() */
         bool runs_once;      /* the result of unit_runs_once() */
+        bool refuses_start;  /* RefuseManualStart=yes */
         bool starts_first;   /* UpdateOrder=start-first */
         bool has_own_domain; /* the result of domain_is_of_instance() */
         bool has_wait_for;   /* see lib/unit/options/wait-for.h */

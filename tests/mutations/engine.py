@@ -240,7 +240,7 @@ MUTATIONS = [
      "count_instances(machine, family) >= count_instances(group->machine, family)",
      "count_instances(machine, family) > count_instances(group->machine, family)",
      "tests/unit/engine/test-operations", "rebalancing never worsens the spread of a companion"),
-    ("successor-may-end", "engine/drain/moves.c", "EXPECT_ACTIVATION : EXPECT_RUNNING", "EXPECT_ACTIVATION : EXPECT_STABLE",
+    ("successor-may-end", "engine/drain/moves.c", "return EXPECT_RUNNING;", "return EXPECT_STABLE;",
      "tests/sim/test-drain", "a move whose successor ends within its period is taken back"),
     ("sockets-service-is-not-tried", "engine/drain/trial.c", "cluster_try_successor(successor);", "continue;",
      "tests/sim/test-socket-moves", "a move tries the running service of a socket"),

@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "agent/moves/keeper.h"
+
+#include "agent/units/units.h"
+#include "lib/unit/quadlet.h"
+
+/* A unit that is to be decided on again when `awaited` may no longer keep it. */
+typedef struct Waiter {
+        ListNode node; /* Keepers.waiters */
+        AgentUnit *unit;
+        const AgentUnit *awaited;
+        AgentObject object;
+} Waiter;
+
+typedef struct Keepers {
+        List waiters;
+        uint32_t search; /* the number of the present search, for AgentWait.visited_in */
+} Keepers;
+
+DEFINE_AGENT_STATE(keepers_of, Keepers, keeper_feature)
+DEFINE_UNIT_OBJECT(waiter, Waiter, keeper_feature)
+
+/* Waiting */
+
+static void waiter_free(AgentUnit *unit) {
+        if (!waiter_of(unit))
+                return;
+        list_remove(&waiter_of(unit)->node);
+        free(waiter_detach(unit));
+}
+
+/* Returns `awaited`, which may be NULL. */
+static const AgentUnit *await_unit(AgentUnit *unit, const AgentUnit *awaited) {
+        Waiter *waiter = awaited ? malloc(sizeof(*waiter)) : NULL;
+
+        waiter_free(unit);
+        if (waiter) {
+                *waiter = (Waiter){ .unit = unit, .awaited = awaited };
+                list_append(&keepers_of(unit->agent)->waiters, &waiter->node);
+                waiter_attach(unit, waiter);
+        } else if (awaited)
+                agent_retry_later(unit);
+        return awaited;
+}
+
+void keeper_release(const AgentUnit *unit) {
+        /* A unit with needs may have been the link between a waiter and its keeper. */
+        const bool is_link = agent_needs_names(unit);
+
+        FOREACH_IN_LIST (Waiter, waiter, &keepers_of(unit->agent)->waiters, node)
+                if (waiter->awaited == unit || is_link)
+                        agent_mark_work(waiter->unit);
+}
+
+static void end_waits(AgentUnit *unit) {
+        waiter_free(unit);
+        FOREACH_IN_LIST_SAFE (Waiter, waiter, &keepers_of(unit->agent)->waiters, node)
+                if (waiter->awaited == unit) {
+                        agent_mark_work(waiter->unit);
+                        waiter_free(waiter->unit);
+                }
+}
+
+/* Dependencies */
+
+static bool is_handed_over(const AgentUnit *unit) {
+        return unit->assignment_state == AGENT_ASSIGNMENT_NONE && agent_wait(unit);
+}
+
+static bool is_relieved(const AgentUnit *unit) {
+        return agent_wait(unit) && agent_wait(unit)->is_relieved;
+}
+
+/* A oneshot is never up, so nothing stays for its run: on an open socket, one would follow another. */
+static bool serves_until_replaced(const AgentUnit *unit) {
+        return is_handed_over(unit) && !is_relieved(unit) && unit->bar == AGENT_BAR_NONE &&
+               agent_progress(agent_unit_active(unit)) == 2;
+}
+
+/* Marks a unit that is handed over. Returns false for others, or if this search has been there. */
+static bool visit(const AgentUnit *unit, WaitSearch direction) {
+        const uint32_t search = keepers_of(unit->agent)->search;
+
+        if (!is_handed_over(unit) || agent_wait(unit)->visited_in[direction] == search)
+                return false;
+        agent_wait(unit)->visited_in[direction] = search;
+        return true;
+}
+
+/* Finds a unit without a working successor among those that this one needs, directly or not. A timer
+ * does not stay for its service, since it would fire on both machines. */
+static const AgentUnit *find_needed(const AgentUnit *unit) {
+        const UnitNeeds *needs = agent_needs_names(unit);
+        const AgentUnit *keeper = NULL;
+
+        if (!needs || agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
+                return NULL;
+        for (size_t i = 0; !keeper && i < needs->to_start.n_items; i++) {
+                const AgentUnit *other = agent_find_meant(unit->agent, needs->to_start.items[i]);
+
+                if (other)
+                        keeper = serves_until_replaced(other) ? other : find_needed(other);
+        }
+        return keeper;
+}
+
+/* Finds the keeper of a unit that systemd would stop with this one, directly or not. */
+static const AgentUnit *find_dependent(const AgentUnit *unit) {
+        const AgentUnit *keeper = NULL;
+
+        for (const AgentUnit *other = agent_needs_next(unit->agent, NULL); other && !keeper;
+             other = agent_needs_next(unit->agent, other)) {
+                if (!unit_needs_stop_with(agent_needs_names(other), unit->name) ||
+                    !visit(other, SEARCH_DEPENDENTS))
+                        continue;
+                if (!is_relieved(other))
+                        return other;
+                keeper = find_dependent(other) ?: find_needed(other);
+        }
+        return keeper;
+}
+
+const AgentUnit *keeper_await_dependency(AgentUnit *unit) {
+        keepers_of(unit->agent)->search++;
+        return await_unit(unit, find_dependent(unit) ?: find_needed(unit));
+}
+
+/* Only systemd knows all the ways in which one unit starts another, so any unit counts. */
+const AgentUnit *keeper_await_fellow(AgentUnit *unit) {
+        FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node) {
+                const AgentWait *wait = agent_wait(other);
+
+                if (serves_until_replaced(other) &&
+                    (!registry_follow_is_synced(&wait->follow) ||
+                     streq_optional(wait->machine, agent_wait(unit)->machine)))
+                        return await_unit(unit, other);
+        }
+        return NULL;
+}
+
+/* Sockets and paths. Timers stop before their successors start (agent/units/timer.c). */
+
+static bool listens(const AgentUnit *unit) {
+        return STREQ_ANY(strrchr(unit->name, '.'), ".path", ".socket") &&
+               agent_unit_is_running(unit);
+}
+
+bool keeper_listens_for(const AgentUnit *trigger, const AgentUnit *service) {
+        return listens(trigger) && agent_needs_is_trigger(trigger, service);
+}
+
+static bool is_open(const AgentUnit *trigger) {
+        return listens(trigger) && trigger->assignment_state == AGENT_ASSIGNMENT_NONE &&
+               !agent_unit_is_let_go(trigger);
+}
+
+const AgentUnit *keeper_await_trigger(AgentUnit *service) {
+        return await_unit(service, agent_needs_find_trigger(service, is_open));
+}
+
+/* In a shutdown, sockets and paths stop only after fleetd. */
+static bool is_closing(const AgentUnit *trigger) {
+        return listens(trigger) && agent_unit_is_let_go(trigger) && !trigger->is_stuck &&
+               !trigger->agent->is_shutdown;
+}
+
+/* A waiting connection would start a service again that has stopped before its socket. */
+static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
+        if ((step != AGENT_STEP_STOP && step != AGENT_STEP_UNLOAD) || agent_assignment(unit) ||
+            unit->bar != AGENT_BAR_NONE)
+                return step;
+        if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
+                return step;
+        return await_unit(unit, agent_needs_find_trigger(unit, is_closing)) ? AGENT_STEP_DEFER
+                                                                            : step;
+}
+
+/* While a unit is kept, only keeper_release() wakes others. Two waiters would wake each other. */
+static void keeper_planned(AgentUnit *unit, AgentStep step) {
+        if (step != AGENT_STEP_KEEP)
+                end_waits(unit);
+}
+
+const AgentFeature keeper_feature = {
+        .agent_bytes = sizeof(Keepers),
+        .planned = keeper_planned,
+        .filter = keeper_filter,
+        .free = end_waits,
+};

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Units that work together leave this machine together. A copy that its own successor has relieved
+ * (AgentWait.is_relieved) may have to stay for another unit, its keeper, whose successor does not work
+ * yet. A relieved unit keeps no running one, so these waits have no cycle.
+ *
+ * Each keeper_await_*() returns the keeper or NULL, and has the unit marked when that may change. */
+
+#include "agent/moves/wait.h"
+
+/* For a relieved unit: the keeper would be stopped with it. Or the unit needs the keeper, as a socket
+ * needs its service, or would stop another one that does. */
+const AgentUnit *keeper_await_dependency(AgentUnit *unit);
+
+/* For a relieved unit with an idle successor: the keeper goes to that machine, and may start it. */
+const AgentUnit *keeper_await_fellow(AgentUnit *unit);
+
+/* For a service that does not run: the keeper is its socket or path, which may still start it here. */
+const AgentUnit *keeper_await_trigger(AgentUnit *service);
+
+/* The unit has been relieved, or its wait has ended: mark the units that may have stayed for it. */
+void keeper_release(const AgentUnit *unit);
+
+/* Is `trigger` a running socket or path that needs this service? If both leave, it stops first. */
+bool keeper_listens_for(const AgentUnit *trigger, const AgentUnit *service);
