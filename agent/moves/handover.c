@@ -46,6 +46,8 @@
 
 #include "agent/moves/keeper.h"
 #include "agent/moves/orphan.h"
+#include "agent/queries.h"
+#include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
@@ -248,6 +250,41 @@ static AgentMove await_steady(Handover *handover) {
         return AGENT_MOVE_OPEN;
 }
 
+/* Until when may the leader still write assignments for this machine after its return? */
+static uint64_t comeback_until_us(const Agent *agent) {
+        uint64_t since_us = agent->lease ? agent->member_since_us : loop_now_us(agent->loop);
+
+        return since_us + ASSIGNMENT_WAIT_US;
+}
+
+static bool is_untried(const Handover *handover) {
+        return handover->health[EXPECT_NOTHING] == HEALTH_IDLE &&
+               handover->health[EXPECT_ACTIVATION] != HEALTH_ENDED;
+}
+
+static bool is_open_socket(const AgentUnit *unit) {
+        return agent_unit_has_type(unit, ".socket") && agent_unit_is_running(unit);
+}
+
+/* After a failover, no connection may have started a socket's service on its new machine yet. So a
+ * machine that returns with a running copy lists it in MachineRecord.found, and the leader has the
+ * successor tried. An older leader does not, so the request expires. May set the timer. */
+static void ask_for_trial(Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+        Agent *agent = unit->agent;
+        const bool wants_trial = handover->goal == GOAL_ON_DEMAND && !handover->is_planned &&
+                                 loop_now_us(agent->loop) < comeback_until_us(agent) &&
+                                 !is_here(handover) && is_untried(handover) &&
+                                 can_stand_in(handover) &&
+                                 agent_needs_find_trigger(unit, is_open_socket);
+
+        if (wants_trial)
+                timer_set_at(agent->loop, &handover->base.timer, comeback_until_us(agent));
+        if (wants_trial != handover->base.wants_trial)
+                agent_found_outdated(agent);
+        handover->base.wants_trial = wants_trial;
+}
+
 /* The progress of the copy on the new machine. Outside a drain or rebalance, that copy need only
  * complete its request, or get as far as the copy here (agent_progress()). */
 static AgentMove successor_progress(Handover *handover) {
@@ -263,6 +300,9 @@ static AgentMove successor_progress(Handover *handover) {
                 return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;
+        if (handover->base.wants_trial ||
+            (handover->goal == GOAL_TRIAL && is_untried(handover) && can_stand_in(handover)))
+                return AGENT_MOVE_OPEN;
         if (handover->progress == 2 && can_stand_in(handover))
                 return await_steady(handover);
         if (handover->progress == 0 && handover->is_cut_short && can_stand_in(handover))
@@ -305,13 +345,6 @@ static void handover_follow_again(Handover *handover, HandoverWatch watch) {
                 agent_wait_end(unit);
                 agent_mark_work(unit);
         }
-}
-
-/* Until when may the leader still write assignments for this machine after its return? */
-static uint64_t comeback_until_us(const Agent *agent) {
-        uint64_t since_us = agent->lease ? agent->member_since_us : loop_now_us(agent->loop);
-
-        return since_us + ASSIGNMENT_WAIT_US;
 }
 
 /* May the leader still assign the unit to this machine? Not if it has written the assignment since the
@@ -358,6 +391,17 @@ static void handover_explain(Handover *handover, AgentMove move) {
                 what);
 }
 
+static void handover_await_successor(Handover *handover, AgentMove move) {
+        /* While the move lasts, the leader may still find another successor. */
+        const bool is_stuck = move == AGENT_MOVE_STUCK && !handover->is_planned;
+        AgentUnit *unit = handover->base.unit;
+
+        if (is_stuck && unit->move != AGENT_MOVE_STUCK)
+                keeper_release(unit);
+        unit->move = is_stuck ? AGENT_MOVE_STUCK : AGENT_MOVE_OPEN;
+        handover_explain(handover, move);
+}
+
 /* Which records are to be watched, by what is known now? */
 static HandoverWatch handover_wanted_watch(const Handover *handover) {
         bool is_open = handover->place == PLACE_UNREADABLE ||
@@ -369,9 +413,11 @@ static HandoverWatch handover_wanted_watch(const Handover *handover) {
 }
 
 static void handover_check(Handover *handover) {
-        AgentMove move = successor_progress(handover);
         const bool was_relieved = handover->base.is_relieved;
+        AgentMove move;
 
+        ask_for_trial(handover);
+        move = successor_progress(handover);
         handover->base.is_relieved = false;
         if (!orphan_judge(&handover->orphan, loop_now_us(handover->base.unit->agent->loop)) ||
             handover_wanted_watch(handover) != handover->watch)
@@ -391,13 +437,8 @@ static void handover_check(Handover *handover) {
         else if (handover->place != PLACE_MACHINE || !needs_successor(handover) ||
                  (!is_here(handover) && move == AGENT_MOVE_OVER))
                 handover_relieve(handover, was_relieved);
-        else {
-                /* While the move lasts, the leader may still find another successor. */
-                handover->base.unit->move = move == AGENT_MOVE_STUCK && !handover->is_planned
-                                                    ? move
-                                                    : AGENT_MOVE_OPEN;
-                handover_explain(handover, move);
-        }
+        else
+                handover_await_successor(handover, move);
 }
 
 static void on_timer(LoopTimer *timer) {
@@ -554,6 +595,12 @@ static int handover_follow(Handover *handover, HandoverWatch watch) {
                                      &fns);
 }
 
+static void on_ended(const AgentUnit *unit) {
+        keeper_release(unit);
+        if (refusals_get(agent_found(unit->agent), unit->name, 0))
+                agent_found_outdated(unit->agent);
+}
+
 static int handover_begin(AgentUnit *unit) {
         AgentWait *wait = agent_wait(unit);
         Handover *handover;
@@ -572,7 +619,7 @@ static int handover_begin(AgentUnit *unit) {
 
         handover->base.unit = unit;
         handover->base.timer.fn = on_timer;
-        handover->base.ended = keeper_release;
+        handover->base.ended = on_ended;
         r = handover_follow(handover, WATCH_NOTHING);
         if (r < 0) {
                 free(handover);
@@ -598,4 +645,12 @@ static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {
         return AGENT_STEP_DEFER;
 }
 
-const AgentFeature handover_feature = { .filter = handover_filter };
+/* On the successor's machine: the leader has added the trial to a request that is done already. */
+static void handover_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        if (unit->assignment.starts_once && !former->starts_once &&
+            unit->assignment.generation == former->generation && !agent_unit_is_running(unit))
+                unit->done_generation = 0;
+}
+
+const AgentFeature handover_feature = { .on_assignment = handover_on_assignment,
+                                        .filter = handover_filter };

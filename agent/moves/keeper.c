@@ -88,21 +88,35 @@ static bool visit(const AgentUnit *unit, WaitSearch direction) {
         return true;
 }
 
-/* Finds a unit without a working successor among those that this one needs, directly or not. A timer
- * does not stay for its service, since it would fire on both machines. */
-static const AgentUnit *find_needed(const AgentUnit *unit) {
-        const UnitNeeds *needs = agent_needs_names(unit);
+static const AgentUnit *find_needed(const AgentUnit *unit);
+
+static const AgentUnit *find_among(const Agent *agent, const StrList *names, bool is_optional) {
         const AgentUnit *keeper = NULL;
 
-        if (!needs || agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
-                return NULL;
-        for (size_t i = 0; !keeper && i < needs->to_start.n_items; i++) {
-                const AgentUnit *other = agent_find_meant(unit->agent, needs->to_start.items[i]);
+        for (size_t i = 0; !keeper && i < names->n_items; i++) {
+                const AgentUnit *other = agent_find_meant(agent, names->items[i]);
 
-                if (other)
+                if (other && !(is_optional && other->move == AGENT_MOVE_STUCK))
                         keeper = serves_until_replaced(other) ? other : find_needed(other);
         }
         return keeper;
+}
+
+/* Finds a unit without a working successor among those that this one needs, directly or not. One that
+ * it only wants counts until its successor has failed for good. A timer does not stay for its service,
+ * since it would fire on both machines. */
+static const AgentUnit *find_needed(const AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList wanted = { 0 };
+        const UnitNeeds *needs = agent_needs_names(unit);
+        const AgentUnit *keeper;
+
+        if (agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
+                return NULL;
+        keeper = needs ? find_among(unit->agent, &needs->to_start, false) : NULL;
+        if (!keeper && agent_unit_read(unit, &file) == 0)
+                (void)unit_read_named(file, DIRECTIVE_PULLS, unit->name, &wanted);
+        return keeper ?: find_among(unit->agent, &wanted, true);
 }
 
 /* Finds the keeper of a unit that systemd would stop with this one, directly or not. */

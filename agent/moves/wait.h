@@ -36,6 +36,7 @@ typedef struct AgentWait {
         LoopTimer timer;  /* set while a state or assignment that is missing may still appear */
         char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
         bool is_relieved; /* handover.c: the unit runs on only because other units need it */
+        bool wants_trial; /* handover.c: the leader is asked to have its idle successor started */
         uint32_t visited_in[_SEARCH_MAX];     /* scratch of keeper.c */
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];

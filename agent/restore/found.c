@@ -22,6 +22,7 @@
  * expires after 30 s.
  */
 
+#include "agent/moves/wait.h"
 #include "agent/queries.h"
 #include "agent/restore/restore.h"
 #include "agent/units/units.h"
@@ -235,9 +236,11 @@ static void list_add(Agent *agent, FoundState state) {
                         return;
 }
 
+/* These entries claim no unit: they only say that it is here. */
 static void list_add_confirmed(Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                if (agent_confirms_data(unit) &&
+                if ((agent_confirms_data(unit) ||
+                     (agent_wait(unit) && agent_wait(unit)->wants_trial)) &&
                     refusals_set(&list_of(agent)->units, unit->name, 0, "") < 0)
                         return;
 }

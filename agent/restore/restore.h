@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the features of this folder ask of each other. Each function takes any unit. */
+/* What the features of this folder offer to others. Each function takes any unit. */
 
 #include "agent/feature-table.h"
 

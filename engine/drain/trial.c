@@ -18,10 +18,6 @@ static ClusterAssignment *find_undecided(const ClusterUnit *unit) {
 static bool needs_trial(const Move *move, const ClusterUnit *unit) {
         const uint64_t request = unit->record.keeps ?: unit->record.generation;
 
-        /* An older agent may start the service before its socket. */
-        if (move->to.machine->level < LEVEL_2_4 || unit->file->refuses_start ||
-            !pair_has_socket(move->moves->cluster, unit, move->to.machine))
-                return false;
         /* Without an answer, a needless start does less harm than a successor that fails. */
         if (!registry_follow_is_synced(&move->follow))
                 return true;
@@ -55,7 +51,7 @@ int trials_decide(Moves *moves) {
                 /* Even without a trial: an Exclusive copy could stop before it was seen to be up. */
                 if (timer_is_set(&move->first_read))
                         return 1;
-                if (needs_trial(move, unit))
+                if (pair_can_try(moves->cluster, successor) && needs_trial(move, unit))
                         cluster_try_successor(successor);
         }
         return 0;

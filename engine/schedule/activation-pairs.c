@@ -118,8 +118,8 @@ ClusterMachine *pair_machine(Cluster *cluster, const ClusterUnit *unit) {
         return partner ? machine_of(partner) : NULL;
 }
 
-bool pair_has_socket(const Cluster *cluster, const ClusterUnit *unit,
-                     const ClusterMachine *machine) {
+static bool has_socket(const Cluster *cluster, const ClusterUnit *unit,
+                       const ClusterMachine *machine) {
         const List *activators = activators_of(cluster, unit);
 
         FOREACH_IN_LIST (const ClusterUnitExtra, activator, activators, activator_node)
@@ -128,6 +128,26 @@ bool pair_has_socket(const Cluster *cluster, const ClusterUnit *unit,
                     fit_is_on(activator->unit, machine))
                         return true;
         return false;
+}
+
+bool pair_can_try(const Cluster *cluster, const ClusterAssignment *assignment) {
+        const ClusterUnit *unit = assignment->unit;
+
+        /* An older agent may start the service before its socket. */
+        return assignment->wanted.desired == JOB_STATE_LOADED && fit_is_placeable(unit) &&
+               assignment->machine->level >= LEVEL_2_4 && !unit->file->runs_once &&
+               !unit->file->refuses_start && has_socket(cluster, unit, assignment->machine);
+}
+
+int pair_try_idle(const Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *returned) {
+        ClusterAssignment *successor = cluster_present_assignment(unit);
+
+        if (!successor || successor->machine == returned || !pair_can_try(cluster, successor))
+                return 0;
+        if (cluster_edit_assignment(successor) < 0)
+                return -ENOMEM;
+        successor->wanted.starts_once = true;
+        return 0;
 }
 
 bool pair_separate(Cluster *cluster, ClusterUnit *unit) {

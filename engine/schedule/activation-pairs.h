@@ -17,9 +17,13 @@ void pair_mark_activators(Cluster *cluster, const ClusterUnit *unit);
 /* The machine of the unit's service, or else of its first activator that has one; or NULL. */
 ClusterMachine *pair_machine(Cluster *cluster, const ClusterUnit *unit);
 
-/* Does a launched socket on this machine activate the unit? */
-bool pair_has_socket(const Cluster *cluster, const ClusterUnit *unit,
-                     const ClusterMachine *machine);
+/* May a move start this wanted assignment's unit to see whether it works? That is so for a loaded
+ * service with a launched socket on its machine, which any connection could start. */
+bool pair_can_try(const Cluster *cluster, const ClusterAssignment *assignment);
+
+/* A machine has returned with a running copy of the dirty unit: have its successor started, if that
+ * can be tried. Returns 0 or -ENOMEM. */
+int pair_try_idle(const Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *returned);
 
 /* Stop following the service if the unit's own MachineMetadata or Conflicts rule out the service's
  * machine. Returns whether the two were separated. */

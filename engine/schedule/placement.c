@@ -758,6 +758,8 @@ static int place_as_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *m
         const bool is_from_backup = unit->record.generation < cluster->restored_below;
         int r;
 
+        if (found->generation == 0 && !list_is_empty(&unit->assignments))
+                return pair_try_idle(cluster, unit, machine);
         if (fit_is_on(unit, machine) ||
             (found->generation != unit->record.generation && !list_is_empty(&unit->assignments)))
                 return 0;

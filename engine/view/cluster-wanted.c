@@ -216,7 +216,10 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         if (assignment->is_stored && assignment->stored->generation == wanted->generation) {
                 wanted->healthy_ms = assignment->stored->healthy_ms;
                 wanted->keeps = assignment->stored->keeps;
-                wanted->starts_once = assignment->stored->starts_once;
+                /* Keep a trial that pair_try_idle() has added to this request. */
+                wanted->starts_once = assignment->stored->starts_once ||
+                                      (wanted->starts_once &&
+                                       generation_before == wanted->generation);
                 wanted->follows_job = assignment->stored->follows_job;
                 wanted->skips_jobs = assignment->stored->skips_jobs;
                 wanted->has_returned = assignment->stored->has_returned;

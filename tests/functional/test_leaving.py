@@ -189,6 +189,31 @@ class Leaving(ClusterTest):
         for machine in self.machines:
             self.assertNotIn("FAILURE", machine.journal("pair*.service"))
 
+    def test_units_that_work_together_leave_together(self):
+        # The helper is only loaded. Elsewhere, it fails once the successor of its user has passed.
+        self.cluster.put_unit("helper.service", service("sh -c 'test -e /run/helper-works && exec sleep infinity'",
+                                                        service_lines=["ExecStartPre=sh -c 'test -e /run/helper-works || sleep 1.5'"]))
+        self.cluster.put_unit("late.service", service(fleet_lines=["MachineOf=helper.service"]))
+        self.cluster.put_unit("late.socket", "[Socket]\nListenStream=8103\n")
+        self.cluster.put_unit("user.service", "[Unit]\nWants=helper.service\nRequires=late.socket\nAfter=late.socket\n" + service(
+            service_lines=["ExecStop=sh -c 'sleep 0.5; test -e /run/fleet/units/late.service && touch /run/late-was-there'"],
+            fleet_lines=["MachineOf=helper.service", "HealthyFor=500ms"]))
+        self.cluster.fleetctl("load", "helper", "late", "late.socket", "user").ok()
+        self.cluster.fleetctl("start", "late.socket").ok()
+        first = self.cluster.placed_on("late.socket")
+        (first.root / "run/helper-works").touch()
+        self.cluster.fleetctl("start", "user").ok()
+        self.cluster.wait_active("helper.service")
+        before = [first.show(name, "InvocationID") for name in ("helper", "user")]
+        self.assertEqual(self.cluster.fleetctl("drain", "--wait", first.name).rc, 1)
+        self.assertEqual([first.show(name, "InvocationID") for name in ("helper", "user")], before)
+
+        for machine in self.machines:
+            (machine.root / "run/helper-works").touch()
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        self.cluster.fleetctl("undrain", first.name).ok()
+        self.assertTrue((first.root / "run/late-was-there").exists())
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

@@ -211,6 +211,28 @@ START_TEST(test_a_sockets_service_outlasts_its_content_and_assignment) {
 }
 END_TEST
 
+START_TEST(test_a_returning_machine_has_an_idle_successor_tried) {
+        for (unsigned works = 0; works < 2; works++) {
+                Sim sim;
+
+                set_up(&sim, "a.socket", SERVICE);
+                activate(&sim, 0, "a.socket");
+                add_machine(&sim, works ? good : bad);
+                sim_cut(&sim, 0, true);
+                sim_wait_copies(&sim, "a.socket", 2, 60000);
+                rig_run_ms(&sim.rig, 10000);
+                sim_cut(&sim, 0, false);
+                rig_run_ms(&sim.rig, works ? 15000 : 100000);
+                expect_one_run(&sim, works, "a.service");
+                expect_one_run(&sim, works, "a.socket");
+                ck_assert_uint_eq(sim_running(&sim, "a.service"), 1);
+                ck_assert_ptr_null(strstr(
+                        rig_get(&sim.rig, "machine/00000000000000000000000000000000"), "found"));
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_a_socket_and_its_service_stay_if_the_successor_fails,
@@ -220,6 +242,7 @@ int main(void) {
                 test_the_run_of_a_sockets_oneshot_may_finish,
                 test_a_returning_machine_keeps_a_sockets_service_until_it_is_stopped,
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
+                test_a_returning_machine_has_an_idle_successor_tried,
                 test_a_sockets_service_outlasts_its_content_and_assignment,
         };
 
