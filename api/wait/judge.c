@@ -348,13 +348,20 @@ static WaitOutcome judge_unplaced_stop(const WaitUnit *unit, const char **ret_wh
         return stuck ? WAIT_FAILED : WAIT_PENDING;
 }
 
-/* A unit that is stopped during a move has not ended while its old machine reports it as running. */
+/* The placement names the old machine only during a planned move. The client may know of another. */
+static bool is_old_machine(const WaitUnit *unit, const char *machine) {
+        return streq_optional(machine, unit->placement.from) ||
+               (streq_optional(machine, unit->hint) &&
+                !streq_optional(machine, wait_unit_machine(unit)));
+}
+
+/* A stopped unit has not ended while an old machine reports it as running. */
 static WaitOutcome judge_old_copy(const WaitUnit *unit, const char **ret_why) {
         for (size_t i = 0; i < unit->n_states; i++) {
                 const StateRecord *state = &unit->states[i].record;
 
-                if (!streq_optional(unit->states[i].machine, unit->placement.from) ||
-                    !state->active || active_state_is_down(state->active))
+                if (!is_old_machine(unit, unit->states[i].machine) || !state->active ||
+                    active_state_is_down(state->active))
                         continue;
                 *ret_why = state->is_stuck ? state->why : "waits for its old copy to stop";
                 return state->is_stuck ? WAIT_FAILED : WAIT_HELD_UP;
@@ -372,7 +379,7 @@ WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         outcome = time_health(unit, outcome, ret_why);
         if (outcome == WAIT_UNPLACED && target == JOB_STATE_LOADED)
                 return judge_unplaced_stop(unit, ret_why);
-        if (outcome == WAIT_REACHED && target == JOB_STATE_LOADED && unit->placement.from &&
+        if (outcome == WAIT_REACHED && target == JOB_STATE_LOADED && !is_global(unit) &&
             unit_record_is_stopped(&unit->record))
                 return judge_old_copy(unit, ret_why);
         /* Wait until the old copy has stopped: the next instance may need its machine. */
