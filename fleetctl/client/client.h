@@ -195,6 +195,10 @@ static inline void client_want_facts(Client *client) {
  * error. */
 int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
 
+/* The same for one machine, even if the unit is not placed on it, or was destroyed. */
+int client_get_copy(Client *client, const char *unit, const char *machine, Page *ret_page,
+                    Diag *diag);
+
 /* Have the machines measure their memory (GET /fleet/v1/memory). The list is sorted; the caller calls
  * usages_done(), even after an error. Also returns -EOPNOTSUPP if the server is the 2.0.0 preview. */
 int client_memory(Client *client, Usages *ret_usages, Diag *diag);

@@ -266,6 +266,16 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
         return 0;
 }
 
+int client_get_copy(Client *client, const char *unit, const char *machine, Page *ret_page,
+                    Diag *diag) {
+        _cleanup_(buf_done) Buf collection = xbuf_make();
+        Query query = { .client = client, .parameter = "unitName=", .value = unit };
+
+        api_append_parameter(&collection, "state?machineID=", machine);
+        query.collection = collection.data;
+        return read_pages(&query, ret_page, diag);
+}
+
 /* --- current states, for units that were listed with states=false (docs/reference/api.md) --- */
 
 static bool lacks_state(const Unit *unit) {

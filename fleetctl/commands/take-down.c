@@ -131,7 +131,8 @@ static int send_all(Client *client, const Sorted *sorted, Diag *diag) {
 }
 
 /* Waits on the machines that are assigned a global unit, and on those that it is leaving. */
-static int wait_for_copies(Client *client, const WaitSpec *spec, char *name, Diag *diag) {
+static int wait_for_copies(Client *client, const WaitSpec *spec, char *name, LostWatch *watch,
+                           Diag *diag) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         _cleanup_(page_done) Page states = { 0 };
         _cleanup_(freep) Unit *copies = NULL;
@@ -146,15 +147,18 @@ static int wait_for_copies(Client *client, const WaitSpec *spec, char *name, Dia
         if (r != 0)
                 return r;
         for (size_t i = 0; i < states.n_states; i++)
-                if (streq(states.states[i].name, name))
+                if (streq(states.states[i].name, name)) {
                         xstrlist_add_once(&machines, states.states[i].machine_id);
+                        xstrlist_add_once(&watch->awaited, states.states[i].machine_id);
+                }
         copies = xcalloc(machines.n_items, sizeof(*copies));
         for (size_t i = 0; i < machines.n_items; i++)
                 copies[i] = (Unit){ .name = name, .machine_id = machines.items[i] };
         return wait_for_units(client, spec, copies, machines.n_items, diag);
 }
 
-static int wait_for_all(const Cli *cli, const Sorted *sorted, const TakeDown *how, Diag *diag) {
+static int wait_for_all(const Cli *cli, const Found *found, const Sorted *sorted,
+                        const TakeDown *how, LostWatch *watch, Diag *diag) {
         _cleanup_(freep) Unit *others = xcalloc(sorted->n_awaited, sizeof(*others));
         WaitSpec spec = {
                 .state = how->target,
@@ -170,22 +174,26 @@ static int wait_for_all(const Cli *cli, const Sorted *sorted, const TakeDown *ho
                         others[n_others++] = sorted->awaited[i];
         r = wait_for_units(cli->client, &spec, others, n_others, diag);
         for (size_t i = 0; r == 0 && i < sorted->globals.n_items; i++)
-                r = wait_for_copies(cli->client, &spec, sorted->globals.items[i], diag);
+                r = wait_for_copies(cli->client, &spec, sorted->globals.items[i], watch, diag);
         spec.state = job_state_to_string(JOB_STATE_INACTIVE);
         spec.voice = WAIT_SAYS_FAILURES;
-        return r ?: wait_for_units(cli->client, &spec, sorted->leaving, sorted->n_leaving, diag);
+        r = r ?: wait_for_units(cli->client, &spec, sorted->leaving, sorted->n_leaving, diag);
+        spec.state = how->target;
+        return r ?: lost_await_old_copies(cli->client, found, &spec, watch, diag);
 }
 
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
         _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
-        _cleanup_(strlist_done) StrList machines = { 0 };
+        _cleanup_(lost_watch_done) LostWatch watch = { 0 };
         Diag diag = { 0 };
         int r;
 
         for (size_t i = 0; i < found->n_units; i++)
                 sort_one(&found->units[i], found->is_match[i], cli->options.no_block, how, &sorted);
         if (!cli->options.no_block)
-                lost_list_machines(cli->client, found, &machines);
+                lost_list_machines(cli->client, found, &watch);
+        if (!cli->options.no_block && how->confirms_stop)
+                lost_note_revision(cli->client, &watch);
         r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
                 return conclude(&sorted, how, r, &diag);
@@ -195,11 +203,11 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         if (cli->options.no_block)
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
-        r = wait_for_all(cli, &sorted, how, &diag);
+        r = wait_for_all(cli, found, &sorted, how, &watch, &diag);
         if (r == 0 && how->confirms_stop)
-                r = lost_confirm_stop(cli->client, found, &machines, &diag);
+                r = lost_confirm_stop(cli->client, found, &watch, &diag);
         else if (r == 0)
-                lost_warn(cli->client, found, &machines);
+                lost_warn(cli->client, found, &watch);
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -306,9 +314,24 @@ const Command cmd_unload = {
         .run = run_unload,
 };
 
+static int finish_destroy(const Cli *cli, const Found *found, LostWatch *watch) {
+        const WaitSpec spec = {
+                .state = "gone",
+                .done = "destroyed",
+                .block_attempts = { cli->options.block_attempts.value, true },
+        };
+        Diag diag = { 0 };
+        const int r = lost_await_old_copies(cli->client, found, &spec, watch, &diag);
+
+        if (r != 0)
+                return cli_fail("Error destroying units: %s", diag_cause(&diag, r));
+        lost_warn(cli->client, found, watch);
+        return EXIT_OK;
+}
+
 static int run_destroy(Cli *cli) {
         _cleanup_(found_done) Found found = { 0 };
-        _cleanup_(strlist_done) StrList machines = { 0 };
+        _cleanup_(lost_watch_done) LostWatch watch = { 0 };
         int code;
 
         if (found_look_up_even_damaged(cli, &found) < 0)
@@ -316,10 +339,10 @@ static int run_destroy(Cli *cli) {
         if (found.n_units == 0)
                 return check_missing(cli, &found, found_fail_empty());
         if (!cli->options.no_block)
-                lost_list_machines(cli->client, &found, &machines);
+                lost_list_machines(cli->client, &found, &watch);
         code = remove_units(cli, found.units, found.n_units, 0);
         if (code == EXIT_OK && !cli->options.no_block)
-                lost_warn(cli->client, &found, &machines);
+                code = finish_destroy(cli, &found, &watch);
         return check_missing(cli, &found, code);
 }
 

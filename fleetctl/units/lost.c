@@ -1,30 +1,59 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A machine's states expire with it, so only the history knows what ran there. */
+/* A machine's states expire with it, so only the history knows what ran there. And since states are
+ * stored by machine, only the history finds a unit's old copies without a read for every machine. */
 
 #include "fleetctl/units/lost.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/machine-name.h"
+#include "lib/unit/active-state.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 
-enum {
-        RECORDING_MS = 1500, /* the leader writes the history once a second */
-        LEAVE_S = 3600,      /* how far back to look for the beginning of a leave */
-};
+enum { RECORDING_MS = 1500 /* the leader writes the history once a second */ };
 
 static const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_MEMBER);
 
 /* The copies that may still run on lost machines. */
 typedef struct Losses {
         const Found *found;
-        StrList absent; /* the awaited machines that have left the cluster during the command */
-        bool is_unconfirmed; /* one of those has a copy that may never stop */
+        const LostWatch *watch;
+        uint64_t revision; /* of the store after the wait */
+        StrList absent;    /* the awaited machines that have left the cluster during the command */
+        bool is_unconfirmed; /* a copy is lost that the command had to see stop */
 } Losses;
+
+/* What one machine has reported of one unit. Borrows everything. */
+typedef struct Trail {
+        const Unit *unit;
+        const char *machine;
+        const Event *const *events; /* at least one; the oldest first */
+        size_t n_events;
+} Trail;
+
+/* The trails of a command's units, sorted by machine and unit. Owns everything. */
+typedef struct Trails {
+        HistoryPage page;
+        const Event **sorted;
+        Trail *items;
+        size_t n_items;
+} Trails;
+
+static void trails_done(Trails *trails) {
+        history_page_done(&trails->page);
+        free(trails->sorted);
+        free(trails->items);
+}
+
+void lost_watch_done(LostWatch *watch) {
+        strlist_done(&watch->awaited);
+        strlist_done(&watch->unrecorded);
+}
 
 static void losses_done(Losses *losses) {
         strlist_done(&losses->absent);
@@ -66,19 +95,26 @@ static const Event *find_last(const HistoryPage *page, const char *machine, unsi
 }
 
 /* A state that has expired with the machine, and is older than the history, may have been any. */
-static bool was_running(const HistoryPage *states, const char *unit, const char *machine,
-                        uint64_t until_revision) {
+static bool was_running(const Trail *trail, uint64_t until_revision) {
         bool runs = false, is_known = false;
 
-        FOREACH_IN_ARRAY (const Event, event, states->events, states->n_events) {
-                if (!streq_optional(event->unit, unit) || !streq_optional(event->machine, machine))
-                        continue;
+        for (size_t i = 0; i < trail->n_events; i++) {
+                const Event *event = trail->events[i];
+
                 if (event->revision >= until_revision)
                         return runs || !is_known;
-                runs = event->active && !STREQ_ANY(event->active, "inactive", "failed");
+                runs = !active_state_is_down(event->active);
                 is_known = true;
         }
         return runs;
+}
+
+/* An event from before a restore may have a revision that the store has yet to reach. */
+static bool is_during_command(const Losses *losses, const Event *loss) {
+        const uint64_t begin = losses->watch->revision;
+
+        return strlist_has(&losses->absent, loss->machine) ||
+               (begin > 0 && loss->revision > begin && loss->revision <= losses->revision);
 }
 
 /* The machine of an Exclusive unit begins to stop it before its lease expires. This clock
@@ -94,7 +130,7 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
                 cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
                          machine_name(loss->machine, loss->hostname, false).text, left_s);
         } else if (stop_s == 0 && !is_given_up) {
-                losses->is_unconfirmed |= strlist_has(&losses->absent, loss->machine);
+                losses->is_unconfirmed |= is_during_command(losses, loss);
                 cli_warn(
                         "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
                         unit->name, machine_name(loss->machine, loss->hostname, false).text,
@@ -102,48 +138,141 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
         }
 }
 
-/* Reads the states of the units on the machines whose last event in `page` is of this kind, and lists
- * these machines. */
-static int read_states(Client *client, const Found *found, const HistoryPage *page, EventKind kind,
-                       StrList *ret_machines, HistoryPage *ret_states, Diag *diag) {
+static int compare_copies(const Event *a, const Event *b) {
+        return strcmp(a->machine, b->machine) ?: strcmp(a->unit, b->unit);
+}
+
+/* The events of one copy keep their order. */
+static int compare_reports(const void *a, const void *b) {
+        const Event *x = *(const Event *const *)a, *y = *(const Event *const *)b;
+
+        return compare_copies(x, y) ?: (x > y) - (x < y);
+}
+
+static void split_trails(const Found *found, Trails *trails) {
+        const Event **sorted = xcalloc(trails->page.n_events + 1, sizeof(const Event *));
+        size_t n = 0;
+
+        trails->sorted = sorted;
+        FOREACH_IN_ARRAY (const Event, event, trails->page.events, trails->page.n_events)
+                if (event->unit && event->machine)
+                        sorted[n++] = event;
+        ARRAY_SORT(sorted, n, compare_reports);
+        for (size_t i = 0, end = 0; i < n; i = end) {
+                while (end < n && compare_copies(sorted[i], sorted[end]) == 0)
+                        end++;
+                FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
+                        if (streq(unit->name, sorted[i]->unit))
+                                *XARRAY_APPEND(trails->items, trails->n_items) =
+                                        (Trail){ unit, sorted[i]->machine, sorted + i, end - i };
+        }
+}
+
+/* With more names than a query takes, the events of all units would be read. A pattern for their common
+ * beginning selects fewer. */
+static void shorten_names(StrList *names) {
+        _cleanup_(buf_done) Buf pattern = xbuf_make();
+        size_t n;
+
+        if (names->n_items <= HISTORY_QUERY_VALUES_MAX)
+                return;
+        n = strcspn(names->items[0], "\\");
+        for (size_t i = 1; i < names->n_items; i++)
+                while (strncmp(names->items[0], names->items[i], n) != 0)
+                        n--;
+        xbuf_printf(&pattern, "%.*s*", (int)n, names->items[0]);
+        strlist_done(names);
+        xstrlist_add(names, pattern.data);
+}
+
+/* Reads the trails on these machines. With NULL it reads those on any machine, but not for the sake of
+ * global units, whose wait covers all machines. */
+static int read_trails(Client *client, const Found *found, const StrList *machines,
+                       Trails *ret_trails, Diag *diag) {
         _cleanup_(strlist_done) StrList units = { 0 };
         const HistoryQuery query = {
                 .units = &units,
-                .machines = ret_machines,
+                .machines = machines,
                 .kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED),
         };
+        int r;
 
-        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
-                if (event->kind == kind && event->machine &&
-                    find_last(page, event->machine, presence | HISTORY_KIND(kind)) == event)
-                        xstrlist_add(ret_machines, event->machine);
-        if (ret_machines->n_items == 0)
-                return 0;
         FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                xstrlist_add(&units, unit->name);
-        return client_history(client, &query, ret_states, diag);
+                if (machines || !found_is_global(unit))
+                        xstrlist_add(&units, unit->name);
+        if (units.n_items == 0 || (machines && machines->n_items == 0))
+                return 0;
+        shorten_names(&units);
+        r = client_history(client, &query, &ret_trails->page, diag);
+        if (r == 0)
+                split_trails(found, ret_trails);
+        return r;
 }
 
-/* Adds the leaving machines that still run one of the units. No list shows such an old copy. */
-static void list_leaving(Client *client, const Found *found, StrList *machines) {
-        const uint64_t now_s = env_system_wall_s();
-        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_LEAVING),
-                                     .since_ms = now_s > LEAVE_S ? (now_s - LEAVE_S) * 1000 : 0 };
-        _cleanup_(history_page_done) HistoryPage page = { 0 }, states = { 0 };
-        _cleanup_(strlist_done) StrList leaving = { 0 };
-        Diag diag = { 0 };
+/* Returns 1 if the machine reports the copy as running now, 0 if not, or a negative errno. */
+static int check_running(Client *client, const Trail *trail, Diag *diag) {
+        _cleanup_(page_done) Page page = { 0 };
+        const int r = client_get_copy(client, trail->unit->name, trail->machine, &page, diag);
 
-        if (client_history(client, &query, &page, &diag) < 0 ||
-            read_states(client, found, &page, EVENT_LEAVING, &leaving, &states, &diag) < 0)
-                return;
-        for (size_t i = 0; i < leaving.n_items; i++)
-                FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                        if (was_running(&states, unit->name, leaving.items[i], UINT64_MAX) &&
-                            exclusive_stop_s(unit) == 0)
-                                xstrlist_add_once(machines, leaving.items[i]);
+        return r ?: page.n_states > 0 && !active_state_is_down(page.states[0].active);
 }
 
-void lost_list_machines(Client *client, const Found *found, StrList *ret_machines) {
+/* The history may lag or have gaps, so it only says where to look. */
+static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWatch *watch,
+                      Diag *diag) {
+        const Unit copy = { .name = trail->unit->name, .machine_id = trail->machine };
+        int r = check_running(client, trail, diag);
+
+        if (r == 0)
+                xstrlist_add_once(&watch->unrecorded, trail->machine);
+        if (r <= 0)
+                return r;
+        xstrlist_add_once(&watch->awaited, trail->machine);
+        /* A unit that is damaged or was inactive does not become loaded. */
+        if (streq(trail->unit->desired_state ?: "inactive", "inactive"))
+                spec.state = "inactive";
+        spec.voice = WAIT_SAYS_FAILURES;
+        r = wait_for_units(client, &spec, &copy, 1, diag);
+        if (r != 0)
+                return r;
+
+        /* An older daemon ignores the machine in a wait for "loaded". */
+        r = check_running(client, trail, diag);
+        if (r <= 0)
+                return r;
+        cli_warn("%s may still run on machine %s, which has not reported its stop yet", copy.name,
+                 machine_name(trail->machine, trail->events[trail->n_events - 1]->hostname, false)
+                         .text);
+        return 0;
+}
+
+int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
+                          LostWatch *watch, Diag *diag) {
+        _cleanup_(trails_done) Trails trails = { 0 };
+        Diag cause = { 0 };
+        const int error = read_trails(client, found, NULL, &trails, &cause);
+        int r = 0;
+
+        if (is_transient(error))
+                cli_warn("cannot check whether old copies still run: %s",
+                         diag_cause(&cause, error));
+        FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items)
+                if (r == 0 && !streq_optional(trail->machine, trail->unit->machine_id) &&
+                    was_running(trail, UINT64_MAX) && !found_is_global(trail->unit))
+                        r = await_copy(client, trail, *spec, watch, diag);
+        return r;
+}
+
+void lost_note_revision(Client *client, LostWatch *watch) {
+        /* Every page has the revision, so this asks for next to nothing. */
+        const HistoryQuery query = { .since_ms = env_system_wall_s() * 1000, .limit = 1 };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+
+        if (client_history(client, &query, &page, &(Diag){ 0 }) == 0)
+                watch->revision = page.revision;
+}
+
+void lost_list_machines(Client *client, const Found *found, LostWatch *watch) {
         _cleanup_(strlist_done) StrList globals = { 0 };
         _cleanup_(page_done) Page states = { 0 };
 
@@ -152,45 +281,51 @@ void lost_list_machines(Client *client, const Found *found, StrList *ret_machine
                         xstrlist_add(&globals, unit->name);
                 else if (unit->machine_id && !streq_optional(unit->current_state, "inactive") &&
                          exclusive_stop_s(unit) == 0)
-                        xstrlist_add_once(ret_machines, unit->machine_id);
+                        xstrlist_add_once(&watch->awaited, unit->machine_id);
         if (globals.n_items > 0)
                 (void)client_list(client, LIST_STATES, (ListScope){ .units = &globals }, &states,
                                   &(Diag){ 0 });
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
                 if (strlist_has(&globals, state->name))
-                        xstrlist_add_once(ret_machines, state->machine_id);
-        list_leaving(client, found, ret_machines);
+                        xstrlist_add_once(&watch->awaited, state->machine_id);
 }
 
 /* Machines that have "left" count, too: the history says so of each one that had begun to leave. Only
  * their last states show whether they have stopped their units. */
 static int check_gone(Client *client, const HistoryPage *page, Losses *losses, Diag *diag) {
-        _cleanup_(history_page_done) HistoryPage states = { 0 };
+        _cleanup_(trails_done) Trails trails = { 0 };
         _cleanup_(strlist_done) StrList gone = { 0 };
-        const Found *found = losses->found;
-        const int r = read_states(client, found, page, EVENT_GONE, &gone, &states, diag);
+        int r;
 
-        for (size_t i = 0; i < gone.n_items; i++) {
-                const Event *loss = find_last(page, gone.items[i], presence);
-                const bool is_given_up = find_last(page, gone.items[i],
+        losses->revision = page->revision;
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
+                if (event->kind == EVENT_GONE && event->machine &&
+                    find_last(page, event->machine, presence) == event)
+                        xstrlist_add(&gone, event->machine);
+        r = read_trails(client, losses->found, &gone, &trails, diag);
+
+        FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items) {
+                const Event *loss = find_last(page, trail->machine, presence);
+                const bool is_given_up = find_last(page, trail->machine,
                                                    presence | HISTORY_KIND(EVENT_EVICTED)) != loss;
 
-                FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units)
-                        if (was_running(&states, unit->name, loss->machine, loss->revision))
-                                note_copy(losses, unit, loss, is_given_up);
+                if (loss && loss->kind == EVENT_GONE && was_running(trail, loss->revision))
+                        note_copy(losses, trail->unit, loss, is_given_up);
         }
         return r;
 }
 
 /* Fills in `losses`, and prints the warnings. Fails only if a stop depends on the missing answer. */
-static int find_losses(Client *client, const StrList *awaited, Losses *losses, Diag *diag) {
+static int find_losses(Client *client, Losses *losses, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(strlist_done) StrList just_gone = { 0 };
         bool is_needed;
         int r;
 
-        list_absent(client, awaited, &losses->absent);
-        is_needed = losses->absent.n_items > 0;
+        list_absent(client, &losses->watch->awaited, &losses->absent);
+        list_absent(client, &losses->watch->unrecorded, &just_gone);
+        is_needed = losses->absent.n_items > 0 || just_gone.n_items > 0;
         if (is_needed)
                 sleep_ms(RECORDING_MS);
         r = client_history(client, &query, &page, diag) ?: check_gone(client, &page, losses, diag);
@@ -208,15 +343,15 @@ static int find_losses(Client *client, const StrList *awaited, Losses *losses, D
         return is_needed && is_transient(r) ? r : 0;
 }
 
-void lost_warn(Client *client, const Found *found, const StrList *awaited) {
-        _cleanup_(losses_done) Losses losses = { .found = found };
+void lost_warn(Client *client, const Found *found, const LostWatch *watch) {
+        _cleanup_(losses_done) Losses losses = { .found = found, .watch = watch };
 
-        (void)find_losses(client, awaited, &losses, &(Diag){ 0 });
+        (void)find_losses(client, &losses, &(Diag){ 0 });
 }
 
-int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited, Diag *diag) {
-        _cleanup_(losses_done) Losses losses = { .found = found };
-        const int r = find_losses(client, awaited, &losses, diag);
+int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag) {
+        _cleanup_(losses_done) Losses losses = { .found = found, .watch = watch };
+        const int r = find_losses(client, &losses, diag);
 
         if (losses.is_unconfirmed)
                 return diag_set(diag, -EHOSTDOWN,

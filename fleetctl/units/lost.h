@@ -1,19 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Copies that a command could not stop, because their machines are lost. A machine that is only cut off
- * keeps its units running. */
+/* Copies that a unit's placement does not show: old ones that a machine has kept, and those on lost
+ * machines. A machine that is only cut off keeps its units running. */
 
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/wait.h"
 
-/* Before the request: add the machines that report one of the units, except Exclusive ones, also
- * as an old copy on a machine that leaves. Errors are ignored. */
-void lost_list_machines(Client *client, const Found *found, StrList *ret_machines);
+/* What tells a loss during a command from an earlier one. A zeroed one is empty. */
+typedef struct LostWatch {
+        StrList awaited;    /* machines that have reported one of the units during the command */
+        StrList unrecorded; /* machines that lack a state which the history still shows */
+        uint64_t revision;  /* of the store before the request; 0 = not known */
+} LostWatch;
 
-/* After the wait: warn of each unit that may still run on a lost machine which has not returned, and
- * was not evicted or removed. `awaited` is the list from above. Errors are ignored. */
-void lost_warn(Client *client, const Found *found, const StrList *awaited);
+/* Free the members. */
+void lost_watch_done(LostWatch *watch);
 
-/* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if a unit may still run on
- * one of the `awaited` machines. */
-int lost_confirm_stop(Client *client, const Found *found, const StrList *awaited, Diag *diag);
+/* Before the request: note the machines of the units, except of Exclusive ones. Errors are ignored. */
+void lost_list_machines(Client *client, const Found *found, LostWatch *watch);
+
+/* Before the request, for lost_confirm_stop(): note the revision. Errors are ignored. */
+void lost_note_revision(Client *client, LostWatch *watch);
+
+/* After the wait for the units: wait for every other machine that last reported one as running. Warns
+ * if the daemon cannot do that. Returns as wait_for_units(). */
+int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
+                          LostWatch *watch, Diag *diag);
+
+/* After both waits: warn of each unit that may still run on a lost machine which has not returned, and
+ * was not evicted or removed. Errors are ignored. */
+void lost_warn(Client *client, const Found *found, const LostWatch *watch);
+
+/* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if such a machine was lost
+ * during the command. */
+int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag);

@@ -215,7 +215,8 @@ static void on_unknown(Wait *wait, Awaited *unit, const WaitResult *result) {
 
 static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
         if (wait->spec->unplaced_is_done) {
-                (void)printf("Unit %s inactive\n", result->name);
+                if (unit->item->voice == WAIT_SAYS_ALL)
+                        (void)printf("Unit %s inactive\n", result->name);
                 (void)fflush(stdout);
                 settle(wait, unit, WAIT_END_REACHED);
                 return;

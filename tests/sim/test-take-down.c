@@ -11,6 +11,7 @@
 #include "tests/unit/fault.h"
 
 enum { LIMIT_MS = 300 * 1000, EARLY_MS = 1500, LATE_MS = 7000 /* a successor is up by then */ };
+enum { LOST_MS = 30 * 1000 /* a lease has expired by then */ };
 
 #define SLOW        "[X-Fake]\nStartDelayMs=3000\nStopDelayMs=10000\n"
 #define SERVICE     SLOW "[Service]\nExecStart=/bin/a\n"
@@ -140,15 +141,21 @@ static size_t start_recorded(const char *unit, const char *text) {
         return machine;
 }
 
-static void expect_stop(const char *line, int exit_code, bool warns) {
+static bool stop_ends_with(const char *line, int exit_code, bool warns) {
         Ctl ctl = { 0 };
+        bool is_right;
 
         site_start(&site, &ctl, "*", line);
-        ck_assert(ctl_wait(&ctl, LIMIT_MS));
-        ck_assert_msg(ctl.exit_code == exit_code &&
-                              !!strstr(ctl.output.data, "may still run") == warns,
-                      "exit code %d after: %s", ctl.exit_code, ctl.output.data);
+        is_right = ctl_wait(&ctl, LIMIT_MS) && ctl.exit_code == exit_code &&
+                   !!strstr(ctl.output.data, "may still run") == warns;
+        if (!is_right)
+                (void)printf("%s: exit code %d after: %s", line, ctl.exit_code, ctl.output.data);
         ctl_done(&ctl);
+        return is_right;
+}
+
+static void expect_stop(const char *line, int exit_code, bool warns) {
+        ck_assert(stop_ends_with(line, exit_code, warns));
 }
 
 static void kill_while_leaving(const char *text) {
@@ -183,6 +190,93 @@ START_TEST(test_stop_fails_if_a_leaving_machine_is_lost) {
 }
 END_TEST
 
+/* Why a machine runs a copy of a unit that is not placed on it. */
+typedef enum Origin { BY_LEAVE, BY_DRAIN, BY_CUT, BY_MISFIT, _ORIGIN_MAX } Origin;
+
+/* Returns the machine with the old copy. */
+static size_t make_old_copy(Origin origin) {
+        const size_t machine = start_recorded(
+                "a.service", origin == BY_MISFIT ? SERVICE GLOBAL : SERVICE ON("worker"));
+
+        for (size_t i = 0; origin != BY_DRAIN && i < SITE_MACHINES; i++)
+                fake_machine_fail_starts(site.sim.machines[i].fake, i != machine);
+        if (origin == BY_LEAVE) {
+                sim_leave(&site.sim, machine);
+                do
+                        rig_run_ms(&site.sim.rig, EARLY_MS);
+                while (strstr(rig_get(&site.sim.rig, "placement/a.service"), "\"from\""));
+        } else if (origin == BY_DRAIN) {
+                Ctl ctl = { 0 };
+                char line[32];
+
+                (void)snprintf(line, sizeof(line), "drain host%zu", machine);
+                site_start(&site, &ctl, "other:", line);
+                (void)ctl_wait(&ctl, EARLY_MS);
+                ctl_done(&ctl);
+        } else if (origin == BY_CUT) {
+                site_cut(&site, machine, true);
+                rig_run_ms(&site.sim.rig, LIMIT_MS);
+                site_cut(&site, machine, false);
+                rig_run_ms(&site.sim.rig, LIMIT_MS);
+        } else {
+                site_write_file(&site, "a.service", SERVICE GLOBAL ON("none"));
+                site_run(&site, "start --replace --no-block %s/a.service", site.folder);
+        }
+        rig_run_ms(&site.sim.rig, EARLY_MS);
+        ck_assert_msg(fake_machine_unit_is_running(site.sim.machines[machine].fake, "a.service"),
+                      "origin %d: nothing runs", origin);
+        return machine;
+}
+
+START_TEST(test_no_old_copy_outlasts_the_command) {
+        static const char *const lines[] = { "stop a", "unload a", "destroy a" };
+        unsigned n_failed = 0;
+
+        for (Origin origin = 0; origin < _ORIGIN_MAX; origin++)
+                for (size_t i = 0; i < ELEMENTSOF(lines); i++) {
+                        (void)make_old_copy(origin);
+                        expect_stop(lines[i], 0, false);
+                        if (sim_running(&site.sim, "a.service") > 0) {
+                                (void)printf("%s, origin %d: a copy runs\n", lines[i], origin);
+                                n_failed++;
+                        }
+                        site_done(&site);
+                }
+        ck_assert_uint_eq(n_failed, 0);
+}
+END_TEST
+
+START_TEST(test_stop_fails_if_an_old_copy_is_lost) {
+        unsigned n_failed = 0;
+
+        for (Origin origin = 0; origin < _ORIGIN_MAX; origin++) {
+                sim_crash(&site.sim, make_old_copy(origin));
+                if (!stop_ends_with("stop a", 1, true)) {
+                        (void)printf("That was origin %d\n", origin);
+                        n_failed++;
+                }
+                rig_run_ms(&site.sim.rig, LOST_MS);
+                expect_stop("stop a", 0, true);
+                site_done(&site);
+        }
+        ck_assert_uint_eq(n_failed, 0);
+}
+END_TEST
+
+/* The loss is in the history before the command looks for old copies. */
+START_TEST(test_stop_notices_a_loss_while_another_unit_stops) {
+        const size_t machine = make_old_copy(BY_CUT);
+
+        fake_machine_fail_starts(site.sim.machines[0].fake, false);
+        site_write_file(&site, "b.service",
+                        "[X-Fake]\nStopDelayMs=60000\n[Service]\nExecStart=/bin/b\n" ON("control"));
+        site_run(&site, "start %s/b.service", site.folder);
+        sim_crash(&site.sim, machine);
+        expect_stop("stop a b", 1, true);
+        site_done(&site);
+}
+END_TEST
+
 static bool has_left(void *machine) {
         return ((SimMachine *)machine)->has_left;
 }
@@ -208,8 +302,12 @@ int main(int argc, char **argv) {
         const TTest *const tests[] = { test_no_process_outlasts_the_command,
                                        test_stop_warns_after_a_leave_was_cut_short,
                                        test_stop_fails_if_a_leaving_machine_is_lost,
+                                       test_no_old_copy_outlasts_the_command,
+                                       test_stop_fails_if_an_old_copy_is_lost,
+                                       test_stop_notices_a_loss_while_another_unit_stops,
                                        test_stop_trusts_a_completed_leave };
 
+        setlinebuf(stdout);
         wanted = argc > 1 ? argv[1] : NULL;
         return tests_run("sim take-down", tests, ELEMENTSOF(tests));
 }

@@ -39,12 +39,36 @@ class Scopes(CommandTest):
             ("list-machines 1d", ["machines?pages=large&facts=true", "machines?pages=large&machinePrefix=1d"]),
             ("status -o json db", ["state?unitPrefix=db.service"]),
             ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@",
-                               "history?sinceMs=TIME&event=member&event=leaving&event=gone",
+                               "history?sinceMs=TIME&limit=1",
+                               "history?sinceMs=TIME&unit=web@1.service&unit=web@2.service&unit=db.service&event=state&event=removed",
                                f"machines?pages=large&machinePrefix={self.ids[0]}", "history?sinceMs=TIME&event=member&event=gone&event=evicted"]),
         ):
             with self.subTest(command):
                 self.assertEqual(self.run_raw(*command.split()).returncode, 0)
                 self.assertEqual(self.queries(), queries)
+
+    def test_stop_of_many_units_after_many_losses(self):
+        events = []
+        for i in range(1, 301):
+            self.cluster.add(f"app@{i}.service", PLAIN, "launched")
+            machine = {"machineID": f"{i:032x}", "atMs": 5000}
+            copy = {**machine, "name": f"app@{i}.service"}
+            events += [{**copy, "event": "state", "systemdActiveState": "active", "systemdSubState": "running", "revision": 1},
+                       {**copy, "event": "removed", "revision": 2}, {**machine, "event": "gone", "revision": 2}]
+        self.cluster.history = lambda query: events
+        result = self.run_raw("stop", "app@*")
+        self.assertEqual((result.returncode, result.stderr.count("may still run on the lost machine")), (0, 300))
+        self.assertEqual([query for query in self.queries() if "event=state" in query],
+                         ["history?sinceMs=TIME&unit=app@*&event=state&event=removed"] * 2)
+
+    def test_stop_warns_if_an_earlier_server_ignores_an_old_copy(self):
+        state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
+        self.cluster.history = lambda query: [{**state, "event": "state", "atMs": 5000, "revision": 1}]
+        for active, warns in (("deactivating", True), ("inactive", False)):
+            self.cluster.states = [{**state, "systemdActiveState": active}]
+            result = self.run_raw("stop", "db")
+            self.assertEqual((result.returncode, "may still run on machine" in result.stderr), (0, warns))
+            self.assertIn(f"state?machineID={self.ids[1]}&unitName=db.service", self.queries())
 
     def test_an_earlier_server_is_asked_once(self):
         for self.cluster.knows_prefixes, n_queries in ((True, 2), (False, 1)):
