@@ -281,7 +281,8 @@ const Command cmd_stop = {
                        "copies get a warning, and the exit code is 0. If one is lost while\n"
                        "the command waits, the exit code is 1. In both cases, an Exclusive\n"
                        "unit is instead awaited until its copy is certainly down. Only the\n"
-                       "cluster's history tells the command of earlier losses.\n",
+                       "cluster's history tells the command of earlier losses.\n"
+                       "A damaged unit may be Exclusive, so any lost copy of it gives 1.\n",
         .examples = { { "Stop web.service until it is started again", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),

@@ -130,7 +130,8 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
                 cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
                          machine_name(loss->machine, loss->hostname, false).text, left_s);
         } else if (stop_s == 0 && !is_given_up) {
-                losses->is_unconfirmed |= is_during_command(losses, loss);
+                /* A damaged unit may be Exclusive, and nothing has waited for its lock. */
+                losses->is_unconfirmed |= is_during_command(losses, loss) || found_is_damaged(unit);
                 cli_warn(
                         "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
                         unit->name, machine_name(loss->machine, loss->hostname, false).text,

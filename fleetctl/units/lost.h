@@ -33,5 +33,5 @@ int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *sp
 void lost_warn(Client *client, const Found *found, const LostWatch *watch);
 
 /* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if such a machine was lost
- * during the command. */
+ * during the command, or if the unit is damaged. */
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag);

@@ -277,6 +277,25 @@ START_TEST(test_stop_notices_a_loss_while_another_unit_stops) {
 }
 END_TEST
 
+START_TEST(test_stop_fails_for_a_lost_copy_that_may_be_exclusive) {
+        static const char text[] =
+                "[Service]\nExecStart=/bin/a\n\n[X-Fleet]\nExclusive=true\nMachineMetadata=role=worker\n";
+        const size_t machine = start_recorded("a.service", text);
+        char hash[UNIT_HASH_BYTES], key[64];
+
+        unit_text_hash(text, strlen(text), hash);
+        (void)snprintf(key, sizeof(key), "file/%s", hash);
+        ck_assert(rig_has(&site.sim.rig, key));
+        rig_set(&site.sim.rig, key, "junk");
+        site_cut(&site, machine, true);
+        rig_run_ms(&site.sim.rig, LOST_MS);
+        ck_assert(rig_has(&site.sim.rig, "hold/a.service"));
+        expect_stop("stop a", 1, true);
+        expect_stop("destroy a", 0, true);
+        site_done(&site);
+}
+END_TEST
+
 static bool has_left(void *machine) {
         return ((SimMachine *)machine)->has_left;
 }
@@ -305,6 +324,7 @@ int main(int argc, char **argv) {
                                        test_no_old_copy_outlasts_the_command,
                                        test_stop_fails_if_an_old_copy_is_lost,
                                        test_stop_notices_a_loss_while_another_unit_stops,
+                                       test_stop_fails_for_a_lost_copy_that_may_be_exclusive,
                                        test_stop_trusts_a_completed_leave };
 
         setlinebuf(stdout);
