@@ -182,8 +182,10 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 agent_set_assignment(unit, record);
         } else if (record->key.kind == RECORD_OWN_LOCK)
                 agent_adopt_lock(unit, record);
-        else if (agent_adopt_state(unit, record))
+        else if (agent_adopt_state(unit, record)) {
                 agent_provisional_adopt(unit, &record->state);
+                agent_stop_note_adopt(unit, &record->state);
+        }
 }
 
 /* Lists the schedule again if both the last complete list and the one in progress are from before this

@@ -19,6 +19,7 @@ const AgentFeature *const agent_features[] = {
         &stop_order_feature,   /* moves/stop-order.c: until the units ordered after it are down */
         &wait_feature,         /* moves/wait.c: ends the waits of moves when they are not needed */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
+        &stop_note_feature,    /* units/stop-note.c: until the unit it stopped with is back */
         &keeper_feature,       /* moves/keeper.c: until its socket or path has stopped */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */

@@ -11,12 +11,12 @@ extern const AgentFeature *const agent_features[];
 /* Each is defined in the file that feature-table.c names beside it. */
 extern const AgentFeature announce_feature, boot_feature, deadline_feature, predecessor_feature,
         handover_feature, wait_feature, dependencies_feature, silence_feature, templates_feature,
-        ports_feature, unstarted_feature, socket_feature, timer_feature, job_feature, pod_feature,
-        tries_feature, provisional_feature, check_wait_feature, after_feature, lock_feature,
-        note_feature, differing_feature, wait_for_feature, job_wait_for_feature, followers_feature,
-        found_feature, data_check_feature, data_use_feature, local_data_feature,
-        held_secrets_feature, hold_feature, together_feature, stop_order_feature, job_once_feature,
-        keeper_feature;
+        ports_feature, unstarted_feature, socket_feature, stop_note_feature, timer_feature,
+        job_feature, pod_feature, tries_feature, provisional_feature, check_wait_feature,
+        after_feature, lock_feature, note_feature, differing_feature, wait_for_feature,
+        job_wait_for_feature, followers_feature, found_feature, data_check_feature,
+        data_use_feature, local_data_feature, held_secrets_feature, hold_feature, together_feature,
+        stop_order_feature, job_once_feature, keeper_feature;
 
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);

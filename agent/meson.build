@@ -56,6 +56,7 @@ agent = static_library('agent', [
     'units/ports.c',
     'units/request-note.c',
     'units/socket.c',
+    'units/stop-note.c',
     'units/templates.c',
     'units/timer.c',
   ],

@@ -138,6 +138,11 @@ void agent_socket_resume(const AgentUnit *service);
 /* The service of this socket, or NULL if fleet has none here or is out of memory. */
 AgentUnit *agent_socket_service(const AgentUnit *unit);
 
+/* stop-note.c */
+
+/* Take note of the state that an earlier run of the daemon has reported for the unit. */
+void agent_stop_note_adopt(AgentUnit *unit, const StateRecord *state);
+
 /* templates.c */
 
 /* Is it a template that a unit here needs? */

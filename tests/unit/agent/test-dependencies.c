@@ -309,6 +309,121 @@ START_TEST(test_move_from_two_machines) {
 }
 END_TEST
 
+static const char exclusive[] = "[X-Fleet]\nExclusive=true\n";
+static const char lock[] = "\"exclusive\":1,";
+
+/* An Exclusive app, and units that need it. The job has finished. */
+static void set_up_dependents(Sim *sim, JobState desired) {
+        set_up(sim);
+        sim_stop(sim, 0);
+        sim_keep_schedule(sim, 0);
+        sim_start(sim, 0);
+        rig_run_ms(&sim->rig, STEP_MS);
+        set_row_with(sim, "app.service", exclusive, desired, 1, lock);
+        fake_machine_unit_revive(sim->machines[0].fake, "app.service");
+        set_row(sim, "sidekick.service", sidekick, JOB_STATE_LAUNCHED, 1);
+        set_row(sim, "idle.service", sidekick, JOB_STATE_LAUNCHED, 1);
+        set_row(sim, "part.service", "[Unit]\nPartOf=sidekick.service\n", JOB_STATE_LAUNCHED, 1);
+        set_row(sim, "job.service", "[Unit]\nRequires=app.service\n[Service]\nType=oneshot\n",
+                JOB_STATE_LAUNCHED, 1);
+}
+
+static void stop_by_hand(Sim *sim, const char *unit) {
+        fake_machine_unit_stop(sim->machines[0].fake, unit);
+        host_adopt_stop(sim->machines[0].host, unit); /* the fake does not report its jobs */
+        rig_run_ms(&sim->rig, 100);
+}
+
+static void expect_dependents_back(Sim *sim) {
+        sim_wait_copies(sim, "sidekick.service", 1, 30 * STEP_MS);
+        sim_wait_copies(sim, "part.service", 1, STEP_MS);
+        rig_run_ms(&sim->rig, 5 * STEP_MS);
+        ck_assert_uint_eq(n_starts(sim, "sidekick.service"), 2);
+        ck_assert_uint_eq(n_starts(sim, "idle.service"), 1);
+        ck_assert_uint_eq(n_starts(sim, "job.service"), 1);
+        expect_state(sim, "part.service", "\"generation\":1");
+}
+
+/* The outage ends just before the lease does, so the store still has the old reports. */
+START_TEST(test_returns_with_an_exclusive_unit) {
+        enum { CRASHES_AFTER, CRASHES_BEFORE, HANGS, RUNS, N_FATES };
+
+        for (int i = 0; i < 2 * N_FATES; i++) {
+                const int fate = i % N_FATES;
+                Sim sim;
+
+                set_up_dependents(&sim, i < N_FATES ? JOB_STATE_LAUNCHED : JOB_STATE_LOADED);
+                sim_cut(&sim, 0, true);
+                stop_by_hand(&sim, "idle.service");
+                if (fate == CRASHES_BEFORE)
+                        sim_crash(&sim, 0);
+                else if (fate == HANGS)
+                        sim_pause(&sim, 0, true);
+                sim_wait_copies(&sim, "part.service", 0, SIM_TTL_S * STEP_MS);
+                rig_run_ms(&sim.rig, 100);
+                if (fate == CRASHES_AFTER)
+                        sim_crash(&sim, 0);
+                if (!sim.machines[0].agent)
+                        sim_start(&sim, 0);
+                sim_pause(&sim, 0, false);
+                sim_cut(&sim, 0, false);
+                expect_dependents_back(&sim);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+/* The reports have expired, so all requests are open. The guard would refuse an early start. */
+START_TEST(test_return_waits_for_the_lock) {
+        Sim sim;
+
+        set_up_dependents(&sim, JOB_STATE_LAUNCHED);
+        sim_crash(&sim, 0);
+        sim_wait_state(&sim, 0, "app.service", NULL, 2 * SIM_TTL_S * STEP_MS);
+        rig_set(&sim.rig, "hold/app.service", "damaged");
+        sim_start(&sim, 0);
+        sim_wait_state(&sim, 0, "part.service", "a unit that it needs", 30 * STEP_MS);
+        rig_remove(&sim.rig, "hold/app.service");
+        sim_wait_copies(&sim, "sidekick.service", 1, 30 * STEP_MS);
+        sim_wait_copies(&sim, "part.service", 1, STEP_MS);
+        sim_done(&sim);
+}
+END_TEST
+
+/* With another generation, a user had unloaded the app. */
+START_TEST(test_returns_with_a_restored_assignment) {
+        for (uint64_t generation = 1; generation <= 2; generation++) {
+                Sim sim;
+
+                set_up_dependents(&sim, JOB_STATE_LAUNCHED);
+                stop_by_hand(&sim, "idle.service");
+                sim_remove_row(&sim, 0, "app.service");
+                sim_wait_state(&sim, 0, "app.service", NULL, 5 * STEP_MS);
+                set_row_with(&sim, "app.service", exclusive, JOB_STATE_LAUNCHED, generation, lock);
+                if (generation == 1)
+                        expect_dependents_back(&sim);
+                else
+                        ck_assert(!is_active(&sim, "sidekick.service"));
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+/* `apply` starts a service only if its report says that it was stopped. */
+START_TEST(test_unreported_stop_outlives_the_daemon) {
+        Sim sim;
+
+        set_up_dependents(&sim, JOB_STATE_LAUNCHED);
+        sim_cut(&sim, 0, true);
+        stop_by_hand(&sim, "idle.service");
+        sim_crash(&sim, 0);
+        sim_start(&sim, 0);
+        sim_cut(&sim, 0, false);
+        sim_wait_state(&sim, 0, "idle.service", "\"stopped\":true", 5 * STEP_MS);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_waits_for_a_move,
@@ -325,6 +440,10 @@ int main(void) {
                 test_does_not_return_after_a_stop,
                 test_move_ends_during_a_compaction,
                 test_move_from_two_machines,
+                test_returns_with_an_exclusive_unit,
+                test_return_waits_for_the_lock,
+                test_returns_with_a_restored_assignment,
+                test_unreported_stop_outlives_the_daemon,
         };
 
         return tests_run("agent needs", tests, ELEMENTSOF(tests));
