@@ -96,6 +96,8 @@ class Builtin(unittest.TestCase):
             self.assertEqual(self.pids(), pids)
         wait_for(lambda: self.joined() - n_joined >= 3, what="the log has the last start")
         self.assertEqual(self.joined() - n_joined, 3)
+        for name in "fleet.service", "fleet.socket", *self.machine.show("fleet.service", "ConsistsOf").split():
+            self.assertEqual(self.machine.show(name, "StartLimitIntervalUSec"), "0", f"a few more crashes would leave {name} failed")
 
     def test_a_reboot_brings_everything_back(self):
         self.run_fleet()
