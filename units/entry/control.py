@@ -36,7 +36,8 @@ def test() -> None:
 
 def order_stop_after_reload() -> None:
     """systemd skips ExecStop= if a stop or restart comes during a reload. This unit has no process; it stops first, and waits for the reload to end."""
-    settings = "PartOf=entry.service", "After=entry.service", "StartLimitIntervalSec=0", f"ExecStop=-{sys.executable} -B {__file__} await-reload"
+    settings = ("PartOf=entry.service", "After=entry.service", "StartLimitIntervalSec=0", "IgnoreOnIsolate=yes",
+                f"ExecStop=-{sys.executable} -B {__file__} await-reload")
     with contextlib.suppress(Failure):  # it outlasts a restart
         run("systemd-run", "--quiet", "--collect", "--no-block", "--remain-after-exit", "--unit=fleet-entry-stop",
             "--description=fleet's entry: lets a reload end before a stop", *("--property=" + setting for setting in settings), "true")

@@ -36,7 +36,8 @@ def is_restarting() -> bool:
 
 def start_temporary() -> None:
     """Raises Failure. The proxy of an earlier restart may still be finishing its requests, so each has another name."""
-    settings = "LimitNOFILE=65536", "NoNewPrivileges=yes", "ProtectHome=yes", "ProtectSystem=strict", f"ReadWritePaths={PROXY}", "Wants=fleet-dns.service"
+    settings = ("LimitNOFILE=65536", "NoNewPrivileges=yes", "ProtectHome=yes", "ProtectSystem=strict", f"ReadWritePaths={PROXY}", "Wants=fleet-dns.service",
+                "IgnoreOnIsolate=yes")
     run("systemd-run", "--quiet", "--collect", f"--unit=fleet-entry-temporary-{os.getpid()}", "--description=fleet's entry: HAProxy during a restart",
         *("--property=" + setting for setting in settings), sys.executable, "-B", __file__, "temporary")
 

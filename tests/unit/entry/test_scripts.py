@@ -14,6 +14,8 @@ from unittest import mock
 
 FOLDER = Path(__file__).resolve().parents[3] / "units/entry"
 sys.path.insert(0, str(FOLDER))
+import control  # noqa: E402
+import handover  # noqa: E402
 import settings  # noqa: E402
 from certificates import Keeper, Stored  # noqa: E402
 from common import Certificate, Failure, normalize_pem, read_certificate  # noqa: E402
@@ -169,6 +171,12 @@ class Scripts(unittest.TestCase):
     def test_global_sections_come_first_unless_they_are_conditional(self):
         conditional = b"backend b\n.if 0\nglobal\n three\n.endif\n"
         self.assertEqual(globals_first(b"global\n one\nbackend a\nglobal\n two\n" + conditional), b"global\n one\nglobal\n two\nbackend a\n" + conditional)
+
+    def test_transient_units_outlive_an_isolate_like_the_entry(self):
+        for module, start in (control, control.order_stop_after_reload), (handover, handover.start_temporary):
+            with mock.patch.object(module, "run") as run:
+                start()
+            self.assertIn("--property=IgnoreOnIsolate=yes", run.call_args.args)
 
     def test_no_frontend_has_the_name_of_another_section(self):
         """HAProxy 3.3 refuses that."""
