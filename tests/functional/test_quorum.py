@@ -76,7 +76,10 @@ class Procedures(RecoveryTest):
         m2.exec("fleetd", "join", "--store", *arguments, timeout_s=SLOW_S).ok()
         units = {f"u{i}.service": service() for i in range(2)}
         self.cluster.start(units).ok()
-        self.assertRegex(m2.fleetctl("doctor").out, r"leader +ok +m1")
+        # Either machine may have won the election.
+        m2.exec("sh", "-ec", "echo disable_engine=true >>/etc/fleet/fleet.conf; systemctl reload fleet").ok()
+        wait_for(lambda: re.search(r"leader +ok +m1", m2.fleetctl("doctor").out), 60, "m1 leads")
+        m2.exec("sh", "-ec", "sed -i /^disable_engine=/d /etc/fleet/fleet.conf; systemctl reload fleet").ok()
         m1.power_off()
 
         m2.exec("sh", "-ec", "echo ETCD_FORCE_NEW_CLUSTER=true >/run/fleet-etcd.env; systemctl restart fleet-etcd; "
