@@ -128,6 +128,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit, Move *before) {
                 .confirmation.fn = on_confirmation_overdue,
                 .from.machine = cluster_find_machine(moves->cluster, unit->wanted->from),
                 .to.machine = cluster_find_machine(moves->cluster, unit->wanted->machine),
+                .generation = unit->record.generation,
                 .stage = MOVE_OPEN,
                 .is_return = unit->wanted->is_return,
                 .is_update = unit->wanted->former,
@@ -314,15 +315,41 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
                        : MOVE_OPEN;
 }
 
+/* The move of a unit of the group that a user has stopped since that move began, or NULL. */
+static const Move *find_stopped(const Moves *moves, const Group *group) {
+        for (size_t i = 0; i < group->n_units; i++) {
+                const ClusterRequest *record = &group->units[i]->record;
+                const Move *move = moves_find(moves, group->units[i]);
+
+                if (move && expectation_of(move) == EXPECT_STABLE &&
+                    (record->keeps ?: record->generation) > move->generation)
+                        return move;
+        }
+        return NULL;
+}
+
+/* On both machines, systemd stops the units that need a stopped one. That is no failure: another try
+ * would start them again, and they would pull that unit in. */
+static MoveStage evaluate_beside(Move *move, const Move *stopped, const char **ret_why) {
+        const MoveStage stage = evaluate(move, cluster_find_unit(move->moves->cluster, move->unit),
+                                         ret_why);
+
+        if (stage != MOVE_FAILED || !stopped ||
+            (!health_is_up(stopped->from.health) && health_is_up(move->from.health)))
+                return stage;
+        return move->from.has_state ? MOVE_OPEN : MOVE_OVER;
+}
+
 /* Gives the move the stage of its group. */
 static void evaluate_group(Move *move, const Group *group) {
+        const Move *stopped = find_stopped(move->moves, group);
         const char *why;
 
-        move->stage = evaluate(move, cluster_find_unit(move->moves->cluster, move->unit), &why);
+        move->stage = evaluate_beside(move, stopped, &why);
         (void)snprintf(move->why, sizeof(move->why), "%s", why);
         for (size_t i = 0; i < group->n_units; i++) {
                 Move *other = moves_find(move->moves, group->units[i]);
-                MoveStage stage = other ? evaluate(other, group->units[i], &why) : MOVE_OVER;
+                MoveStage stage = other ? evaluate_beside(other, stopped, &why) : MOVE_OVER;
 
                 if (stage <= move->stage)
                         continue;

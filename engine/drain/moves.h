@@ -66,6 +66,7 @@ typedef struct Move {
         bool is_alone; /* the old copy or the new machine is gone, and `deadline` was set */
         LoopTimer confirmation; /* by when the new copy must no longer be provisional */
         MovePeriod period;
+        uint64_t generation; /* of the unit when the watch began */
         MoveCopy from, to;
         StrList tried;            /* IDs of the machines on which earlier successors have failed */
         MoveStage stage;          /* the stage of the unit's group, as of moves_turn() */
