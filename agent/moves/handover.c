@@ -150,7 +150,9 @@ static const AgentUnit *handover_keeper(const Handover *handover) {
                 return NULL;
         if (goal != GOAL_OWN_DATA && !agent_unit_is_running(unit))
                 return keeper_await_trigger(unit);
-        if (handover->is_planned || (goal != GOAL_STOP && goal != GOAL_OWN_DATA))
+        if (goal == GOAL_STOP)
+                return NULL;
+        if (handover->is_planned || goal != GOAL_OWN_DATA)
                 keeper = keeper_await_dependency(unit);
         if (!keeper && goal == GOAL_ON_DEMAND && handover->progress == 0)
                 keeper = keeper_await_fellow(unit);
@@ -499,7 +501,7 @@ static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assign
                 return GOAL_RUN;
         if (assignment->starts_once)
                 return GOAL_TRIAL;
-        return agent_note_has_loaded(unit, assignment) ? GOAL_ON_DEMAND : GOAL_STOP;
+        return agent_request(assignment) > agent_note(unit).request ? GOAL_STOP : GOAL_ON_DEMAND;
 }
 
 static void on_assignment(Handover *handover, const Record *record) {
@@ -613,7 +615,8 @@ static int handover_begin(AgentUnit *unit) {
                 return 0;
         }
 
-        handover = calloc(1, sizeof(*handover));
+        /* If systemd has started the unit, its needs have not been read yet. */
+        handover = agent_needs_read(unit) ? calloc(1, sizeof(*handover)) : NULL;
         if (!handover)
                 return -ENOMEM;
 

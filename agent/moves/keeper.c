@@ -179,6 +179,12 @@ static bool is_closing(const AgentUnit *trigger) {
                !trigger->agent->is_shutdown;
 }
 
+/* An Exclusive service stops before any successor works, and each connection would cancel that stop. */
+static void close_triggers(const AgentUnit *service) {
+        for (AgentUnit *trigger; (trigger = agent_needs_find_trigger(service, is_open));)
+                agent_wait_is_over(trigger);
+}
+
 /* A waiting connection would start a service again that has stopped before its socket. */
 static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
         if ((step != AGENT_STEP_STOP && step != AGENT_STEP_UNLOAD) || agent_assignment(unit) ||
@@ -186,6 +192,8 @@ static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
                 return step;
+        if (agent_has_lock(unit))
+                close_triggers(unit);
         return await_unit(unit, agent_needs_find_trigger(unit, is_closing)) ? AGENT_STEP_DEFER
                                                                             : step;
 }

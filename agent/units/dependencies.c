@@ -14,7 +14,8 @@
  * this file starts them, after the unit that they need. Until then their last request counts as
  * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
- * A socket, path or timer needs its service. If that is unloaded while they run, systemd must reload.
+ * A socket, path or timer needs its service, and all that this needs: without these, it fails for good
+ * when it is triggered. If one is unloaded while it runs, systemd must reload.
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
  * that an earlier run of the daemon started are read when a unit is first started, moved or unloaded.
@@ -24,6 +25,7 @@
 
 #include "agent/core/step.h"
 #include "agent/units/units.h"
+#include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/options/requirements.h"
@@ -37,8 +39,9 @@ typedef struct AgentNeeds {
         ListNode node; /* Dependencies.needing */
         AgentUnit *unit;
         UnitNeeds names;
-        const char *awaited; /* borrowed from `names`: the unit that the start waits for; or NULL */
-        const char *missing; /* borrowed from `names`: a unit that the last start lacked */
+        StrList indirect; /* what the units in `names` need in turn; a trigger has these in `names` */
+        const char *awaited; /* borrowed from these: the unit that the start waits for; or NULL */
+        const char *missing; /* borrowed from these: a unit that the last start lacked */
         bool is_to_return;   /* it stops with a unit that is restarted, so start it again too */
         bool lacks_alias;    /* its start waits for the units that are being loaded */
         bool is_visited;     /* scratch of a search */
@@ -61,6 +64,7 @@ static void needs_free(AgentUnit *unit) {
                 return;
         list_remove(&needs->node);
         unit_needs_done(&needs->names);
+        strlist_done(&needs->indirect);
         free(needs);
 }
 
@@ -73,6 +77,39 @@ static void resolve_aliases(const Host *host, StrList *names) {
                         names->items[i] = name;
                 }
         }
+}
+
+static bool is_trigger(const AgentUnit *unit) {
+        return STREQ_ANY(strrchr(unit->name, '.'), ".path", ".socket", ".timer");
+}
+
+/* Adds the new names that the unit of this name needs, if fleet has its file here. */
+static void add_needs_of(const AgentNeeds *needs, const char *name, StrList *list) {
+        _cleanup_(unit_needs_done) UnitNeeds more = { 0 };
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const AgentUnit *other = agent_find_meant(needs->unit->agent, name);
+
+        if (!other || agent_unit_read(other, &file) < 0 || unit_needs(file, other->name, &more) < 0)
+                return;
+        resolve_aliases(other->agent->host, &more.to_start);
+        FOREACH_IN_ARRAY (char *, next, more.to_start.items, more.to_start.n_items)
+                if (!quadlet_is_same_service(*next, needs->unit->name) &&
+                    !strlist_has(&needs->names.to_start, *next) && !strlist_has(list, *next))
+                        (void)strlist_add(list, *next);
+}
+
+/* The lists grow while they are read. */
+static void read_indirect(AgentNeeds *needs, const UnitFile *file) {
+        StrList *list = is_trigger(needs->unit) ? &needs->names.to_start : &needs->indirect;
+        _cleanup_(freep) char *activated = NULL;
+
+        /* The template of a socket with Accept=yes is not among the names. */
+        if (unit_activates(file, needs->unit->name, &activated) == 0 && activated)
+                add_needs_of(needs, activated, list);
+        for (size_t i = 0; i < needs->names.to_start.n_items; i++)
+                add_needs_of(needs, needs->names.to_start.items[i], list);
+        for (size_t i = 0; i < needs->indirect.n_items; i++)
+                add_needs_of(needs, needs->indirect.items[i], list);
 }
 
 /* Finds out whether the file describes a job, and of which kind. Returns 0 or -ENOMEM. */
@@ -107,7 +144,8 @@ bool agent_needs_read(AgentUnit *unit) {
         }
 
         unit->job_kind = job_kind;
-        if (file && unit_needs(file, unit->name, &names) == 0 && !unit_needs_nothing(&names))
+        if (file && unit_needs(file, unit->name, &names) == 0 &&
+            (is_trigger(unit) || !unit_needs_nothing(&names)))
                 needs = malloc(sizeof(*needs));
         if (!needs) {
                 unit_needs_done(&names);
@@ -117,6 +155,7 @@ bool agent_needs_read(AgentUnit *unit) {
         resolve_aliases(unit->agent->host, &names.to_start);
         resolve_aliases(unit->agent->host, &names.part_of);
         *needs = (AgentNeeds){ .unit = unit, .names = names, .lacks_alias = lacks_alias };
+        read_indirect(needs, file);
         list_append(&dependencies_of(unit->agent)->needing, &needs->node);
         needs_attach(unit, needs);
         return true;
@@ -161,9 +200,9 @@ static bool await_alias(AgentUnit *unit) {
         return needs->lacks_alias;
 }
 
-static void needs_check(AgentNeeds *needs) {
-        for (size_t i = 0; i < needs->names.to_start.n_items; i++) {
-                const char *name = needs->names.to_start.items[i];
+static void check_names(AgentNeeds *needs, const StrList *names) {
+        for (size_t i = 0; i < names->n_items; i++) {
+                const char *name = names->items[i];
                 const AgentUnit *other = agent_find_meant(needs->unit->agent, name);
 
                 if (other ? is_on_its_way(other)
@@ -172,6 +211,11 @@ static void needs_check(AgentNeeds *needs) {
                 else if (!other || !has_file(other))
                         needs->missing = name;
         }
+}
+
+static void needs_check(AgentNeeds *needs) {
+        check_names(needs, &needs->indirect);
+        check_names(needs, &needs->names.to_start);
 }
 
 static AgentStep dependencies_filter(AgentUnit *unit, AgentStep step) {
@@ -451,13 +495,12 @@ const AgentUnit *agent_needs_next(Agent *agent, const AgentUnit *unit) {
 
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service) {
         needs_read_all(trigger->agent);
-        return STREQ_ANY(strrchr(trigger->name, '.'), ".path", ".socket", ".timer") &&
-               needs_of(trigger) &&
+        return is_trigger(trigger) && needs_of(trigger) &&
                unit_is_among(&needs_of(trigger)->names.to_start, service->name);
 }
 
-const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
-                                          bool (*counts)(const AgentUnit *trigger)) {
+AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
+                                    bool (*counts)(const AgentUnit *trigger)) {
         needs_read_all(service->agent);
         FOREACH_IN_LIST (const AgentNeeds, needs, &dependencies_of(service->agent)->needing, node)
                 if (agent_needs_is_trigger(needs->unit, service) && counts(needs->unit))

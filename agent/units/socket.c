@@ -115,9 +115,11 @@ static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
 
 void agent_socket_resume(const AgentUnit *service) {
         FOREACH_IN_MAP (AgentUnit, unit, &service->agent->units, node) {
-                if (!STREQ_ANY(strrchr(unit->name, '.'), ".socket", ".path") ||
+                if (!STREQ_ANY(strrchr(unit->name, '.'), ".socket", ".path", ".timer") ||
                     !streq(agent_unit_active(unit), "failed") || unit->why ||
-                    agent_socket_service(unit) != service)
+                    !agent_needs_read(unit) ||
+                    (agent_socket_service(unit) != service &&
+                     !agent_needs_is_trigger(unit, service)))
                         continue;
                 unit->done_generation = 0;
                 agent_mark(unit);

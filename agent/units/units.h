@@ -22,12 +22,12 @@ const AgentUnit *agent_needs_next(Agent *agent, const AgentUnit *unit);
 /* What such a unit needs, borrowed until the next decision on it; NULL for other units. */
 const UnitNeeds *agent_needs_names(const AgentUnit *unit);
 
-/* Is `trigger` a socket, path or timer that needs this service, as it needs the one that it starts? */
+/* Is `trigger` a socket, path or timer that needs this service, directly or not? */
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service);
 
 /* Returns such a trigger that `counts` accepts, or NULL. */
-const AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
-                                          bool (*counts)(const AgentUnit *trigger));
+AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
+                                    bool (*counts)(const AgentUnit *trigger));
 
 /* Read the unit's file: what it needs, and whether it is a job. Returns false if there is no memory
  * for that; then the unit is decided on again a little later. */
@@ -131,8 +131,8 @@ void agent_note_content(AgentUnit *unit, uint64_t request, uint64_t written);
 
 /* socket.c */
 
-/* An Exclusive service may run here again: start those of its socket and path units that have failed,
- * which they do when they cannot start it. */
+/* An Exclusive service may run here again: start the sockets, paths and timers that need it and
+ * have failed, which they do when they cannot start it. */
 void agent_socket_resume(const AgentUnit *service);
 
 /* The service of this socket, or NULL if fleet has none here or is out of memory. */

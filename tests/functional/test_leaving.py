@@ -214,6 +214,29 @@ class Leaving(ClusterTest):
         self.cluster.fleetctl("undrain", first.name).ok()
         self.assertTrue((first.root / "run/late-was-there").exists())
 
+    def test_a_busy_socket_outlasts_the_pauses_of_an_exclusive_unit(self):
+        def serves(machine):
+            machine.exec("bash", "-c", ": >/dev/tcp/127.0.0.1/8104")
+            return machine.is_active("front.socket") and machine.is_active("front.service")
+
+        # The service accepts no connection, so its socket starts it whenever it is down.
+        self.cluster.start({"only.service": service(service_lines=["ExecStop=sleep 1", "TimeoutStopSec=3"], fleet_lines=["Exclusive=true"])}).ok()
+        self.cluster.put_unit("front.service", "[Unit]\nRequires=only.service\nAfter=only.service\n" + service(fleet_lines=["MachineOf=only.service"]))
+        self.cluster.fleetctl("load", "front.service").ok()
+        self.cluster.start({"front.socket": "[Socket]\nListenStream=8104\nExecStartPost=bash -c ': >/dev/tcp/127.0.0.1/8104'\n"}).ok()
+        first = self.cluster.placed_on("only.service")
+        self.cluster.fleetctl("drain", "--wait", first.name).ok()
+        second = self.cluster.placed_on("only.service")
+        wait_for(lambda: serves(second), what="it serves after the move")
+
+        # With the others drained, the units have no other machine when this one is lost.
+        self.cluster.fleetctl("drain", *(m.name for m in self.others(second))).ok()
+        second.cut()
+        wait_for(lambda: second.show("front.socket", "ActiveState") == "failed", 30, "the socket gives up")
+        second.heal()
+        wait_for(lambda: serves(second), 30, "it serves after the cut")
+        self.cluster.fleetctl("undrain", *(m.name for m in self.others(second))).ok()
+
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")

@@ -411,7 +411,7 @@ MUTATIONS = [
      "tests/unit/agent/test-socket", "a connection between stop and load does not keep the old content"),
     ("socket-leaves-before-its-service", "agent/moves/keeper.c", "find_dependent(unit) ?: find_needed(unit)", "find_dependent(unit)",
      "tests/sim/test-socket-moves", "a move that is taken back restarts neither socket nor service"),
-    ("return-stops-a-required-unit", "agent/moves/handover.c", "goal != GOAL_STOP && goal != GOAL_OWN_DATA", "false",
+    ("return-stops-a-required-unit", "agent/moves/handover.c", "handover->is_planned || goal != GOAL_OWN_DATA", "handover->is_planned",
      "tests/sim/test-socket-moves", "a machine that returns keeps the only working copy"),
     ("move-forgets-that-it-was-loaded", "agent/units/differing.c", "(note.mark == NOTE_RAN && !predates)", "!predates",
      "tests/sim/test-socket-moves", "a move that is taken back stops no loaded service"),

@@ -233,6 +233,49 @@ START_TEST(test_a_returning_machine_has_an_idle_successor_tried) {
 }
 END_TEST
 
+/* Adds db.service, which a.service requires, and which only the machines with `good` can run. */
+static void set_up_with_db(Sim *sim) {
+        set_up(sim, "a.socket", "[Unit]\nRequires=db.service\n[X-Fleet]\nMachineOf=db.service\n");
+        sim_submit(sim, "db.service", SERVICE, JOB_STATE_LAUNCHED);
+        rig_run_ms(&sim->rig, 10000);
+        activate(sim, 0, "a.socket");
+}
+
+START_TEST(test_a_sockets_service_stays_for_the_unit_that_it_requires) {
+        Sim sim;
+
+        set_up_with_db(&sim);
+        add_machine(&sim, bad);
+        sim_cut(&sim, 0, true);
+        sim_wait_state(&sim, 1, "db.service", "failed", 60000);
+        sim_cut(&sim, 0, false);
+        rig_run_ms(&sim.rig, 60000);
+        expect_one_run(&sim, 0, "a.service");
+        expect_one_run(&sim, 0, "a.socket");
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_a_stop_during_a_move_is_not_taken_back) {
+        Sim sim;
+
+        sim_init(&sim, 1, 1, false);
+        sim_submit(&sim, "db.service", "[Unit]\nDescription=db\n", JOB_STATE_LAUNCHED);
+        sim_submit(&sim, "a.service",
+                   "[Unit]\nRequires=db.service\n[X-Fleet]\nMachineOf=db.service\n",
+                   JOB_STATE_LAUNCHED);
+        sim_wait_copies(&sim, "a.service", 1, 20000);
+        add_machine(&sim, good);
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        sim_wait_state(&sim, 1, "a.service", "provisional", 5000);
+        sim_submit(&sim, "db.service", "[Unit]\nDescription=db\n", JOB_STATE_LOADED);
+        rig_run_ms(&sim.rig, 30000);
+        ck_assert_uint_eq(sim_running(&sim, "a.service") + sim_running(&sim, "db.service"), 0);
+        ck_assert_ptr_nonnull(strstr(rig_get(&sim.rig, "progress" DRAIN), "done"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_a_socket_and_its_service_stay_if_the_successor_fails,
@@ -242,6 +285,8 @@ int main(void) {
                 test_the_run_of_a_sockets_oneshot_may_finish,
                 test_a_returning_machine_keeps_a_sockets_service_until_it_is_stopped,
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
+                test_a_sockets_service_stays_for_the_unit_that_it_requires,
+                test_a_stop_during_a_move_is_not_taken_back,
                 test_a_returning_machine_has_an_idle_successor_tried,
                 test_a_sockets_service_outlasts_its_content_and_assignment,
         };

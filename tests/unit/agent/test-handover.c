@@ -92,7 +92,7 @@ static const Situation situations[] = {
         { "its row cannot be read", placed, "{", NULL, false },
         { "it is to be loaded only", placed,
           "{\"desired\":\"loaded\",\"file\":\"1111111111111111111111111111111111111111\","
-          "\"generation\":3}",
+          "\"generation\":4}",
           NULL, true },
         { "it waits for us", placed,
           "{\"after\":[\"00000000000000000000000000000000\"],\"desired\":\"launched\","
