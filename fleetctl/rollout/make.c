@@ -72,7 +72,8 @@ static bool raises_stakes(const Change *change) {
         /* A unit that failed before gets a healthy period, or a retry would pass unchecked. */
         return change->kind > CHANGE_SET &&
                (change->is_marked || change->is_unconfirmed ||
-                (change->has_failed && change_expectation(change) != EXPECT_NOTHING));
+                (change->has_failed && (change_expectation(change) != EXPECT_NOTHING ||
+                                        change->workload == WORKLOAD_ON_DEMAND)));
 }
 
 UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options,

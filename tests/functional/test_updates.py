@@ -233,6 +233,13 @@ class ActivatedUnits(UpdateTest):
         self.assert_untouched(before[1:])
         self.assertEqual(self.ask(8001, 8002, 8003), [1, 1, 1])
 
+    def test_apply_watches_a_service_behind_a_socket_that_had_failed(self):
+        self.deploy(self.api(1, n=1))
+        self.ask(8001)
+        self.desk.exec("systemctl", "kill", "--signal=KILL", "api@1").ok()
+        wait_for(lambda: "failed" in self.cluster.fleetctl("list-units").ok(), what="its failure is reported")
+        self.apply(self.api(2, EXITS_1_SOON, n=1), code=1)
+
     def test_load_replace_stops_at_a_broken_service_behind_a_socket(self):
         before = self.activate_three()
         self.put_folder(self.api(2, EXITS_1_SOON))
