@@ -51,10 +51,12 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
+#include "lib/store/load.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 
 enum {
+        CONFIRM_US = US_PER_S, /* a slower read may have waited for the store to come back */
         STEADY_AFTER_RESTART_MS = 10 * 1000,
         STEADY_MAX_MS = 300 * 1000, /* two copies run meanwhile */
 };
@@ -86,12 +88,17 @@ typedef enum SuccessorGoal {
         GOAL_AWAIT_US,  /* it starts when the copy here has stopped */
 } SuccessorGoal;
 
+/* A watch is also silent if the store is away, so only a new read shows that a run has lasted. */
+typedef enum RunProof { PROOF_NONE, PROOF_ASKED, PROOF_GIVEN } RunProof;
+
 /* The successor's present run. Zeroed if it is not up. */
 typedef struct SuccessorRun {
         uint64_t seen_us; /* when this machine learned of it */
         uint64_t age_ms;  /* at that time, if the two clocks agree */
         uint32_t n_restarts;
         uint32_t former_ms; /* how long the run before it took */
+        RunProof proof;
+        uint64_t proof_us; /* when it was asked for; with PROOF_NONE, the earliest time for that */
 } SuccessorRun;
 
 typedef struct Handover {
@@ -241,15 +248,41 @@ static bool can_stand_in(const Handover *handover) {
 /* Both copies are up, and the other machine times no healthy period. May set the timer. */
 static AgentMove await_steady(Handover *handover) {
         const Agent *agent = handover->base.unit->agent;
+        SuccessorRun *run = &handover->run;
         uint64_t from_us;
 
         if (handover->health[EXPECT_START] == HEALTH_FAILED)
                 return AGENT_MOVE_STUCK;
+        if (run->proof != PROOF_NONE)
+                return run->proof == PROOF_GIVEN ? AGENT_MOVE_OVER : AGENT_MOVE_OPEN;
+
         from_us = steady_from_us(handover);
-        if (loop_now_us(agent->loop) >= from_us)
-                return AGENT_MOVE_OVER;
-        timer_set_at(agent->loop, &handover->base.timer, from_us);
+        from_us = MAX(from_us, run->proof_us);
+        if (loop_now_us(agent->loop) < from_us)
+                timer_set_at(agent->loop, &handover->base.timer, from_us);
+        else {
+                run->proof = PROOF_ASKED;
+                run->proof_us = loop_now_us(agent->loop);
+                registry_follow_refresh(&handover->base.follow);
+        }
         return AGENT_MOVE_OPEN;
+}
+
+/* A list is complete. After an outage, the other machine first gets time to report. */
+static void take_proof(Handover *handover) {
+        const Agent *agent = handover->base.unit->agent;
+        const uint64_t now_us = loop_now_us(agent->loop);
+        SuccessorRun *run = &handover->run;
+
+        if (handover->progress < 2)
+                *run = (SuccessorRun){ 0 };
+        if (run->proof != PROOF_ASKED)
+                return;
+        run->proof = now_us - run->proof_us <= CONFIRM_US + store_allowance_us(
+                                                                    registry_store(agent->registry))
+                             ? PROOF_GIVEN
+                             : PROOF_NONE;
+        run->proof_us = now_us + (uint64_t)STEADY_AFTER_RESTART_MS * US_PER_MS;
 }
 
 /* Until when may the leader still write assignments for this machine after its return? */
@@ -259,6 +292,7 @@ static uint64_t comeback_until_us(const Agent *agent) {
         return since_us + ASSIGNMENT_WAIT_US;
 }
 
+/* Is the successor inactive without having run? A condition may have skipped its start. */
 static bool is_untried(const Handover *handover) {
         return handover->health[EXPECT_NOTHING] == HEALTH_IDLE &&
                handover->health[EXPECT_ACTIVATION] != HEALTH_ENDED;
@@ -303,7 +337,7 @@ static AgentMove successor_progress(Handover *handover) {
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;
         if (handover->base.wants_trial ||
-            (handover->goal == GOAL_TRIAL && is_untried(handover) && can_stand_in(handover)))
+            (handover->goal != GOAL_ON_DEMAND && is_untried(handover) && can_stand_in(handover)))
                 return AGENT_MOVE_OPEN;
         if (handover->progress == 2 && can_stand_in(handover))
                 return await_steady(handover);
@@ -343,6 +377,7 @@ static void handover_follow_again(Handover *handover, HandoverWatch watch) {
         AgentUnit *unit = handover->base.unit;
 
         registry_follow_stop(&handover->base.follow);
+        handover->run = (SuccessorRun){ 0 };
         if (handover_follow(handover, watch) < 0) {
                 agent_wait_end(unit);
                 agent_mark_work(unit);
@@ -398,8 +433,6 @@ static void handover_await_successor(Handover *handover, AgentMove move) {
         const bool is_stuck = move == AGENT_MOVE_STUCK && !handover->is_planned;
         AgentUnit *unit = handover->base.unit;
 
-        if (is_stuck && unit->move != AGENT_MOVE_STUCK)
-                keeper_release(unit);
         unit->move = is_stuck ? AGENT_MOVE_STUCK : AGENT_MOVE_OPEN;
         handover_explain(handover, move);
 }
@@ -547,7 +580,8 @@ static void on_reset(RegistryFollow *follow) {
         orphan_reset(&handover->orphan);
         handover->is_watched = handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;
-        handover->run = (SuccessorRun){ 0 };
+        if (handover->run.proof != PROOF_ASKED)
+                handover->run = (SuccessorRun){ 0 };
         memset(handover->health, 0, sizeof(handover->health));
         handover->generation = handover->successor_generation = 0;
 }
@@ -567,6 +601,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 }
 
 static void on_synced(RegistryFollow *follow) {
+        take_proof(handover_of(follow));
         handover_check(handover_of(follow));
 }
 

@@ -90,21 +90,20 @@ static bool visit(const AgentUnit *unit, WaitSearch direction) {
 
 static const AgentUnit *find_needed(const AgentUnit *unit);
 
-static const AgentUnit *find_among(const Agent *agent, const StrList *names, bool is_optional) {
+static const AgentUnit *find_among(const Agent *agent, const StrList *names) {
         const AgentUnit *keeper = NULL;
 
         for (size_t i = 0; !keeper && i < names->n_items; i++) {
                 const AgentUnit *other = agent_find_meant(agent, names->items[i]);
 
-                if (other && !(is_optional && other->move == AGENT_MOVE_STUCK))
+                if (other)
                         keeper = serves_until_replaced(other) ? other : find_needed(other);
         }
         return keeper;
 }
 
-/* Finds a unit without a working successor among those that this one needs, directly or not. One that
- * it only wants counts until its successor has failed for good. A timer does not stay for its service,
- * since it would fire on both machines. */
+/* Finds a unit without a working successor among those that this one needs or wants, directly or not.
+ * A timer does not stay for its service, since it would fire on both machines. */
 static const AgentUnit *find_needed(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList wanted = { 0 };
@@ -113,10 +112,10 @@ static const AgentUnit *find_needed(const AgentUnit *unit) {
 
         if (agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
                 return NULL;
-        keeper = needs ? find_among(unit->agent, &needs->to_start, false) : NULL;
+        keeper = needs ? find_among(unit->agent, &needs->to_start) : NULL;
         if (!keeper && agent_unit_read(unit, &file) == 0)
                 (void)unit_read_named(file, DIRECTIVE_PULLS, unit->name, &wanted);
-        return keeper ?: find_among(unit->agent, &wanted, true);
+        return keeper ?: find_among(unit->agent, &wanted);
 }
 
 /* Finds the keeper of a unit that systemd would stop with this one, directly or not. */
@@ -164,9 +163,13 @@ bool keeper_listens_for(const AgentUnit *trigger, const AgentUnit *service) {
         return listens(trigger) && agent_needs_is_trigger(trigger, service);
 }
 
+static bool runs_on(const AgentUnit *unit) {
+        return unit->assignment_state == AGENT_ASSIGNMENT_NONE && agent_unit_is_running(unit) &&
+               !agent_unit_is_let_go(unit);
+}
+
 static bool is_open(const AgentUnit *trigger) {
-        return listens(trigger) && trigger->assignment_state == AGENT_ASSIGNMENT_NONE &&
-               !agent_unit_is_let_go(trigger);
+        return listens(trigger) && runs_on(trigger);
 }
 
 const AgentUnit *keeper_await_trigger(AgentUnit *service) {
@@ -179,10 +182,35 @@ static bool is_closing(const AgentUnit *trigger) {
                !trigger->agent->is_shutdown;
 }
 
-/* An Exclusive service stops before any successor works, and each connection would cancel that stop. */
-static void close_triggers(const AgentUnit *service) {
-        for (AgentUnit *trigger; (trigger = agent_needs_find_trigger(service, is_open));)
+/* Exclusive services, which stop before any successor works */
+
+static void close_triggers(const AgentUnit *service, bool (*counts)(const AgentUnit *trigger)) {
+        for (AgentUnit *trigger; (trigger = agent_needs_find_trigger(service, counts));)
                 agent_wait_is_over(trigger);
+}
+
+static bool is_at_work(const AgentUnit *unit) {
+        return runs_on(unit) && agent_progress(agent_unit_active(unit)) == 1 &&
+               !host_unit_is_restarting(agent_host_unit(unit)) && !agent_has_lock(unit);
+}
+
+static bool await_run(AgentUnit *job, AgentUnit *service) {
+        if (job->job_kind == AGENT_JOB_NONE || !is_at_work(job))
+                return false;
+        close_triggers(job, runs_on);
+        return await_unit(service, job);
+}
+
+/* Returns whether the service must wait for the run of a oneshot that would stop with it. If not,
+ * its sockets are let go, since each connection would cancel its stop. */
+static bool exclusive_must_wait(AgentUnit *service) {
+        FOREACH_IN_MAP (AgentUnit, other, &service->agent->units, node)
+                if (is_at_work(other) && !agent_needs_names(other))
+                        (void)agent_needs_read(other);
+        if (agent_needs_visit(service, await_run, service))
+                return true;
+        close_triggers(service, is_open);
+        return false;
 }
 
 /* A waiting connection would start a service again that has stopped before its socket. */
@@ -192,8 +220,8 @@ static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
                 return step;
-        if (agent_has_lock(unit))
-                close_triggers(unit);
+        if (agent_has_lock(unit) && exclusive_must_wait(unit))
+                return AGENT_STEP_DEFER;
         return await_unit(unit, agent_needs_find_trigger(unit, is_closing)) ? AGENT_STEP_DEFER
                                                                             : step;
 }

@@ -19,7 +19,7 @@ const AgentUnit *keeper_await_fellow(AgentUnit *unit);
 /* For a service that does not run: the keeper is its socket or path, which may still start it here. */
 const AgentUnit *keeper_await_trigger(AgentUnit *service);
 
-/* The unit is relieved or stuck, or its wait has ended: mark those that may have stayed for it. */
+/* The unit is relieved, or its wait has ended: mark those that may have stayed for it. */
 void keeper_release(const AgentUnit *unit);
 
 /* Is `trigger` a running socket or path that needs this service? If both leave, it stops first. */

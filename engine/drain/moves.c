@@ -283,6 +283,9 @@ static bool is_unsettled(const Move *move, const ClusterUnit *unit) {
         if (move->period == PERIOD_RUNNING && timer_is_set(&move->confirmation) &&
             health != HEALTH_FAILED && health != HEALTH_ENDED)
                 return true;
+        /* The runs of a loaded oneshot are not part of the move, and may have no pause. */
+        if (is_answered(move, unit) && expectation_of(move) == EXPECT_STABLE && !move->from.was_up)
+                return false;
         return !is_past_deadline(move) &&
                (!is_answered(move, unit) || health == HEALTH_STARTING ||
                 health == HEALTH_RESTARTING || health == HEALTH_STOPPING);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Moves of a service that is only loaded, and that a socket or timer has started on machine 0. */
+/* When old copies stop: those that a socket or timer has started, and those that need each other.
+ * Units begin on machine 0. */
 
 #include <stdio.h>
 
@@ -276,6 +277,51 @@ START_TEST(test_a_stop_during_a_move_is_not_taken_back) {
 }
 END_TEST
 
+START_TEST(test_a_successors_period_does_not_end_without_the_store) {
+        Sim sim;
+
+        sim_init(&sim, 1, 1, false);
+        sim_submit(&sim, "a.service", "[X-Fleet]\nHealthyFor=20s\n", JOB_STATE_LAUNCHED);
+        sim_wait_copies(&sim, "a.service", 1, 20000);
+        add_machine(&sim, good);
+        sim_cut(&sim, 0, true);
+        sim_wait_copies(&sim, "a.service", 2, 60000);
+        sim_cut(&sim, 0, false);
+        sim_wait_state(&sim, 0, "a.service", "healthy period", 15000);
+        sim_cut(&sim, 0, true);
+        fake_machine_unit_exit(sim.machines[1].fake, "a.service", false);
+        rig_run_ms(&sim.rig, 30000);
+        sim_cut(&sim, 0, false);
+        rig_run_ms(&sim.rig, 30000);
+        expect_one_run(&sim, 0, "a.service");
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_an_exclusive_unit_awaits_the_run_that_requires_it) {
+        Sim sim;
+
+        set_up(&sim, "a.timer",
+               "[Unit]\nRequires=db.service\n[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=30000\n"
+               "[X-Fleet]\nMachineOf=db.service\n");
+        sim_submit(&sim, "db.service", SERVICE "[X-Fleet]\nExclusive=true\n", JOB_STATE_LAUNCHED);
+        sim_wait_copies(&sim, "db.service", 1, 30000);
+        add_machine(&sim, good);
+        activate(&sim, 0, "a.timer");
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        rig_run_ms(&sim.rig, 20000);
+        ck_assert(fake_machine_unit_is_running(sim.machines[0].fake, "a.service"));
+
+        /* A run on the new machine does not hold the drain up. */
+        sim_wait_state(&sim, 1, "a.timer", "provisional", 15000);
+        activate(&sim, 1, "a.timer");
+        rig_run_ms(&sim.rig, 5000);
+        ck_assert_ptr_nonnull(strstr(rig_get(&sim.rig, "progress" DRAIN), "done"));
+        expect_one_run(&sim, 1, "db.service");
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_a_socket_and_its_service_stay_if_the_successor_fails,
@@ -287,6 +333,8 @@ int main(void) {
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
                 test_a_sockets_service_stays_for_the_unit_that_it_requires,
                 test_a_stop_during_a_move_is_not_taken_back,
+                test_a_successors_period_does_not_end_without_the_store,
+                test_an_exclusive_unit_awaits_the_run_that_requires_it,
                 test_a_returning_machine_has_an_idle_successor_tried,
                 test_a_sockets_service_outlasts_its_content_and_assignment,
         };
