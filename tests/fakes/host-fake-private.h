@@ -66,6 +66,7 @@ typedef struct FakeUnit {
         FakeReload reload; /* of its last reload */
         bool is_reload_open;
         bool has_file;
+        bool has_exited;  /* it is inactive because its running service has exited with 0 */
         bool is_hopeless; /* if `check` is failing */
         bool is_queued;   /* the job is a start that has not begun */
         bool awaits_pod;  /* the same, until its pod is active */

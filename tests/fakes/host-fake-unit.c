@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/host/facts.h"
 #include "lib/host/files/origin.h"
 #include "lib/unit/active-state.h"
 #include "tests/fakes/host-fake-private.h"
@@ -82,6 +83,10 @@ void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {
         publish_needs(unit, &machine->host->base, entry);
         entry->unit.is_reload_open = unit->is_reload_open;
         host_entry_set_states(&machine->host->base, entry, unit->load, unit->active, unit->sub);
+        /* Only a run time tells such an end from a start that a condition has skipped. */
+        if (unit->has_exited)
+                host_facts_set_end(&machine->host->base, entry,
+                                   &(UnitFacts){ .result = UNIT_RESULT_SUCCESS, .run_ms = 1 });
         entry->unit.has_timed_out = unit->started.times_out && streq(unit->active, "failed");
 }
 
@@ -92,6 +97,7 @@ void host_fake_unit_set_state(FakeUnit *unit, const char *active, const char *su
         bool was_active = host_fake_unit_is_active(unit), is_active = streq(active, "active");
 
         host_fake_process_follow(unit, active);
+        unit->has_exited = was_active && streq(active, "inactive");
         unit->active = active;
         unit->sub = sub;
         if (is_active && !was_active) {
