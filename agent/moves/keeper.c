@@ -4,6 +4,7 @@
 
 #include "agent/units/units.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-name.h"
 
 /* A unit that is to be decided on again when `awaited` may no longer keep it. */
 typedef struct Waiter {
@@ -15,11 +16,18 @@ typedef struct Waiter {
 
 typedef struct Keepers {
         List waiters;
-        uint32_t search; /* the number of the present search, for AgentWait.visited_in */
+        uint32_t n_with_handlers; /* units for which keeper_has_handlers() is true */
+        uint32_t search;          /* the number of the present search, for AgentWait.visited_in */
 } Keepers;
 
 DEFINE_AGENT_STATE(keepers_of, Keepers, keeper_feature)
+DEFINE_UNIT_STATE(has_handlers_of, bool, keeper_feature)
 DEFINE_UNIT_OBJECT(waiter, Waiter, keeper_feature)
+
+static bool is_service(const AgentUnit *unit) {
+        return agent_unit_has_type(unit, ".service") ||
+               quadlet_kind(unit->name) == QUADLET_CONTAINER;
+}
 
 /* Waiting */
 
@@ -102,8 +110,8 @@ static const AgentUnit *find_among(const Agent *agent, const StrList *names) {
         return keeper;
 }
 
-/* Finds a unit without a working successor among those that this one needs or wants, directly or not.
- * A timer does not stay for its service, since it would fire on both machines. */
+/* Finds a unit without a working successor among those that this one needs, wants or follows,
+ * directly or not. A timer does not stay for its service, since it would fire on both machines. */
 static const AgentUnit *find_needed(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList wanted = { 0 };
@@ -113,8 +121,11 @@ static const AgentUnit *find_needed(const AgentUnit *unit) {
         if (agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
                 return NULL;
         keeper = needs ? find_among(unit->agent, &needs->to_start) : NULL;
-        if (!keeper && agent_unit_read(unit, &file) == 0)
+        if (!keeper && agent_unit_read(unit, &file) == 0) {
                 (void)unit_read_named(file, DIRECTIVE_PULLS, unit->name, &wanted);
+                (void)unit_needs_after(file, unit->name, &wanted);
+                (void)unit_read_words(file, "X-Fleet", "MachineOf", unit->name, &wanted);
+        }
         return keeper ?: find_among(unit->agent, &wanted);
 }
 
@@ -152,6 +163,40 @@ const AgentUnit *keeper_await_fellow(AgentUnit *unit) {
         return NULL;
 }
 
+/* OnSuccess= and OnFailure=. A run counts until its unit is unloaded, because systemd reports its end
+ * before the start of a handler. */
+
+bool keeper_has_handlers(const AgentUnit *unit) {
+        return *has_handlers_of(unit);
+}
+
+static void set_handlers(const AgentUnit *unit, bool has_handlers) {
+        keepers_of(unit->agent)->n_with_handlers += (uint32_t)has_handlers - *has_handlers_of(unit);
+        *has_handlers_of(unit) = has_handlers;
+}
+
+static void note_handlers(const AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        if (unit->assignment_state != AGENT_ASSIGNMENT_NONE || !agent_unit_is_present(unit))
+                set_handlers(unit, false);
+        else if (agent_progress(agent_unit_active(unit)) == 1 && agent_unit_read(unit, &file) == 0)
+                set_handlers(unit,
+                             unit_runs_once(file) && unit_file_has_any(file, "Unit", "OnSuccess",
+                                                                       "OnFailure", NULL));
+}
+
+/* Any idle service may be a handler, or be needed by one. Two that have run do not keep each other. */
+static const AgentUnit *find_with_handlers(const AgentUnit *idle) {
+        if (keepers_of(idle->agent)->n_with_handlers == 0 || keeper_has_handlers(idle) ||
+            unit_name_is_template(idle->name) || !is_service(idle))
+                return NULL;
+        FOREACH_IN_MAP (const AgentUnit, other, &idle->agent->units, node)
+                if (keeper_has_handlers(other))
+                        return other;
+        return NULL;
+}
+
 /* Sockets and paths. Timers stop before their successors start (agent/units/timer.c). */
 
 static bool listens(const AgentUnit *unit) {
@@ -173,7 +218,8 @@ static bool is_open(const AgentUnit *trigger) {
 }
 
 const AgentUnit *keeper_await_trigger(AgentUnit *service) {
-        return await_unit(service, agent_needs_find_trigger(service, is_open));
+        return await_unit(service, find_with_handlers(service)
+                                           ?: agent_needs_find_trigger(service, is_open));
 }
 
 /* In a shutdown, sockets and paths stop only after fleetd. */
@@ -218,7 +264,7 @@ static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
         if ((step != AGENT_STEP_STOP && step != AGENT_STEP_UNLOAD) || agent_assignment(unit) ||
             unit->bar != AGENT_BAR_NONE)
                 return step;
-        if (!agent_unit_has_type(unit, ".service") && quadlet_kind(unit->name) != QUADLET_CONTAINER)
+        if (!is_service(unit))
                 return step;
         if (agent_has_lock(unit) && exclusive_must_wait(unit))
                 return AGENT_STEP_DEFER;
@@ -228,13 +274,26 @@ static AgentStep keeper_filter(AgentUnit *unit, AgentStep step) {
 
 /* While a unit is kept, only keeper_release() wakes others. Two waiters would wake each other. */
 static void keeper_planned(AgentUnit *unit, AgentStep step) {
+        note_handlers(unit);
         if (step != AGENT_STEP_KEEP)
                 end_waits(unit);
 }
 
+static void keeper_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        (void)former;
+        note_handlers(unit);
+}
+
+static void keeper_free(AgentUnit *unit) {
+        set_handlers(unit, false);
+        end_waits(unit);
+}
+
 const AgentFeature keeper_feature = {
+        .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(Keepers),
+        .on_assignment = keeper_on_assignment,
         .planned = keeper_planned,
         .filter = keeper_filter,
-        .free = end_waits,
+        .free = keeper_free,
 };

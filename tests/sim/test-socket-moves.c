@@ -322,6 +322,36 @@ START_TEST(test_an_exclusive_unit_awaits_the_run_that_requires_it) {
 }
 END_TEST
 
+START_TEST(test_a_handler_stays_loaded_for_a_run) {
+        Sim sim;
+
+        set_up(&sim, "a.timer",
+               "[Unit]\nOnSuccess=b.service\n[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=30000\n");
+        sim_submit(&sim, "b.service", "[X-Fleet]\nMachineOf=a.service\n", JOB_STATE_LOADED);
+        add_machine(&sim, good);
+        activate(&sim, 0, "a.timer");
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        rig_run_ms(&sim.rig, 20000);
+        ck_assert_str_ne(sim_state(&sim, 0, "b.service"), "");
+        sim_wait_state(&sim, 0, "b.service", NULL, 10000);
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_a_unit_stays_for_one_that_it_follows) {
+        Sim sim;
+
+        set_up(&sim, "a.socket", "[X-Fleet]\nMachineOf=db.service\n");
+        sim_submit(&sim, "db.service", SERVICE, JOB_STATE_LAUNCHED);
+        sim_wait_copies(&sim, "db.service", 1, 20000);
+        activate(&sim, 0, "a.socket");
+        add_machine(&sim, bad);
+        ck_assert(!drain(&sim));
+        expect_pair_on(&sim, 0);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_a_socket_and_its_service_stay_if_the_successor_fails,
@@ -333,6 +363,8 @@ int main(void) {
                 test_a_returning_machine_keeps_what_its_only_working_copy_requires,
                 test_a_sockets_service_stays_for_the_unit_that_it_requires,
                 test_a_stop_during_a_move_is_not_taken_back,
+                test_a_handler_stays_loaded_for_a_run,
+                test_a_unit_stays_for_one_that_it_follows,
                 test_a_successors_period_does_not_end_without_the_store,
                 test_an_exclusive_unit_awaits_the_run_that_requires_it,
                 test_a_returning_machine_has_an_idle_successor_tried,
