@@ -50,8 +50,9 @@ typedef struct AgentNeeds {
 } AgentNeeds;
 
 typedef struct Dependencies {
-        List needing;     /* AgentNeeds.node */
-        bool knows_needs; /* the needs of units that an earlier run started have been read */
+        List needing;          /* AgentNeeds.node */
+        bool knows_needs;      /* the needs of units that an earlier run started have been read */
+        bool has_linked_stops; /* no unit has been read since link_stops() */
 } Dependencies;
 
 DEFINE_AGENT_STATE(dependencies_of, Dependencies, dependencies_feature)
@@ -136,6 +137,7 @@ bool agent_needs_read(AgentUnit *unit) {
         int r = agent_unit_read(unit, &file);
 
         needs_free(unit);
+        dependencies_of(unit->agent)->has_linked_stops = false;
         if (r == 0)
                 r = read_job_kind(file, &job_kind);
         if (r == -ENOMEM) {
@@ -154,6 +156,7 @@ bool agent_needs_read(AgentUnit *unit) {
 
         resolve_aliases(unit->agent->host, &names.to_start);
         resolve_aliases(unit->agent->host, &names.part_of);
+        resolve_aliases(unit->agent->host, &names.stops);
         *needs = (AgentNeeds){ .unit = unit, .names = names, .lacks_alias = lacks_alias };
         read_indirect(needs, file);
         list_append(&dependencies_of(unit->agent)->needing, &needs->node);
@@ -295,7 +298,7 @@ static bool has_gone_down(const AgentUnit *unit, bool or_failed) {
         return unit->why || streq(host_unit->active, "failed") ? or_failed : host_unit->was_stopped;
 }
 
-static void needs_read_all(Agent *agent) {
+static void read_adopted(Agent *agent) {
         if (dependencies_of(agent)->knows_needs)
                 return;
 
@@ -307,6 +310,38 @@ static void needs_read_all(Agent *agent) {
                     (is_up(unit) || has_gone_down(unit, true)))
                         (void)agent_needs_read(unit);
         }
+}
+
+/* Without memory, the unit is not started again. */
+static void add_stopper(AgentUnit *unit, const AgentUnit *stopper) {
+        AgentNeeds *needs = needs_of(unit) ?: calloc(1, sizeof(*needs));
+
+        if (!needs)
+                return;
+        if (!needs->unit) {
+                needs->unit = unit;
+                list_append(&dependencies_of(unit->agent)->needing, &needs->node);
+                needs_attach(unit, needs);
+        }
+        (void)strlist_add_once(&needs->names.part_of, stopper->name);
+}
+
+/* Turns each PropagatesStopTo= into a StopPropagatedFrom= of the other unit. */
+static void link_stops(Agent *agent) {
+        dependencies_of(agent)->has_linked_stops = true;
+        FOREACH_IN_LIST (const AgentNeeds, needs, &dependencies_of(agent)->needing, node)
+                for (size_t i = 0; i < needs->names.stops.n_items; i++) {
+                        AgentUnit *other = agent_find_meant(agent, needs->names.stops.items[i]);
+
+                        if (other)
+                                add_stopper(other, needs->unit);
+                }
+}
+
+static void needs_read_all(Agent *agent) {
+        read_adopted(agent);
+        if (!dependencies_of(agent)->has_linked_stops)
+                link_stops(agent);
 }
 
 void agent_needs_stop(const AgentUnit *other) {

@@ -111,6 +111,25 @@ static void add_units(const Agent *agent, const StrList *names, StrList *found) 
         }
 }
 
+/* Returns a unit that `counts` accepts, and whose PropagatesStopTo= has one of `names`; or NULL. */
+static AgentUnit *find_stopper(const Agent *agent, const StrList *names,
+                               bool (*counts)(const AgentUnit *other)) {
+        if (agent->stats.n_locks == 0)
+                return NULL;
+        FOREACH_IN_MAP (AgentUnit, other, &agent->units, node) {
+                _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+                if (!agent_has_lock(other) || !counts(other) || agent_unit_read(other, &file) < 0 ||
+                    unit_needs(file, other->name, &needs) < 0)
+                        continue;
+                for (size_t i = 0; i < names->n_items; i++)
+                        if (unit_is_among(&needs.stops, names->items[i]))
+                                return other;
+        }
+        return NULL;
+}
+
 /* Returns a unit that this one needs, directly or not, and that `counts` accepts; or NULL. It reads the
  * files, because dependencies.c does not know the needs of all units that are down. */
 static AgentUnit *find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other)) {
@@ -129,7 +148,7 @@ static AgentUnit *find_needed(const AgentUnit *unit, bool (*counts)(const AgentU
                 add_units(unit->agent, &needs.to_start, &found);
                 add_units(unit->agent, &needs.part_of, &found);
         }
-        return NULL;
+        return find_stopper(unit->agent, &found, counts);
 }
 
 static bool is_barred(const AgentUnit *unit) {

@@ -90,10 +90,12 @@ int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit, 
 void unit_needs_done(UnitNeeds *needs) {
         strlist_done(&needs->to_start);
         strlist_done(&needs->part_of);
+        strlist_done(&needs->stops);
 }
 
 bool unit_needs_nothing(const UnitNeeds *needs) {
-        return needs->to_start.n_items == 0 && needs->part_of.n_items == 0;
+        return needs->to_start.n_items == 0 && needs->part_of.n_items == 0 &&
+               needs->stops.n_items == 0;
 }
 
 bool unit_is_among(const StrList *names, const char *name) {
@@ -121,6 +123,10 @@ int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs) {
         UnitNeeds needs = { 0 };
         int r = unit_read_words(file, "Unit", "PartOf", name, &needs.part_of);
 
+        if (r == 0)
+                r = unit_read_words(file, "Unit", "StopPropagatedFrom", name, &needs.part_of);
+        if (r == 0)
+                r = unit_read_words(file, "Unit", "PropagatesStopTo", name, &needs.stops);
         if (r == 0)
                 r = unit_visit_needed(file, name, add_word, &needs.to_start);
         if (r < 0) {

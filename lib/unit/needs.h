@@ -14,7 +14,8 @@ typedef struct UnitNeeds {
         /* systemd does not start the unit without these: the units in Requires=, Requisite= and
          * BindsTo=, the unit that a timer, path or socket starts, and a container's pod. */
         StrList to_start;
-        StrList part_of; /* the units in PartOf= */
+        StrList part_of; /* the units in PartOf= and StopPropagatedFrom= */
+        StrList stops;   /* the units in PropagatesStopTo=, which stop with this one */
 } UnitNeeds;
 
 /* Append the words of those assignments to `key` that are in force. Specifiers are expanded for the
@@ -46,7 +47,7 @@ int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs);
 /* Free the lists. */
 void unit_needs_done(UnitNeeds *needs);
 
-/* Are both lists empty? */
+/* Are all lists empty? */
 bool unit_needs_nothing(const UnitNeeds *needs);
 
 /* Does one of `names` refer to the unit `name`? "db.service" also refers to db.container. */

@@ -220,7 +220,10 @@ class Leaving(ClusterTest):
             return machine.is_active("front.socket") and machine.is_active("front.service")
 
         # The service accepts no connection, so its socket starts it whenever it is down.
-        self.cluster.start({"only.service": service(service_lines=["ExecStop=sleep 1", "TimeoutStopSec=3"], fleet_lines=["Exclusive=true"])}).ok()
+        only = service(service_lines=["ExecStop=sleep 1", "TimeoutStopSec=3"], fleet_lines=["Exclusive=true"])
+        follower = service(fleet_lines=["MachineOf=only.service"])
+        self.cluster.start({"only.service": "[Unit]\nPropagatesStopTo=to.service\n" + only, "to.service": follower,
+                            "from.service": "[Unit]\nStopPropagatedFrom=only.service\n" + follower}).ok()
         self.cluster.put_unit("front.service", "[Unit]\nRequires=only.service\nAfter=only.service\n" + service(fleet_lines=["MachineOf=only.service"]))
         self.cluster.fleetctl("load", "front.service").ok()
         self.cluster.start({"front.socket": "[Socket]\nListenStream=8104\nExecStartPost=bash -c ': >/dev/tcp/127.0.0.1/8104'\n"}).ok()
@@ -235,6 +238,7 @@ class Leaving(ClusterTest):
         wait_for(lambda: second.show("front.socket", "ActiveState") == "failed", 30, "the socket gives up")
         second.heal()
         wait_for(lambda: serves(second), 30, "it serves after the cut")
+        wait_for(lambda: second.is_active("to.service") and second.is_active("from.service"), what="the units that stopped along run")
         self.cluster.fleetctl("undrain", *(m.name for m in self.others(second))).ok()
 
     def test_a_client_does_not_bring_a_disabled_machine_back(self):
