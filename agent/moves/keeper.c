@@ -175,15 +175,20 @@ static void set_handlers(const AgentUnit *unit, bool has_handlers) {
         *has_handlers_of(unit) = has_handlers;
 }
 
+static bool is_oneshot_with_handlers(const UnitFile *file) {
+        FOREACH_DIRECTIVE (directive, DIRECTIVE_ON_END)
+                if (unit_file_has_any(file, "Unit", directive->name, NULL))
+                        return unit_runs_once(file);
+        return false;
+}
+
 static void note_handlers(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
         if (unit->assignment_state != AGENT_ASSIGNMENT_NONE || !agent_unit_is_present(unit))
                 set_handlers(unit, false);
         else if (agent_progress(agent_unit_active(unit)) == 1 && agent_unit_read(unit, &file) == 0)
-                set_handlers(unit,
-                             unit_runs_once(file) && unit_file_has_any(file, "Unit", "OnSuccess",
-                                                                       "OnFailure", NULL));
+                set_handlers(unit, is_oneshot_with_handlers(file));
 }
 
 /* Any idle service may be a handler, or be needed by one. Two that have run do not keep each other. */

@@ -80,8 +80,7 @@ static void follow(Scope *scope, const char *name, const UnitFile *file, bool is
         must(unit_needs(file, name, &needs));
         check_oom(quadlet_named(file, name, names));
         must(unit_needs_after(file, name, names));
-        must(unit_read_words(file, "Unit", "OnFailure", name, names));
-        must(unit_read_words(file, "Unit", "OnSuccess", name, names));
+        must(unit_read_named(file, DIRECTIVE_ON_END, name, names));
 
         must(wait_for_read(file, name, &awaited));
         for (size_t i = 0; i < awaited.n_items; i++)

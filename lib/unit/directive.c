@@ -8,17 +8,17 @@ static const Directive directives[] = {
           ".requires" },
         { "Requisite", "RequisiteOf", DIRECTIVE_NEEDS | DIRECTIVE_STOPS_WITH },
         { "BindsTo", "BoundBy", DIRECTIVE_PULLS | DIRECTIVE_NEEDS | DIRECTIVE_STOPS_WITH },
-        { "PartOf", "ConsistsOf", DIRECTIVE_STOPS_WITH },
+        { "PartOf", "ConsistsOf", DIRECTIVE_STOPS_WITH | DIRECTIVE_FOLLOWS },
         { "After", "Before", DIRECTIVE_AFTER },
         { "Before", "After", DIRECTIVE_BEFORE },
         { "Upholds", "UpheldBy", DIRECTIVE_PULLS | DIRECTIVE_UPHOLDS, ".upholds" },
         { "Conflicts", "ConflictedBy", DIRECTIVE_EXCLUDES },
         { "OnFailure", "OnFailureOf", DIRECTIVE_ON_END },
         { "OnSuccess", "OnSuccessOf", DIRECTIVE_ON_END },
-        { "PropagatesReloadTo", "ReloadPropagatedFrom", DIRECTIVE_PROPAGATES },
-        { "ReloadPropagatedFrom", "PropagatesReloadTo", DIRECTIVE_PROPAGATES },
-        { "PropagatesStopTo", "StopPropagatedFrom", DIRECTIVE_PROPAGATES },
-        { "StopPropagatedFrom", "PropagatesStopTo", DIRECTIVE_PROPAGATES },
+        { "PropagatesReloadTo", "ReloadPropagatedFrom", DIRECTIVE_RELOADS },
+        { "ReloadPropagatedFrom", "PropagatesReloadTo", DIRECTIVE_RELOADS },
+        { "PropagatesStopTo", "StopPropagatedFrom", DIRECTIVE_STOPS },
+        { "StopPropagatedFrom", "PropagatesStopTo", DIRECTIVE_FOLLOWS },
 };
 
 const Directive *directive_next(const Directive *previous, DirectiveEffect effects) {

@@ -15,8 +15,10 @@ typedef enum DirectiveEffect {
         DIRECTIVE_AFTER = 1 << 5,      /* the other starts first */
         DIRECTIVE_BEFORE = 1 << 6,     /* this unit starts first */
         DIRECTIVE_ON_END = 1 << 7,     /* the other starts when this unit has ended */
-        DIRECTIVE_PROPAGATES = 1 << 8, /* reloads or stops are passed on, but no restarts */
-        DIRECTIVE_ANY = (1 << 9) - 1,
+        DIRECTIVE_RELOADS = 1 << 8,    /* reloads are passed on, in either direction */
+        DIRECTIVE_FOLLOWS = 1 << 9,    /* it stops with the other, but can start without it */
+        DIRECTIVE_STOPS = 1 << 10,     /* a stop reaches the other */
+        DIRECTIVE_ANY = (1 << 11) - 1,
 } DirectiveEffect;
 
 /* A row of the table. It has no pointers, which would cost each daemon memory for relocations. */

@@ -121,12 +121,10 @@ bool unit_needs_stop_with(const UnitNeeds *needs, const char *other) {
 
 int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs) {
         UnitNeeds needs = { 0 };
-        int r = unit_read_words(file, "Unit", "PartOf", name, &needs.part_of);
+        int r = unit_read_named(file, DIRECTIVE_FOLLOWS, name, &needs.part_of);
 
         if (r == 0)
-                r = unit_read_words(file, "Unit", "StopPropagatedFrom", name, &needs.part_of);
-        if (r == 0)
-                r = unit_read_words(file, "Unit", "PropagatesStopTo", name, &needs.stops);
+                r = unit_read_named(file, DIRECTIVE_STOPS, name, &needs.stops);
         if (r == 0)
                 r = unit_visit_needed(file, name, add_word, &needs.to_start);
         if (r < 0) {
