@@ -122,6 +122,9 @@ typedef struct Handover {
         bool is_cut_short;
 } Handover;
 
+/* Agent.member_revision as of the last turn. */
+DEFINE_AGENT_STATE(known_revision_of, int64_t, handover_feature)
+
 static int handover_follow(Handover *handover, HandoverWatch watch);
 
 static Handover *handover_of(RegistryFollow *follow) {
@@ -142,7 +145,8 @@ static void handover_let_go(Handover *handover) {
                 log_unit(LOG_NOTICE, unit->name,
                          "%s runs here, and the cluster has it on no machine: stopping it",
                          unit->name);
-        unit->is_replaced = handover->place == PLACE_MACHINE && handover->goal != GOAL_AWAIT_US;
+        unit->is_replaced = handover->place == PLACE_MACHINE &&
+                            (handover->goal != GOAL_AWAIT_US || handover->progress > 0);
         agent_wait_is_over(unit);
 }
 
@@ -690,5 +694,20 @@ static void handover_on_assignment(AgentUnit *unit, const ScheduleRecord *former
                 unit->done_generation = 0;
 }
 
-const AgentFeature handover_feature = { .on_assignment = handover_on_assignment,
+/* The successor of a copy that could not be stopped waits only until this machine is lost. So after a
+ * return, such a copy is handed over like any other. */
+static void handover_turn(Agent *agent) {
+        if (*known_revision_of(agent) == agent->member_revision)
+                return;
+        *known_revision_of(agent) = agent->member_revision;
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                if (unit->is_stuck && !agent_assignment(unit)) {
+                        unit->move = AGENT_MOVE_OPEN;
+                        agent_mark_work(unit);
+                }
+}
+
+const AgentFeature handover_feature = { .agent_bytes = sizeof(int64_t),
+                                        .on_assignment = handover_on_assignment,
+                                        .turn = handover_turn,
                                         .filter = handover_filter };

@@ -82,7 +82,18 @@ class Leaving(ClusterTest):
         second.cut()
         wait_for(lambda: any(m.is_active("firm.service") for m in self.others(second)), 30)
         second.heal()
-        last = wait_for(only_machine, 30)
+        third = wait_for(only_machine, 30)
+        self.cluster.wait_for_machines(self.machines)
+
+        # It refuses a command's move. The successor waits for it, but only until its machine is lost.
+        last = self.others(third)[0]
+        self.cluster.put_unit("firm.service", "[Unit]\nRefuseManualStop=yes\n" + stamped("firm", fleet_lines=[f"MachineID={last.id}"]))
+        last.fleetctl("start", "--replace", "--no-block", "firm.service").ok()
+        wait_for(lambda: "Operation refused" in str(self.cluster.record(f"state/{third.id}/firm.service")))
+        third.cut()
+        wait_for(lambda: last.is_active("firm.service"), 30)
+        third.heal()
+        self.assertIs(wait_for(only_machine, 30), last)
         self.cluster.wait_for_machines(self.machines)
 
         # Commands are refused, as on systemd.
