@@ -20,7 +20,7 @@ const AgentFeature *const agent_features[] = {
         &wait_feature,         /* moves/wait.c: ends the waits of moves when they are not needed */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
         &stop_note_feature,    /* units/stop-note.c: until the unit it stopped with is back */
-        &keeper_feature,       /* moves/keeper.c: until its socket or path has stopped */
+        &triggers_feature,     /* moves/triggers.c: until its socket or path has stopped */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */
@@ -40,6 +40,7 @@ const AgentFeature *const agent_features[] = {
         &announce_feature, /* units/announce.c: until clients have turned elsewhere */
 
         /* Features that observe the unit */
+        &keeper_feature,      /* moves/keeper.c: wakes the units that have stayed for it */
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */

@@ -28,6 +28,7 @@ agent = static_library('agent', [
     'moves/keeper.c',
     'moves/leave.c',
     'moves/takeover.c',
+    'moves/triggers.c',
     'moves/try-elsewhere.c',
     'moves/wait.c',
     'moves/orphan.c',

@@ -46,6 +46,7 @@
 
 #include "agent/moves/keeper.h"
 #include "agent/moves/orphan.h"
+#include "agent/moves/triggers.h"
 #include "agent/queries.h"
 #include "agent/restore/restore.h"
 #include "agent/units/units.h"
@@ -160,7 +161,7 @@ static const AgentUnit *handover_keeper(const Handover *handover) {
             agent_timer_is_persistent(unit))
                 return NULL;
         if (goal != GOAL_OWN_DATA && !agent_unit_is_running(unit))
-                return keeper_await_trigger(unit);
+                return trigger_await(unit);
         if (goal == GOAL_STOP)
                 return NULL;
         if (handover->is_planned || goal != GOAL_OWN_DATA)
@@ -675,8 +676,7 @@ static int handover_begin(AgentUnit *unit) {
 /* Is it a service that does not run, but that a socket or path may still need here? */
 static bool is_on_call(AgentUnit *unit, AgentStep step) {
         return step == AGENT_STEP_UNLOAD && !agent_assignment(unit) &&
-               unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) &&
-               keeper_await_trigger(unit);
+               unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) && trigger_await(unit);
 }
 
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {

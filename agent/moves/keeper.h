@@ -16,15 +16,8 @@ const AgentUnit *keeper_await_dependency(AgentUnit *unit);
 /* For a relieved unit with an idle successor: the keeper goes to that machine, and may start it. */
 const AgentUnit *keeper_await_fellow(AgentUnit *unit);
 
-/* For a service that does not run: the keeper may still start it here. That is its socket or path,
- * or a unit with keeper_has_handlers(). */
-const AgentUnit *keeper_await_trigger(AgentUnit *service);
-
-/* Is it a leaving oneshot with OnSuccess= or OnFailure= that runs, or has run and is still loaded? */
-bool keeper_has_handlers(const AgentUnit *unit);
-
 /* The unit is relieved, or its wait has ended: mark those that may have stayed for it. */
 void keeper_release(const AgentUnit *unit);
 
-/* Is `trigger` a running socket or path that needs this service? If both leave, it stops first. */
-bool keeper_listens_for(const AgentUnit *trigger, const AgentUnit *service);
+/* Make `awaited` the unit's keeper; NULL for none. Returns `awaited`. */
+const AgentUnit *keeper_await(AgentUnit *unit, const AgentUnit *awaited);

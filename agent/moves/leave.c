@@ -20,7 +20,7 @@
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
-#include "agent/moves/keeper.h"
+#include "agent/moves/triggers.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
@@ -99,7 +99,7 @@ static size_t agent_count_leaving(Agent *agent) {
                     (agent_unit_is_let_go(unit) && unit_outlasts_us(unit)))
                         continue;
                 agent->stats.n_leaving += unit->op || agent_unit_is_present(unit);
-                n_open += agent_job_is_under_way(unit) || keeper_has_handlers(unit) ||
+                n_open += agent_job_is_under_way(unit) || trigger_has_handlers(unit) ||
                           (agent_unit_is_running(unit) && !unit_has_no_successor(unit));
         }
         return n_open;

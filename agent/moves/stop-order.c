@@ -6,7 +6,7 @@
  * that start after it are down. */
 
 #include "agent/feature-table.h"
-#include "agent/moves/keeper.h"
+#include "agent/moves/triggers.h"
 #include "lib/base/text.h"
 
 /* A unit that runs here, and is no longer scheduled here. */
@@ -78,9 +78,9 @@ static bool must_precede(const Leaving *first, Leaving *stopped) {
 
 /* A unit that needs `other` also stops first if it can, so that its endpoint is withdrawn in time. */
 static bool stops_first(Leaving *first, Leaving *other) {
-        if (keeper_listens_for(other->unit, first->unit))
+        if (trigger_listens_for(other->unit, first->unit))
                 return false;
-        return keeper_listens_for(first->unit, other->unit) || must_precede(first, other) ||
+        return trigger_listens_for(first->unit, other->unit) || must_precede(first, other) ||
                (is_related(first, HOST_NEEDS, other) && !must_precede(other, first));
 }
 
