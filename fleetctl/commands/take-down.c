@@ -11,9 +11,11 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
+#include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/lost.h"
+#include "fleetctl/units/pulled.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
@@ -182,6 +184,45 @@ static int wait_for_all(const Cli *cli, const Found *found, const Sorted *sorted
         return r ?: lost_await_old_copies(cli->client, found, &spec, watch, diag);
 }
 
+/* Stops the units once more that were pulled in during the wait. The launched units have had their
+ * start by then, so this stop lasts, and takes those along that require the unit. */
+static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *how,
+                          LostWatch *watch, Diag *diag) {
+        _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
+        _cleanup_(strlist_done) StrList stopped = { 0 };
+        _cleanup_(strlist_done) StrList running = { 0 };
+        _cleanup_(found_done) Found found = { 0 };
+        Diag cause = { 0 };
+        int r;
+
+        FOREACH_IN_ARRAY (const Unit, unit, first->awaited, first->n_awaited)
+                xstrlist_add(&stopped, unit->name);
+        r = pulled_find_running(cli->client, &stopped, &running, &cause);
+        if (is_transient(r))
+                cli_warn("cannot check whether other units have started them again: %s",
+                         diag_cause(&cause, r));
+        if (running.n_items == 0)
+                return 0;
+
+        found.units = xcalloc(running.n_items, sizeof(Unit));
+        found.n_units = running.n_items;
+        r = client_get_units(cli->client, &running, found.units, diag);
+        FOREACH_IN_ARRAY (const Unit, unit, found.units, found.n_units) {
+                if (r != 0 || !streq_optional(unit->desired_state, how->target))
+                        return r
+                                       ?: diag_set(
+                                                  diag, -ECANCELED,
+                                                  "another request has changed one of them meanwhile");
+                (void)fprintf(stderr,
+                              "Unit %s was started again by another unit: stopping it once more\n",
+                              unit->name);
+                sort_one(unit, false, false, how, &sorted);
+        }
+        lost_list_machines(cli->client, &found, watch);
+        return send_all(cli->client, &sorted, diag)
+                       ?: wait_for_all(cli, &found, &sorted, how, watch, diag);
+}
+
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
         _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
         _cleanup_(lost_watch_done) LostWatch watch = { 0 };
@@ -204,6 +245,8 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 
         r = wait_for_all(cli, found, &sorted, how, &watch, &diag);
+        if (r == 0 && how->may_run_anyway)
+                r = stop_pulled_in(cli, &sorted, how, &watch, &diag);
         if (r == 0 && how->confirms_stop)
                 r = lost_confirm_stop(cli->client, found, &watch, &diag);
         else if (r == 0)

@@ -114,6 +114,17 @@ class Exclusive(ClusterTest):
         wait_for(lambda: not [key for key in self.cluster.records() if key.startswith(("hold/", "held/"))], 10, "no hold is left")
         wait_for(lambda: not any(machine.is_active("fleet-guard.service") for machine in self.machines), 5, "no guard is left")
 
+    def test_a_failover_does_not_undo_a_stop(self):
+        user = f"[Unit]\nRequires={NAME}\nAfter={NAME}\n" + service(fleet_lines=[f"MachineOf={NAME}"])
+        self.cluster.start({"user.service": user}).ok()
+        self.first.cut()
+        stopped = self.other.fleetctl("stop", NAME)
+        stopped.ok()
+        self.assertEqual([machine.active_services([NAME, "user.service"]) for machine in self.machines], [{}, {}], stopped)
+        self.assertIn(f"user.service stays launched, and starts {NAME} again", stopped.err)
+        self.assertNotIn("stays launched", self.other.fleetctl("stop", NAME, "user.service").err)
+        self.assert_never_twice()
+
     def test_what_cannot_be_exclusive_is_refused(self):
         for lines, fleet_lines, why in [
             ([], ["Exclusive=true", "Global=true"], "Global cannot be used with Exclusive"),

@@ -38,14 +38,46 @@ class Scopes(CommandTest):
             (f"list-unit-files {NAMES} w[e]b*", ["units?pages=large&unitPrefix=w"]),
             ("list-machines 1d", ["machines?pages=large&facts=true", "machines?pages=large&machinePrefix=1d"]),
             ("status -o json db", ["state?unitPrefix=db.service"]),
-            ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@",
-                               "history?sinceMs=TIME&limit=1",
-                               "history?sinceMs=TIME&unit=web@1.service&unit=web@2.service&unit=db.service&event=state&event=removed",
-                               f"machines?pages=large&machinePrefix={self.ids[0]}", "history?sinceMs=TIME&event=member&event=gone&event=evicted"]),
         ):
             with self.subTest(command):
                 self.assertEqual(self.run_raw(*command.split()).returncode, 0)
                 self.assertEqual(self.queries(), queries)
+
+    def report(self, active, machines):
+        self.cluster.states = [{"name": "db.service", "machineID": machine, "systemdActiveState": active} for machine in machines]
+
+    def test_what_stop_asks_for(self):
+        self.report("inactive", self.ids[:1])
+        self.assertEqual(self.run_raw("stop", "web@?", "db").returncode, 0)
+        self.assertEqual(self.queries(), [
+            "units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@", "history?sinceMs=TIME&limit=1",
+            "history?sinceMs=TIME&unit=web@1.service&unit=web@2.service&unit=db.service&event=state&event=removed",
+            "state?unitPrefix=db.service", "state?unitPrefix=web@1.service", "state?unitPrefix=web@2.service",
+            f"units?pages=large&machinePrefix={self.ids[0]}",
+            f"machines?pages=large&machinePrefix={self.ids[0]}", "history?sinceMs=TIME&event=member&event=gone&event=evicted"])
+
+    def test_stop_on_many_machines_examines_only_running_copies(self):
+        self.cluster.add("db.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
+        self.cluster.machines = [{**self.cluster.machines[0], "id": f"{i:032x}"} for i in range(17)]
+        for n_machines, active, reads_units in ((16, "inactive", True), (17, "inactive", False), (17, "active", True)):
+            self.report(active, [f"{i:032x}" for i in range(n_machines)])
+            self.assertEqual(self.run_raw("stop", "db").returncode, 0)
+            self.assertEqual(any(query.startswith("units?") for query in self.queries()), reads_units)
+
+    def test_stop_is_repeated_once_for_a_unit_that_is_pulled_in(self):
+        self.cluster.add("link.service", PLAIN + "[Unit]\nWants=db.service app.service\n", "loaded")
+        for user, used, pulls in (("Requires=db.service", "", True), ("BindsTo=link.service", "", True),
+                                  ("Wants=sql.service", "Alias=sql.service", True), ("", "WantedBy=app.service", True),
+                                  ("After=db.service", "", False), ("Upholds=db.service", "", False)):
+            for active in ("active", "inactive"):
+                with self.subTest(user=user, used=used, active=active):
+                    self.cluster.add("app.service", f"{PLAIN}[Unit]\n{user}\n", "launched")
+                    self.cluster.add("db.service", f"{PLAIN}[Install]\n{used}\n", "launched")
+                    self.report(active, self.ids[:1])
+                    self.cluster.requests.clear()
+                    result = self.run_raw("stop", "db")
+                    self.assertEqual((result.returncode, "app.service stays launched" in result.stderr), (0, pulls))
+                    self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 2 if pulls and active == "active" else 1)
 
     def test_stop_of_many_units_after_many_losses(self):
         events = []
