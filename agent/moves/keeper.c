@@ -6,18 +6,13 @@
 
 /* A unit that is to be decided on again when `awaited` may no longer keep it. */
 typedef struct Waiter {
-        ListNode node; /* Keepers.waiters */
+        ListNode node; /* in waiters_of() */
         AgentUnit *unit;
         const AgentUnit *awaited;
         AgentObject object;
 } Waiter;
 
-typedef struct Keepers {
-        List waiters;
-        uint32_t search; /* the number of the present search, for AgentWait.visited_in */
-} Keepers;
-
-DEFINE_AGENT_STATE(keepers_of, Keepers, keeper_feature)
+DEFINE_AGENT_STATE(waiters_of, List, keeper_feature)
 DEFINE_UNIT_OBJECT(waiter, Waiter, keeper_feature)
 
 /* Waiting */
@@ -35,7 +30,7 @@ const AgentUnit *keeper_await(AgentUnit *unit, const AgentUnit *awaited) {
         waiter_free(unit);
         if (waiter) {
                 *waiter = (Waiter){ .unit = unit, .awaited = awaited };
-                list_append(&keepers_of(unit->agent)->waiters, &waiter->node);
+                list_append(waiters_of(unit->agent), &waiter->node);
                 waiter_attach(unit, waiter);
         } else if (awaited)
                 agent_retry_later(unit);
@@ -46,14 +41,14 @@ void keeper_release(const AgentUnit *unit) {
         /* A unit with needs may have been the link between a waiter and its keeper. */
         const bool is_link = agent_needs_names(unit);
 
-        FOREACH_IN_LIST (Waiter, waiter, &keepers_of(unit->agent)->waiters, node)
+        FOREACH_IN_LIST (Waiter, waiter, waiters_of(unit->agent), node)
                 if (waiter->awaited == unit || is_link)
                         agent_mark_work(waiter->unit);
 }
 
 static void end_waits(AgentUnit *unit) {
         waiter_free(unit);
-        FOREACH_IN_LIST_SAFE (Waiter, waiter, &keepers_of(unit->agent)->waiters, node)
+        FOREACH_IN_LIST_SAFE (Waiter, waiter, waiters_of(unit->agent), node)
                 if (waiter->awaited == unit) {
                         agent_mark_work(waiter->unit);
                         waiter_free(waiter->unit);
@@ -76,47 +71,74 @@ static bool serves_until_replaced(const AgentUnit *unit) {
                agent_progress(agent_unit_active(unit)) == 2;
 }
 
-/* Marks a unit that is handed over. Returns false for others, or if this search has been there. */
-static bool visit(const AgentUnit *unit, WaitSearch direction) {
-        const uint32_t search = keepers_of(unit->agent)->search;
-
-        if (!is_handed_over(unit) || agent_wait(unit)->visited_in[direction] == search)
-                return false;
-        agent_wait(unit)->visited_in[direction] = search;
-        return true;
-}
-
-static const AgentUnit *find_needed(const AgentUnit *unit);
-
-static const AgentUnit *find_among(const Agent *agent, const StrList *names) {
-        const AgentUnit *keeper = NULL;
-
-        for (size_t i = 0; !keeper && i < names->n_items; i++) {
-                const AgentUnit *other = agent_find_meant(agent, names->items[i]);
-
-                if (other)
-                        keeper = serves_until_replaced(other) ? other : find_needed(other);
-        }
-        return keeper;
-}
-
-/* Finds a unit without a working successor among those that this one needs, wants or follows,
- * directly or not. A timer does not stay for its service, since it would fire on both machines. */
-static const AgentUnit *find_needed(const AgentUnit *unit) {
+/* A timer uses no unit here: if it stayed for its service, it would fire on both machines. */
+static void read_used(const AgentUnit *unit, WaitGroup *group) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(strlist_done) StrList wanted = { 0 };
         const UnitNeeds *needs = agent_needs_names(unit);
-        const AgentUnit *keeper;
+        const DirectiveEffect effects = DIRECTIVE_PULLS | DIRECTIVE_AFTER | DIRECTIVE_BEFORE |
+                                        DIRECTIVE_FOLLOWS | DIRECTIVE_STOPS;
 
-        if (agent_unit_has_type(unit, ".timer") || !visit(unit, SEARCH_NEEDED))
-                return NULL;
-        keeper = needs ? find_among(unit->agent, &needs->to_start) : NULL;
-        if (!keeper && agent_unit_read(unit, &file) == 0) {
-                (void)unit_read_named(file, DIRECTIVE_PULLS, unit->name, &wanted);
-                (void)unit_needs_after(file, unit->name, &wanted);
-                (void)unit_read_words(file, "X-Fleet", "MachineOf", unit->name, &wanted);
+        group->is_read = true;
+        if (agent_unit_has_type(unit, ".timer"))
+                return;
+        if (needs)
+                (void)strlist_copy(&needs->to_start, &group->used);
+        if (agent_unit_read(unit, &file) < 0)
+                return;
+        (void)unit_read_named(file, effects, unit->name, &group->used);
+        (void)unit_read_installed(file, effects, unit->name, &group->used);
+        (void)unit_read_words(file, "X-Fleet", "MachineOf", unit->name, &group->used);
+}
+
+static WaitGroup *group_of(const AgentUnit *unit) {
+        WaitGroup *group = &agent_wait(unit)->group;
+
+        while (group->parent != group) {
+                group->parent = group->parent->parent;
+                group = group->parent;
         }
-        return keeper ?: find_among(unit->agent, &wanted);
+        return group;
+}
+
+static void join_used(const AgentUnit *unit) {
+        const StrList *used = &agent_wait(unit)->group.used;
+
+        for (size_t i = 0; i < used->n_items; i++) {
+                const AgentUnit *other = agent_find_meant(unit->agent, used->items[i]);
+                WaitGroup *own, *joined;
+
+                if (!other || !is_handed_over(other))
+                        continue;
+                own = group_of(unit);
+                joined = group_of(other);
+                own->parent = joined;
+                joined->keeper = joined->keeper ?: own->keeper;
+        }
+}
+
+/* Groups the units that are handed over by their relations, in either direction and directly or not.
+ * Files do not say which of two related units can work without the other. */
+static void make_groups(const Agent *agent) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node) {
+                WaitGroup *group = is_handed_over(unit) ? &agent_wait(unit)->group : NULL;
+
+                if (!group)
+                        continue;
+                if (!group->is_read)
+                        read_used(unit, group);
+                group->parent = group;
+                group->keeper = serves_until_replaced(unit) ? unit : NULL;
+                group->is_visited = false;
+        }
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                if (is_handed_over(unit))
+                        join_used(unit);
+}
+
+/* Returns a unit of the same group that has no working successor, or NULL. */
+static const AgentUnit *find_related(const AgentUnit *unit) {
+        return is_handed_over(unit) && !agent_unit_has_type(unit, ".timer") ? group_of(unit)->keeper
+                                                                            : NULL;
 }
 
 /* Finds the keeper of a unit that systemd would stop with this one, directly or not. */
@@ -126,18 +148,19 @@ static const AgentUnit *find_dependent(const AgentUnit *unit) {
         for (const AgentUnit *other = agent_needs_next(unit->agent, NULL); other && !keeper;
              other = agent_needs_next(unit->agent, other)) {
                 if (!unit_needs_stop_with(agent_needs_names(other), unit->name) ||
-                    !visit(other, SEARCH_DEPENDENTS))
+                    !is_handed_over(other) || agent_wait(other)->group.is_visited)
                         continue;
+                agent_wait(other)->group.is_visited = true;
                 if (!is_relieved(other))
                         return other;
-                keeper = find_dependent(other) ?: find_needed(other);
+                keeper = find_dependent(other) ?: find_related(other);
         }
         return keeper;
 }
 
 const AgentUnit *keeper_await_dependency(AgentUnit *unit) {
-        keepers_of(unit->agent)->search++;
-        return keeper_await(unit, find_dependent(unit) ?: find_needed(unit));
+        make_groups(unit->agent);
+        return keeper_await(unit, find_dependent(unit) ?: find_related(unit));
 }
 
 /* Only systemd knows all the ways in which one unit starts another, so any unit counts. */
@@ -160,7 +183,7 @@ static void keeper_planned(AgentUnit *unit, AgentStep step) {
 }
 
 const AgentFeature keeper_feature = {
-        .agent_bytes = sizeof(Keepers),
+        .agent_bytes = sizeof(List),
         .planned = keeper_planned,
         .free = end_waits,
 };

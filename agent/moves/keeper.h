@@ -9,8 +9,8 @@
 
 #include "agent/moves/wait.h"
 
-/* For a relieved unit: the keeper would be stopped with it. Or the unit needs the keeper, as a socket
- * needs its service, or would stop another one that does. */
+/* For a relieved unit: the keeper would be stopped with it. Or the two are related by dependencies,
+ * order or MachineOf=, directly or not. */
 const AgentUnit *keeper_await_dependency(AgentUnit *unit);
 
 /* For a relieved unit with an idle successor: the keeper goes to that machine, and may start it. */

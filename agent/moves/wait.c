@@ -80,6 +80,7 @@ void agent_wait_end(AgentUnit *unit) {
         timer_clear(&wait->timer);
         if (wait->ended)
                 wait->ended(unit);
+        strlist_done(&wait->group.used);
         free(wait->machine);
         free(wait);
         agent_mark_state(unit);

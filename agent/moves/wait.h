@@ -25,8 +25,14 @@ void copy_watch_note(CopyWatch *watch, size_t machine, const Record *record);
  * depends on time, `timer` is set for the next call; otherwise it is cleared. */
 bool copy_watch_is_gone(CopyWatch *watch, size_t n_machines, Loop *loop, LoopTimer *timer);
 
-/* The directions in which keeper.c follows dependencies. */
-typedef enum WaitSearch { SEARCH_NEEDED, SEARCH_DEPENDENTS, _SEARCH_MAX } WaitSearch;
+/* For keeper.c: a node in disjoint sets of related units. The pointers are valid during one search. */
+typedef struct WaitGroup {
+        StrList used; /* owned; the names in the unit's file, once `is_read` */
+        struct WaitGroup *parent;
+        const AgentUnit *keeper; /* in the root: a member without a working successor, or NULL */
+        bool is_read;
+        bool is_visited;
+} WaitGroup;
 
 /* What a unit waits for on other machines. First member of the structures of await-predecessor.c and
  * handover.c, which own no other memory. */
@@ -37,7 +43,7 @@ typedef struct AgentWait {
         char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
         bool is_relieved; /* handover.c: the unit runs on only because other units need it */
         bool wants_trial; /* handover.c: the leader is asked to have its idle successor started */
-        uint32_t visited_in[_SEARCH_MAX];     /* scratch of keeper.c */
+        WaitGroup group;
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];
         AgentObject object;

@@ -225,6 +225,25 @@ class Leaving(ClusterTest):
         self.cluster.fleetctl("undrain", first.name).ok()
         self.assertTrue((first.root / "run/late-was-there").exists())
 
+    def test_a_copy_that_stays_after_a_cut_keeps_the_units_beside_it(self):
+        beside = ["MachineOf=cache.service"]
+        self.cluster.start({"cache.service": service(), "queue.service": service(fleet_lines=beside)}).ok()
+        first = self.cluster.placed_on("cache.service")
+        (first.root / "run/web-works").touch()
+        self.cluster.start({"web.service": service(service_lines=["ExecStartPre=test -e /run/web-works"], fleet_lines=beside)}).ok()
+        names = ["cache.service", "queue.service", "web.service"]
+        before = first.active_services(names)
+        first.cut()
+        second = wait_for(lambda: next((m for m in self.others(first) if m.show("web", "ActiveState") == "failed"), None), 30)
+        first.heal()
+        for name in names[:2]:
+            wait_for(lambda name=name: "web.service still needs it" in str(self.cluster.record(f"state/{first.id}/{name}")), 20)
+        self.assertEqual(first.active_services(names), before)
+
+        (second.root / "run/web-works").touch()
+        second.fleetctl("start", "web").ok()
+        wait_for(lambda: first.unit_files() == [], 20)
+
     def test_a_busy_socket_outlasts_the_pauses_of_an_exclusive_unit(self):
         def serves(machine):
             machine.exec("bash", "-c", ": >/dev/tcp/127.0.0.1/8104")

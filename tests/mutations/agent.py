@@ -409,7 +409,7 @@ MUTATIONS = [
     ("agent-leaves-old-content-running", "agent/core/step.c",
      "unit->may_run_old = unit->assignment.starts_once && agent_unit_is_present(unit);", "",
      "tests/unit/agent/test-socket", "a connection between stop and load does not keep the old content"),
-    ("socket-leaves-before-its-service", "agent/moves/keeper.c", "find_dependent(unit) ?: find_needed(unit)", "find_dependent(unit)",
+    ("socket-leaves-before-its-service", "agent/moves/keeper.c", "find_dependent(unit) ?: find_related(unit)", "find_dependent(unit)",
      "tests/sim/test-socket-moves", "a move that is taken back restarts neither socket nor service"),
     ("return-stops-a-required-unit", "agent/moves/handover.c", "handover->is_planned || goal != GOAL_OWN_DATA", "handover->is_planned",
      "tests/sim/test-socket-moves", "a machine that returns keeps the only working copy"),
