@@ -207,6 +207,11 @@ static void translate_health(Container *container) {
         } else {
                 node_ignore(document, start_interval, "podman needs a test for it");
         }
+        if (test && !container->is_awaited && !container->is_job)
+                node_note(
+                        document, check,
+                        "as under Compose, nothing waits for this check. For updates and moves to wait, put Notify=healthy under [Container] in %s.container.d/health.conf",
+                        container->name);
         if (!container->is_awaited)
                 return;
 

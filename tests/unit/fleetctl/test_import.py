@@ -75,6 +75,11 @@ class Reading(ImportTest):
         self.assertFalse(Path(self.directory, "app").exists())
         self.assertIn("bad is not imported", self.translate("depends_on: [bad]", rest=rest, flags="--without=bad"))
 
+    def test_a_check_that_nothing_waits_for_is_named(self):
+        check, user = "healthcheck: {test: 'true'}", "  user:\n    image: a\n    depends_on: {web: {condition: service_healthy}}\n"
+        self.assertRegex(self.translate(check), "nothing waits for this check.*Notify=healthy.*app-web.container.d/")
+        self.assertNotIn("nothing waits", self.translate(check, rest=user, flags="--force"))
+
     def test_what_cannot_be_imported(self):
         for line, message in (("depends_on: [web]", "circle"), ("depends_on: [db]", "needs db"), ("volumes: ['v:/v']", "not declared"),
                               ("ports: ['99999:1']", "65535"), ('user: "a\\nExec=b"', "control characters"), ("scale: 2", "Instances="),
