@@ -98,18 +98,21 @@ struct AgentFeature {
  * `offsets` has an entry for each feature, or is NULL to get only the size. */
 size_t agent_layout(const AgentFeature *const *features, bool is_unit, AgentOffsets *offsets);
 
-/* The feature's private state in a unit, and in the agent. */
-void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature);
-void *agent_state(const Agent *agent, const AgentFeature *feature);
+/* The feature's private state in a unit, and in the agent. All agents have the same table, so `index`
+ * remembers the feature's place in it; it must begin as 0. */
+void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature, uint16_t *index);
+void *agent_state(const Agent *agent, const AgentFeature *feature, uint16_t *index);
 
 /* Define `name(unit)` or `name(agent)`, which returns that state with its type. */
-#define DEFINE_UNIT_STATE(name, Type, feature)           \
-        static Type *name(const AgentUnit *unit) {       \
-                return agent_unit_state(unit, &feature); \
+#define DEFINE_UNIT_STATE(name, Type, feature)                   \
+        static Type *name(const AgentUnit *unit) {               \
+                static uint16_t index;                           \
+                return agent_unit_state(unit, &feature, &index); \
         }
-#define DEFINE_AGENT_STATE(name, Type, feature)      \
-        static Type *name(const Agent *agent) {      \
-                return agent_state(agent, &feature); \
+#define DEFINE_AGENT_STATE(name, Type, feature)              \
+        static Type *name(const Agent *agent) {              \
+                static uint16_t index;                       \
+                return agent_state(agent, &feature, &index); \
         }
 
 /* State that few units need is allocated on demand, and costs the other units nothing. The feature

@@ -239,12 +239,11 @@ size_t agent_layout(const AgentFeature *const *features, bool is_unit, AgentOffs
         return n_bytes;
 }
 
-static size_t feature_index(const Agent *agent, const AgentFeature *feature) {
-        size_t i = 0;
-
-        for (; agent->features[i] != feature; i++)
-                assert(agent->features[i]);
-        return i;
+static const AgentOffsets *find_offsets(const Agent *agent, const AgentFeature *feature,
+                                        uint16_t *index) {
+        for (; agent->features[*index] != feature; (*index)++)
+                assert(agent->features[*index]);
+        return &agent->offsets[*index];
 }
 
 AgentObject *agent_object_find(const AgentUnit *unit, const AgentFeature *feature) {
@@ -274,16 +273,16 @@ AgentObject *agent_object_detach(AgentUnit *unit, const AgentFeature *feature) {
         return NULL;
 }
 
-void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature) {
+void *agent_unit_state(const AgentUnit *unit, const AgentFeature *feature, uint16_t *index) {
         assert(feature->unit_bytes > 0);
 
-        return (char *)unit + unit->agent->offsets[feature_index(unit->agent, feature)].in_unit;
+        return (char *)unit + find_offsets(unit->agent, feature, index)->in_unit;
 }
 
-void *agent_state(const Agent *agent, const AgentFeature *feature) {
+void *agent_state(const Agent *agent, const AgentFeature *feature, uint16_t *index) {
         assert(feature->agent_bytes > 0);
 
-        return (char *)agent + agent->offsets[feature_index(agent, feature)].in_agent;
+        return (char *)agent + find_offsets(agent, feature, index)->in_agent;
 }
 
 bool agent_features_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {

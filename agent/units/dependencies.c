@@ -498,8 +498,10 @@ static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
                 needs_begin_again(needs_of(unit));
 }
 
+DEFINE_UNIT_STATE(is_down_of, bool, pod_feature)
+
 static void pod_on_host_unit(AgentUnit *pod, const HostUnit *host_unit) {
-        bool *is_down = agent_unit_state(pod, &pod_feature);
+        bool *is_down = is_down_of(pod);
         const bool was_down = *is_down;
 
         if (quadlet_kind(pod->name) != QUADLET_POD || !*host_unit->active)

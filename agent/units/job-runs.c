@@ -36,13 +36,15 @@ static bool is_global(const JobRuns *runs) {
 
 /* The local file */
 
+DEFINE_AGENT_STATE(is_adopted_of, bool, job_feature)
+
 /* Returns the job file. On first use, drops the entries that are newer than this fleetd's first list of
  * the schedule: no earlier fleetd can have run those requests, so they are from another store. */
 static JobFile agent_job_file(Agent *agent) {
         const JobFile file = { .path = agent->job_path,
                                .machine = agent->machine,
                                .prefix = registry_prefix(agent->registry) };
-        bool *is_adopted = agent_state(agent, &job_feature);
+        bool *is_adopted = is_adopted_of(agent);
 
         if (!*is_adopted)
                 job_file_adopt(&file,
