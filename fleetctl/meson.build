@@ -10,17 +10,21 @@ generation = static_library('generation', '../programs/quadlet/adapt.c', '../pro
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env')],
   include_directories: root, link_with: [unit, base])
 
+# Only these get libcurl's flags, so scripts/package need not compile the others again for a static libcurl.
+with_curl = static_library('fleetctl-curl', 'client/http/explain.c', 'client/http/http.c', 'client/http/post.c', 'client/http/tls.c',
+  include_directories: root, dependencies: libcurl)
+
 # Everything but main(), so that unit tests link what the program links.
 fleetctl_parts = static_library('fleetctl-parts',
   'alloc/alloc.c', 'cli.c', 'commands.c',
   'options/flags.c', 'options/settings.c', 'options/suggest.c',
   'print/label.c', 'print/progress.c', 'print/table.c', 'print/text.c',
-  'client/api.c', 'client/http/endpoint.c', 'client/http/http.c', 'client/http/explain.c', 'client/http/tls.c',
+  'client/api.c', 'client/http/endpoint.c',
   'client/events.c', 'client/lists.c', 'client/machines.c', 'client/operations.c', 'client/deadline.c', 'client/logs.c', 'client/wait.c',
   'client/history.c', 'live/news-history.c', 'options/time.c',
   'commands/backup.c',
   'client/data.c',
-  'client/http/post.c', 'client/secrets.c', 'client/selection.c', 'client/sets.c',
+  'client/secrets.c', 'client/selection.c', 'client/sets.c',
   'client/access.c', 'client/login.c', 'client/login-refresh.c', 'print/date.c',
   'commands/access/login.c', 'commands/access/people.c', 'commands/machines/remove.c',
   'ssh/argv.c', 'ssh/ask.c', 'ssh/child.c', 'ssh/scratch.c', 'ssh/ssh.c', 'ssh/unix-socket.c',
@@ -67,7 +71,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/data.c',
   'commands/scale.c', 'commands/secret.c', 'commands/secrets-key.c', 'commands/take-down.c', 'commands/verify.c',
   c_args: '-DFLEET_ADMIN="@0@"'.format(guard_dir / 'fleet-admin'),
-  include_directories: root, link_with: [http, placement, generation, backup, pki], dependencies: [libcurl, libyaml])
+  include_directories: root, link_with: [with_curl, http, placement, generation, backup, pki], dependencies: libyaml)
 
 fleetctl = executable('fleetctl', 'main.c', include_directories: root,
   link_with: [fleetctl_parts, model, unit, base], dependencies: [libcurl, jansson], install: true)
