@@ -67,11 +67,12 @@ def find_pebble():
 
 
 class Entry:
-    """`door` is the address that the names lead to. With `bindings`, keys by their IDs, the authority demands an external account binding."""
+    """`door` is the address that the names lead to. With `bindings`, keys by their IDs, the authority demands an external account binding.
+    Unless `public_authorities` is set, the machines lose those: reading them is most of the work of each start of HAProxy."""
 
     suffix, text = "service", PLAIN
 
-    def __init__(self, cluster, door=None, validity_s=90 * 86400, bindings=None):
+    def __init__(self, cluster, door=None, validity_s=90 * 86400, bindings=None, public_authorities=False):
         self.cluster, self.admin = cluster, cluster.machines[0]
         self.door = door or cluster.machines[-1].address
         self.folder = Path(tempfile.mkdtemp(prefix="fleet-entry-"))
@@ -79,6 +80,8 @@ class Entry:
         self.processes = []
         self.start_pebble(validity_s, bindings or {})
         for machine in cluster.machines:
+            if not public_authorities:
+                machine.exec("find", "/etc/ssl/certs", "-mindepth", "1", "-delete").ok()
             with open(machine.root / "etc/ssl/certs/ca-certificates.crt", "a") as trusted:
                 trusted.write((self.folder / "pebble.pem").read_text().partition("END PRIVATE KEY-----\n")[2])
 

@@ -145,7 +145,7 @@ class Replicated(GuideTest):
 class Tasks(GuideTest):
     def setUp(self):
         self.use(JoinedCluster(ClusterTest.install_root, 5, ttl_s=10))
-        self.entry = Entry(self.cluster)
+        self.entry = Entry(self.cluster, public_authorities=True)
         self.addCleanup(self.entry.close)
 
     def serves(self, version):
