@@ -112,6 +112,7 @@ typedef struct Handover {
         bool is_over;         /* the wait for a new assignment here has ended */
         bool is_loaded;       /* base.machine has the unit's file */
         bool is_watched;      /* the assignment on base.machine has a healthy period */
+        bool is_superseded;   /* that assignment is for a later request, such as an update */
         bool shares_hostname; /* another machine has the host name of base.machine */
         char hostname[MACHINE_HOSTNAME_MAX + 1]; /* of base.machine, or empty */
         unsigned progress;                       /* agent_progress() of the copy on base.machine */
@@ -164,7 +165,10 @@ static const AgentUnit *handover_keeper(const Handover *handover) {
                 return trigger_await(unit);
         if (goal == GOAL_STOP)
                 return NULL;
-        if (handover->is_planned || goal != GOAL_OWN_DATA)
+        if (!handover->is_planned && goal == GOAL_RUN && handover->is_superseded &&
+            !agent_unit_has_type(unit, ".socket"))
+                keeper = keeper_await_user(unit);
+        else if (handover->is_planned || goal != GOAL_OWN_DATA)
                 keeper = keeper_await_dependency(unit);
         if (!keeper && goal == GOAL_ON_DEMAND && handover->progress == 0)
                 keeper = keeper_await_fellow(unit);
@@ -530,6 +534,10 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->watch = WATCH_PLACEMENT;
 }
 
+static bool is_later_request(const AgentUnit *unit, const ScheduleRecord *assignment) {
+        return agent_request(assignment) > agent_note(unit).request;
+}
+
 static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assignment) {
         if (assignment->exclusive_s > 0 || strlist_has(&assignment->after, unit->agent->machine))
                 return GOAL_AWAIT_US;
@@ -539,7 +547,7 @@ static SuccessorGoal goal_of(const AgentUnit *unit, const ScheduleRecord *assign
                 return GOAL_RUN;
         if (assignment->starts_once)
                 return GOAL_TRIAL;
-        return agent_request(assignment) > agent_note(unit).request ? GOAL_STOP : GOAL_ON_DEMAND;
+        return is_later_request(unit, assignment) ? GOAL_STOP : GOAL_ON_DEMAND;
 }
 
 static void on_assignment(Handover *handover, const Record *record) {
@@ -549,6 +557,7 @@ static void on_assignment(Handover *handover, const Record *record) {
         handover->goal = is_there ? goal_of(handover->base.unit, assignment) : GOAL_RUN;
         handover->base.unit->successor_group = is_there ? assignment->trial_group : 0;
         handover->is_watched = is_there && assignment->healthy_ms > 0;
+        handover->is_superseded = is_there && is_later_request(handover->base.unit, assignment);
 }
 
 static void note_run(Handover *handover, const UnitFacts *facts) {
@@ -582,6 +591,7 @@ static void on_reset(RegistryFollow *follow) {
 
         handover->place = PLACE_UNDECIDED;
         handover->goal = GOAL_RUN;
+        handover->is_superseded = false;
         orphan_reset(&handover->orphan);
         handover->is_watched = handover->is_loaded = handover->is_planned = false;
         handover->progress = 0;

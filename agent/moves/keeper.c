@@ -163,6 +163,19 @@ const AgentUnit *keeper_await_dependency(AgentUnit *unit) {
         return keeper_await(unit, find_dependent(unit) ?: find_related(unit));
 }
 
+static const AgentUnit *find_user(const AgentUnit *unit) {
+        FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node)
+                if (serves_until_replaced(other) &&
+                    unit_is_among(&agent_wait(other)->group.used, unit->name))
+                        return other;
+        return NULL;
+}
+
+const AgentUnit *keeper_await_user(AgentUnit *unit) {
+        make_groups(unit->agent);
+        return keeper_await(unit, find_dependent(unit) ?: find_user(unit));
+}
+
 /* Only systemd knows all the ways in which one unit starts another, so any unit counts. */
 const AgentUnit *keeper_await_fellow(AgentUnit *unit) {
         FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node) {

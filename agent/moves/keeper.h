@@ -13,6 +13,9 @@
  * order or MachineOf=, directly or not. */
 const AgentUnit *keeper_await_dependency(AgentUnit *unit);
 
+/* The same, but of the related units only one counts that names this unit in its own file. */
+const AgentUnit *keeper_await_user(AgentUnit *unit);
+
 /* For a relieved unit with an idle successor: the keeper goes to that machine, and may start it. */
 const AgentUnit *keeper_await_fellow(AgentUnit *unit);
 
