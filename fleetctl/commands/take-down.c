@@ -198,6 +198,8 @@ static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *h
         FOREACH_IN_ARRAY (const Unit, unit, first->awaited, first->n_awaited)
                 xstrlist_add(&stopped, unit->name);
         r = pulled_find_running(cli->client, &stopped, &running, &cause);
+        if (r == -EINPROGRESS)
+                return diag_set(diag, r, "%s", cause.message);
         if (is_transient(r))
                 cli_warn("cannot check whether other units have started them again: %s",
                          diag_cause(&cause, r));

@@ -88,8 +88,8 @@ static void note_launched(Search *search, const Unit *launched, const char *stop
                 return;
         xstrlist_add(&search->warned, launched->name);
         cli_warn(
-                "%s stays launched, and starts %s again after a move or a boot. To prevent that, run: fleetctl stop %s",
-                launched->name, stopped, launched->name);
+                "%s stays launched, and starts %s again after a restart, a move or a boot. To prevent that, run: fleetctl stop %s %s",
+                launched->name, stopped, launched->name, stopped);
 }
 
 /* Notes the launched units that pull this one in, directly or not. */
@@ -168,6 +168,11 @@ static int read_neighbours(Client *client, const StrList *stopped, Search *searc
         return r;
 }
 
+/* Has its machine given a reason for not starting it yet? WaitFor= may wait for ever. */
+static bool is_held_up(const WaitItem *item) {
+        return item->end == WAIT_END_NONE && item->printed && !item->has_waited;
+}
+
 /* How the starts end does not matter here, so that is not printed. */
 static int await_starts(Client *client, const StrList *names, Diag *diag) {
         const WaitSpec spec = { .state = "launched", .done = "launched", .timeout_ms = START_MS };
@@ -184,8 +189,13 @@ static int await_starts(Client *client, const StrList *names, Diag *diag) {
                 list[i] = &items[i];
         }
         r = n > 0 ? wait_for_items(client, &spec, list, n, diag) : 0;
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++) {
+                if (r == 0 && is_held_up(&items[i]))
+                        r = diag_set(diag, -EINPROGRESS,
+                                     "%s has yet to start, and would undo the stop; stop it, too",
+                                     names->items[i]);
                 free(items[i].printed);
+        }
         return r;
 }
 

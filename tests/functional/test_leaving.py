@@ -240,9 +240,28 @@ class Leaving(ClusterTest):
             wait_for(lambda name=name: "web.service still needs it" in str(self.cluster.record(f"state/{first.id}/{name}")), 20)
         self.assertEqual(first.active_services(names), before)
 
+        # An update ends an old copy, unless web names that unit.
+        second.fleetctl("restart", "cache").ok()
+        self.cluster.put_unit("queue.service", service("/bin/sleep 3600", fleet_lines=beside))
+        second.fleetctl("start", "--replace", "queue.service").ok()
+        wait_for(lambda: not first.is_active("queue.service"), 30)
+        self.assertEqual(first.active_services(names), {name: before[name] for name in ("cache.service", "web.service")})
+
         (second.root / "run/web-works").touch()
         second.fleetctl("start", "web").ok()
         wait_for(lambda: first.unit_files() == [], 20)
+
+    def test_stop_fails_if_a_move_is_about_to_undo_it(self):
+        slow = service(service_lines=["ExecStop=sh -c 'while test -e /run/hold; do sleep 0.2; done'"], fleet_lines=["MachineOf=db.service", "Exclusive=true"])
+        self.cluster.start({"db.service": service(), "app.service": "[Unit]\nWants=db.service\n" + slow}).ok()
+        first = self.cluster.placed_on("app.service")
+        (first.root / "run/hold").touch()
+        self.addCleanup((first.root / "run/hold").unlink)
+        self.addCleanup(first.fleetctl, "undrain", first.name)
+        first.fleetctl("drain", first.name).ok()
+        wait_for(lambda: first.show("app", "ActiveState") == "deactivating")
+        stopped = first.fleetctl("stop", "db")
+        self.assertEqual((stopped.rc, "app.service has yet to start" in stopped.err), (1, True), stopped)
 
     def test_a_busy_socket_outlasts_the_pauses_of_an_exclusive_unit(self):
         def serves(machine):
