@@ -167,6 +167,15 @@ static bool is_pending(const AgentUnit *unit) {
                (!agent_unit_is_done(unit) || !agent_exclusive_is_ready(unit));
 }
 
+bool agent_needs_barred(const AgentUnit *unit, bool is_adopted) {
+        return (unit->agent->stats.n_locks > 0 && find_needed(unit, is_barred)) ||
+               (is_adopted && find_needed(unit, has_lapsed));
+}
+
+bool agent_needs_pending(const AgentUnit *unit) {
+        return agent_needs_barred(unit, false) || find_needed(unit, is_pending);
+}
+
 /* Returns whether the unit now waits. One that is barred itself starts again in any case. */
 static bool await_cause(AgentUnit *unit, AgentUnit *cause) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;

@@ -20,6 +20,7 @@
  *
  * While its Exclusive service may not run here, any timer is PAUSED: it is stopped, and started again
  * when the service is back. It would fail if it fired meanwhile, and only a start reads the stamp.
+ * A persistent timer also pauses for an Exclusive unit that its service needs.
  *
  * A timer without Persistent=true is LOCAL: it has no record, and moves like any unit. But it leaves in
  * the same order, so that its service can finish a run. */
@@ -179,8 +180,10 @@ static void pause_check(AgentTimer *timer) {
         AgentUnit *unit = timer->runs.unit;
         const AgentUnit *service = service_of(timer);
 
-        if (service && (service->bar != AGENT_BAR_NONE ||
-                        (timer->was_found && agent_exclusive_has_lapsed(service))))
+        if (service &&
+            (service->bar != AGENT_BAR_NONE ||
+             (timer->was_found && agent_exclusive_has_lapsed(service)) ||
+             (timer->phase != TIMER_LOCAL && agent_needs_barred(service, timer->was_found))))
                 run_pause(timer);
         timer->was_found = false;
         /* Mark the start as not done, so that this fleetd or the next starts the timer again. */
@@ -426,7 +429,8 @@ static bool service_is_back(const AgentTimer *timer) {
         const AgentUnit *service = service_of(timer);
 
         return !service || (service->bar == AGENT_BAR_NONE && agent_exclusive_is_ready(service) &&
-                            (!agent_assignment(service) || service->done_generation > 0));
+                            (!agent_assignment(service) || service->done_generation > 0) &&
+                            !agent_needs_pending(service));
 }
 
 /* Prepares the stamp for a start. Returns false if the start must wait. */
@@ -507,8 +511,8 @@ static AgentStep found_running_step(AgentUnit *service) {
         return AGENT_STEP_NONE;
 }
 
-static void wake_paused_timers(const AgentUnit *service) {
-        for (AgentTimer *timer = NULL; (timer = next_timer(service, timer));)
+static void wake_paused_timers(const Agent *agent) {
+        FOREACH_IN_LIST (AgentTimer, timer, timers_of(agent), node)
                 if (timer->run == RUN_PAUSED)
                         agent_mark_work(timer->runs.unit);
 }
@@ -528,8 +532,8 @@ static AgentStep timer_filter(AgentUnit *unit, AgentStep step) {
 
         if (step == AGENT_STEP_NONE && has_old_times(unit))
                 step = AGENT_STEP_RESTART;
-        if (!timer && !is_leaving(unit))
-                wake_paused_timers(unit);
+        if (!timer && (!is_leaving(unit) || step == AGENT_STEP_FORGET))
+                wake_paused_timers(unit->agent);
         if (!timer && step == AGENT_STEP_STOP && is_found_running(unit))
                 return found_running_step(unit);
         if (!timer)

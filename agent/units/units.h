@@ -140,6 +140,13 @@ AgentUnit *agent_socket_service(const AgentUnit *unit);
 
 /* stop-note.c */
 
+/* Does the unit need an Exclusive one, directly or not, that may not run here now? With `is_adopted`,
+ * one counts too that was stopped before this fleetd began. */
+bool agent_needs_barred(const AgentUnit *unit, bool is_adopted);
+
+/* Does it need an Exclusive one that has yet to come back? */
+bool agent_needs_pending(const AgentUnit *unit);
+
 /* Take note of the state that an earlier run of the daemon has reported for the unit. */
 void agent_stop_note_adopt(AgentUnit *unit, const StateRecord *state);
 

@@ -114,6 +114,25 @@ class Exclusive(ClusterTest):
         wait_for(lambda: not [key for key in self.cluster.records() if key.startswith(("hold/", "held/"))], 10, "no hold is left")
         wait_for(lambda: not any(machine.is_active("fleet-guard.service") for machine in self.machines), 5, "no guard is left")
 
+    def test_a_timers_run_that_stops_with_it_starts_over(self):
+        beside = [f"MachineOf={NAME}"]
+        dump = service("/bin/sleep infinity", service_lines=["Type=oneshot"], fleet_lines=beside)
+        self.cluster.put_unit("dump.service", f"[Unit]\nRequires={NAME}\nAfter={NAME}\n{dump}")
+        self.cluster.fleetctl("load", "dump.service").ok()
+        self.cluster.fleetctl("drain", self.other.name).ok()
+        self.addCleanup(self.cluster.fleetctl, "undrain", self.other.name)
+        due = self.first.exec("date", "-d", "+8 sec", "+%T").ok()
+        self.cluster.start({"dump.timer": f"[Timer]\nPersistent=true\nAccuracySec=1ms\nOnCalendar={due}[X-Fleet]\n{beside[0]}\n"}).ok()
+        wait_for(lambda: self.first.main_pid("dump"), what="the run begins")
+        for restarts_daemon in False, True:
+            self.cluster.members[0].stop()
+            if restarts_daemon:
+                self.first.end_daemon()
+            wait_for(lambda: not self.first.main_pid("dump") and not self.first.main_pid(NAME), what="both stop")
+            self.cluster.members[0].start()
+            self.first.begin_daemon()
+            wait_for(lambda: self.first.main_pid("dump"), what=f"the run starts over ({restarts_daemon=})")
+
     def test_a_failover_does_not_undo_a_stop(self):
         user = f"[Unit]\nRequires={NAME}\nAfter={NAME}\n" + service(fleet_lines=[f"MachineOf={NAME}"])
         self.cluster.start({"user.service": user}).ok()
