@@ -172,14 +172,8 @@ bool agent_needs_barred(const AgentUnit *unit, bool is_adopted) {
                (is_adopted && find_needed(unit, has_lapsed));
 }
 
-static bool is_pending_or_failing(const AgentUnit *unit) {
-        return is_pending(unit) ||
-               (agent_unit_is_to_run(unit) && unit->assignment.exclusive_s > 0 &&
-                STREQ_ANY(agent_unit_active(unit), "activating", "deactivating", "failed"));
-}
-
 bool agent_needs_pending(const AgentUnit *unit) {
-        return agent_needs_barred(unit, false) || find_needed(unit, is_pending_or_failing);
+        return agent_needs_barred(unit, false) || find_needed(unit, is_pending);
 }
 
 /* Returns whether the unit now waits. One that is barred itself starts again in any case. */

@@ -570,9 +570,6 @@ static void timer_report(const AgentUnit *unit, StateRecord *state) {
                 return;
         if (!state->waits && timer->phase == TIMER_AWAITING)
                 state->waits = job_runs_text(&timer->runs);
-        if (!state->waits && timer->run == RUN_PAUSED && agent_unit_is_to_run(unit) &&
-            service_of(timer) && agent_needs_pending(service_of(timer)))
-                state->waits = "waits for an Exclusive unit that its service needs";
         /* systemd reports even our initial stamp as a run, so hide that one. Comparing the time is not
          * enough, since a real run may begin within the same second. */
         if (state->facts.last_run_s == timer->first_us / US_PER_S && timer->run == RUN_OVER &&

@@ -144,7 +144,7 @@ AgentUnit *agent_socket_service(const AgentUnit *unit);
  * one counts too that was stopped before this fleetd began. */
 bool agent_needs_barred(const AgentUnit *unit, bool is_adopted);
 
-/* Does it need an Exclusive one that has yet to come back, or fails to? */
+/* Does it need an Exclusive one that has yet to come back? */
 bool agent_needs_pending(const AgentUnit *unit);
 
 /* Take note of the state that an earlier run of the daemon has reported for the unit. */

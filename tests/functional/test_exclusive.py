@@ -12,7 +12,6 @@ from watch import Watch
 NAME = "only.service"
 CLOCK = "cut -d' ' -f1 /proc/uptime"
 STOP_S = 1  # the longest stop: four times TimeoutStopSec=
-LATE = "[Unit]\nStartLimitIntervalSec=0\n[Service]\nRestart=always\nExecStartPre=sh -c 'echo >>/run/tries; test $(wc -l </run/tries) -gt 8'\n"
 
 
 def exclusive():
@@ -125,11 +124,7 @@ class Exclusive(ClusterTest):
         due = self.first.exec("date", "-d", "+8 sec", "+%T").ok()
         self.cluster.start({"dump.timer": f"[Timer]\nPersistent=true\nAccuracySec=1ms\nOnCalendar={due}[X-Fleet]\n{beside[0]}\n"}).ok()
         wait_for(lambda: self.first.main_pid("dump"), what="the run begins")
-        # Its first starts after each outage fail.
-        self.first.exec("sh", "-c", f"cat >/run/systemd/system/{NAME}.d/late.conf && systemctl daemon-reload", stdin=LATE).ok()
-        self.addCleanup(self.first.exec, "rm", "-f", f"/run/systemd/system/{NAME}.d/late.conf")
         for restarts_daemon in False, True:
-            (self.first.root / "run/tries").write_text("")
             self.cluster.members[0].stop()
             if restarts_daemon:
                 self.first.end_daemon()
