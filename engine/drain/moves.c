@@ -76,9 +76,22 @@ static void on_reset(RegistryFollow *follow) {
         copy_clear(&move->to);
 }
 
+/* An Exclusive copy stops as soon as its move is stored. A later first read, as by a new leader, cannot
+ * tell whether it was up. A needless way back does less harm than a unit that runs nowhere. */
+static bool may_have_been_up(const Move *move) {
+        const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
+        const ClusterAssignment *successor = unit ? cluster_find_assignment(unit, move->to.machine)
+                                                  : NULL;
+
+        return move->is_exclusive && successor && successor->is_stored &&
+               expectation_of(move) != EXPECT_STABLE;
+}
+
 static void on_synced(RegistryFollow *follow) {
         Move *move = container_of(follow, Move, follow);
 
+        move->from.was_up |= !move->was_read && may_have_been_up(move);
+        move->was_read = true;
         timer_clear(&move->first_read);
         note_change(move);
 }
@@ -136,6 +149,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit, Move *before) {
         };
         if (before) {
                 move->from.was_up = before->from.was_up;
+                move->was_read = before->was_read;
                 move->tried = before->tried;
                 before->tried = (StrList){ 0 };
         }

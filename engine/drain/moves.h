@@ -43,7 +43,7 @@ typedef struct MoveCopy {
         Health health;   /* as health_judge() finds it with EXPECT_START */
         Health running;  /* as health_judge() finds it in the healthy period */
         bool is_held_up; /* its machine waits for something, such as its check */
-        bool was_up;     /* it has been up at some time since the watch began */
+        bool was_up;     /* it has been up since the watch began, or may have been just before */
         uint64_t generation;
         char why[MOVE_WHY_BYTES];      /* why it fails or waits; may be empty */
         char why_down[MOVE_WHY_BYTES]; /* why `running` is HEALTH_FAILED */
@@ -62,6 +62,7 @@ typedef struct Move {
         Moves *moves;  /* borrowed */
         RegistryFollow follow;
         LoopTimer first_read; /* set until the states are known, for at most MOVE_READ_US */
+        bool was_read;        /* the states have been known at some time */
         LoopTimer deadline;
         bool is_alone; /* the old copy or the new machine is gone, and `deadline` was set */
         LoopTimer confirmation; /* by when the new copy must no longer be provisional */

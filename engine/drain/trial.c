@@ -5,12 +5,16 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/fit.h"
 
-/* The unit's new assignment, if it only loads a unit that may be up, and is not committed; or NULL. */
+/* The unit's new assignment, if it is not committed and the old copy's state must be known first: the
+ * unit may be up, and is only loaded or Exclusive. Else NULL. */
 static ClusterAssignment *find_undecided(const ClusterUnit *unit) {
         ClusterAssignment *successor = cluster_present_assignment(unit);
 
         if (!successor || successor->is_stored || successor->wanted.starts_once ||
-            successor->wanted.desired != JOB_STATE_LOADED || unit->wanted->is_return)
+            unit->wanted->is_return)
+                return NULL;
+        if (successor->wanted.desired != JOB_STATE_LOADED &&
+            !(unit->requirements && unit->requirements->exclusive))
                 return NULL;
         return fit_is_placeable(unit) && !unit->file->runs_once ? successor : NULL;
 }
@@ -51,7 +55,8 @@ int trials_decide(Moves *moves) {
                 /* Even without a trial: an Exclusive copy could stop before it was seen to be up. */
                 if (timer_is_set(&move->first_read))
                         return 1;
-                if (pair_can_try(moves->cluster, successor) && needs_trial(move, unit))
+                if (successor->wanted.desired == JOB_STATE_LOADED &&
+                    pair_can_try(moves->cluster, successor) && needs_trial(move, unit))
                         cluster_try_successor(successor);
         }
         return 0;

@@ -156,6 +156,22 @@ START_TEST(test_an_exclusive_unit_whose_successor_fails_is_taken_back) {
 }
 END_TEST
 
+/* The new leader has never seen the old copy up. */
+START_TEST(test_a_new_leader_takes_an_exclusive_unit_back) {
+        Sim sim;
+
+        set_up(&sim, "[Service]\nTimeoutStopSec=3\n[X-Fleet]\nExclusive=true\n" SLOW, 1);
+        fake_machine_fail_starts(sim.machines[1].fake, true);
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        sim_wait_state(&sim, 0, "a.service", "deactivating", 10000);
+        engine_set_disabled(sim.machines[0].engine, true);
+        rig_run_ms(&sim.rig, 30000);
+        ck_assert_uint_eq(count_on(&sim, 0), 1);
+        ck_assert(says(&sim, "progress" DRAIN, "stuck"));
+        sim_done(&sim);
+}
+END_TEST
+
 #define MINUTES   "[X-Fleet]\nHealthyFor=5min\n"
 #define EXCLUSIVE "[Service]\nTimeoutStopSec=3\n[X-Fleet]\nExclusive=true\n"
 
@@ -385,6 +401,7 @@ int main(void) {
                 test_a_unit_whose_successor_fails_is_taken_back,
                 test_a_drain_tries_three_machines,
                 test_an_exclusive_unit_whose_successor_fails_is_taken_back,
+                test_a_new_leader_takes_an_exclusive_unit_back,
                 test_a_move_lasts_for_the_healthy_period,
                 test_a_successor_that_ends_in_its_period_is_taken_back,
                 test_a_silent_successor_is_taken_back,
