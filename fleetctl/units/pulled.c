@@ -135,6 +135,32 @@ static bool choose_machines(const Page *page, const StrList *stopped, StrList *r
         return runs;
 }
 
+static bool has_state(const Page *states, const char *name) {
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (streq_optional(state->name, name))
+                        return true;
+        return false;
+}
+
+/* A unit has no state while it waits for its failover, but is still placed on the lost machine. */
+static void add_lost_machines(Client *client, const Page *states, const StrList *stopped,
+                              StrList *machines) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page page = { 0 };
+
+        for (size_t i = 0; i < stopped->n_items; i++)
+                if (!has_state(states, stopped->items[i]))
+                        xstrlist_add(&names, stopped->items[i]);
+        if (names.n_items == 0)
+                return;
+        page.units = xcalloc(names.n_items, sizeof(Unit));
+        page.n_units = names.n_items;
+        (void)client_get_units(client, &names, page.units, &(Diag){ 0 });
+        FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units)
+                if (unit->machine_id)
+                        xstrlist_add_once(machines, unit->machine_id);
+}
+
 /* A list by machine is cheap, but lacks the global units. */
 static int read_units(Client *client, const StrList *machines, bool wants_globals, Page *ret_page,
                       Diag *diag) {
@@ -157,6 +183,8 @@ static int read_neighbours(Client *client, const StrList *stopped, Search *searc
         int r = client_list(client, LIST_STATES, (ListScope){ .units = stopped }, &states, diag);
         const bool runs = choose_machines(&states, stopped, &machines);
 
+        if (r == 0)
+                add_lost_machines(client, &states, stopped, &machines);
         if (r != 0 || machines.n_items == 0)
                 return r;
         r = read_units(client, &machines, runs, &search->listed, diag);
@@ -175,7 +203,10 @@ static bool is_held_up(const WaitItem *item) {
 
 /* How the starts end does not matter here, so that is not printed. */
 static int await_starts(Client *client, const StrList *names, Diag *diag) {
-        const WaitSpec spec = { .state = "launched", .done = "launched", .timeout_ms = START_MS };
+        const WaitSpec spec = { .state = "launched",
+                                .done = "launched",
+                                .timeout_ms = START_MS,
+                                .block_attempts.is_given = true };
         const size_t n = names->n_items < WAIT_MAX_UNITS ? names->n_items : WAIT_MAX_UNITS;
         _cleanup_(freep) WaitItem *items = xcalloc(n + 1, sizeof(*items));
         _cleanup_(freep) WaitItem **list = xcalloc(n + 1, sizeof(WaitItem *));
@@ -184,7 +215,6 @@ static int await_starts(Client *client, const StrList *names, Diag *diag) {
         for (size_t i = 0; i < n; i++) {
                 items[i] = (WaitItem){ .unit.name = names->items[i],
                                        .voice = WAIT_SAYS_TIMEOUTS,
-                                       .ends_unplaced = true,
                                        .outlasts_wait = true };
                 list[i] = &items[i];
         }

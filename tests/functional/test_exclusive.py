@@ -136,6 +136,11 @@ class Exclusive(ClusterTest):
     def test_a_failover_does_not_undo_a_stop(self):
         user = f"[Unit]\nRequires={NAME}\nAfter={NAME}\n" + service(fleet_lines=[f"MachineOf={NAME}"])
         self.cluster.start({"user.service": user}).ok()
+        # A new leader delays the failover, so that it comes after the lock has gone.
+        if self.cluster.leader() is not self.first:
+            self.cluster.fleetctl("drain", "--wait", self.first.name).ok()
+            self.cluster.fleetctl("undrain", self.first.name).ok()
+            self.first, self.other = self.other, self.first
         self.first.cut()
         stopped = self.other.fleetctl("stop", NAME)
         stopped.ok()
