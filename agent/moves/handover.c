@@ -137,6 +137,11 @@ static bool is_here(const Handover *handover) {
         return streq(handover->base.machine, handover->base.unit->agent->machine);
 }
 
+/* A state of an earlier generation may be that of a former copy there, which is still stopping. */
+static bool has_started(const Handover *handover) {
+        return handover->progress > 0 && handover->successor_generation >= handover->generation;
+}
+
 static void handover_let_go(Handover *handover) {
         AgentUnit *unit = handover->base.unit;
 
@@ -148,7 +153,7 @@ static void handover_let_go(Handover *handover) {
                          "%s runs here, and the cluster has it on no machine: stopping it",
                          unit->name);
         unit->is_replaced = handover->place == PLACE_MACHINE &&
-                            (handover->goal != GOAL_AWAIT_US || handover->progress > 0);
+                            (handover->goal != GOAL_AWAIT_US || has_started(handover));
         agent_wait_is_over(unit);
 }
 
