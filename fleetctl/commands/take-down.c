@@ -209,12 +209,12 @@ static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *h
         found.units = xcalloc(running.n_items, sizeof(Unit));
         found.n_units = running.n_items;
         r = client_get_units(cli->client, &running, found.units, diag);
+        if (r != 0)
+                return r;
         FOREACH_IN_ARRAY (const Unit, unit, found.units, found.n_units) {
-                if (r != 0 || !streq_optional(unit->desired_state, how->target))
-                        return r
-                                       ?: diag_set(
-                                                  diag, -ECANCELED,
-                                                  "another request has changed one of them meanwhile");
+                if (!streq_optional(unit->desired_state, how->target))
+                        return diag_set(diag, -ECANCELED,
+                                        "another request has changed one of them meanwhile");
                 (void)fprintf(stderr,
                               "Unit %s was started again by another unit: stopping it once more\n",
                               unit->name);
