@@ -54,9 +54,9 @@ class Moving(unittest.TestCase):
         return self.machines[0].exec("fleetd", "store", "copy", "--from", source, "--to", target, *options)
 
     def go_over(self, serves=""):
-        """Set this configuration line on one machine after the other."""
+        """Switch one machine after the other. The first one serves its store for as long as others need it for their leases."""
         self.cluster.lab.call("serve", serves).ok()
-        for machine in self.machines:
+        for machine in self.machines if serves else reversed(self.machines):
             self.cluster.configure(machine)
 
     def lengthen_lease(self, machine):
