@@ -183,6 +183,13 @@ int sort_states(const void *a, const void *b);
 Unit *page_find_unit(const Page *page, const char *name);
 const Machine *page_find_machine(const Page *page, const char *id);
 
+/* The states of one unit in a sorted list. Returns the first, borrowed, and sets their number. */
+const UnitState *states_of_unit(const Page *states, const char *name, size_t *ret_n_states);
+
+/* The state of a unit on `machine`, or NULL. If `machine` is NULL, any machine will do, but a state
+ * that is up is preferred, since a unit has two while it moves. */
+const UnitState *states_find(const Page *states, const char *name, const char *machine);
+
 /* Compare two UnitStates by their machines alone. */
 int sort_states_by_machine(const void *a, const void *b);
 

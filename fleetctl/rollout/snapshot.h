@@ -27,13 +27,6 @@ const Unit *snapshot_unit(const Snapshot *snapshot, const char *name);
 /* Like snapshot_unit(), but "db.service" also finds db.container. */
 const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name);
 
-/* The states of one unit in a sorted list. Returns the first, borrowed, and sets their number. */
-const UnitState *states_of_unit(const Page *states, const char *name, size_t *ret_n_states);
-
-/* The state of a unit on `machine`, or NULL. If `machine` is NULL, any machine will do, but a state
- * that is up is preferred, since a unit has two while it moves. */
-const UnitState *states_find(const Page *states, const char *name, const char *machine);
-
 /* Does the copy come from a later request than the restored store knows? A differing state without a
  * hash does not count: that unit is only waiting for its local data. */
 static inline bool unit_state_is_newer(const UnitState *state) {

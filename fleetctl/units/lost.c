@@ -218,6 +218,10 @@ static int check_running(Client *client, const Trail *trail, Diag *diag) {
         return r ?: page.n_states > 0 && !active_state_is_down(page.states[0].active);
 }
 
+static MachineName machine_of(const Trail *trail) {
+        return machine_name(trail->machine, trail->events[trail->n_events - 1]->hostname, false);
+}
+
 /* The history may lag or have gaps, so it only says where to look. */
 static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWatch *watch,
                       Diag *diag) {
@@ -242,26 +246,53 @@ static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWat
         if (r <= 0)
                 return r;
         cli_warn("%s may still run on machine %s, which has not reported its stop yet", copy.name,
-                 machine_name(trail->machine, trail->events[trail->n_events - 1]->hostname, false)
-                         .text);
+                 machine_of(trail).text);
         return 0;
+}
+
+static void read_all_trails(Client *client, const Found *found, Trails *ret_trails) {
+        Diag cause = { 0 };
+        const int r = read_trails(client, found, NULL, ret_trails, &cause);
+
+        if (is_transient(r))
+                cli_warn("cannot check whether old copies still run: %s", diag_cause(&cause, r));
+}
+
+static bool may_be_old_copy(const Trail *trail) {
+        return !streq_optional(trail->machine, trail->unit->machine_id) &&
+               was_running(trail, UINT64_MAX) && !found_is_global(trail->unit);
 }
 
 int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
                           LostWatch *watch, Diag *diag) {
         _cleanup_(trails_done) Trails trails = { 0 };
-        Diag cause = { 0 };
-        const int error = read_trails(client, found, NULL, &trails, &cause);
         int r = 0;
 
-        if (is_transient(error))
-                cli_warn("cannot check whether old copies still run: %s",
-                         diag_cause(&cause, error));
+        read_all_trails(client, found, &trails);
         FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items)
-                if (r == 0 && !streq_optional(trail->machine, trail->unit->machine_id) &&
-                    was_running(trail, UINT64_MAX) && !found_is_global(trail->unit))
+                if (r == 0 && may_be_old_copy(trail))
                         r = await_copy(client, trail, *spec, watch, diag);
         return r;
+}
+
+/* The command may have moved the unit to that machine. */
+static bool is_placed_there(Client *client, const Trail *trail) {
+        _cleanup_(unit_done) Unit unit = { 0 };
+
+        (void)client_get_unit(client, trail->unit->name, &unit, &(Diag){ 0 });
+        return streq_optional(unit.machine_id, trail->machine);
+}
+
+void lost_warn_of_old_copies(Client *client, const Found *found) {
+        _cleanup_(trails_done) Trails trails = { 0 };
+
+        read_all_trails(client, found, &trails);
+        FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items)
+                if (may_be_old_copy(trail) && !is_placed_there(client, trail) &&
+                    check_running(client, trail, &(Diag){ 0 }) > 0)
+                        cli_warn(
+                                "an old copy of %s has not stopped yet on machine %s, and runs unchanged. To see why, run: fleetctl doctor",
+                                trail->unit->name, machine_of(trail).text);
 }
 
 void lost_note_revision(Client *client, LostWatch *watch) {

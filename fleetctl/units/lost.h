@@ -28,6 +28,9 @@ void lost_note_revision(Client *client, LostWatch *watch);
 int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
                           LostWatch *watch, Diag *diag);
 
+/* After an update of the units: warn of each such copy, without waiting. `found` is from before it. */
+void lost_warn_of_old_copies(Client *client, const Found *found);
+
 /* After both waits: warn of each unit that may still run on a lost machine which has not returned, and
  * was not evicted or removed. Errors are ignored. */
 void lost_warn(Client *client, const Found *found, const LostWatch *watch);

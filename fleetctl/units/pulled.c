@@ -135,13 +135,6 @@ static bool choose_machines(const Page *page, const StrList *stopped, StrList *r
         return runs;
 }
 
-static bool has_state(const Page *states, const char *name) {
-        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
-                if (streq_optional(state->name, name))
-                        return true;
-        return false;
-}
-
 /* A unit has no state while it waits for its failover, but is still placed on the lost machine. */
 static void add_lost_machines(Client *client, const Page *states, const StrList *stopped,
                               StrList *machines) {
@@ -149,7 +142,7 @@ static void add_lost_machines(Client *client, const Page *states, const StrList 
         _cleanup_(page_done) Page page = { 0 };
 
         for (size_t i = 0; i < stopped->n_items; i++)
-                if (!has_state(states, stopped->items[i]))
+                if (!states_find(states, stopped->items[i], NULL))
                         xstrlist_add(&names, stopped->items[i]);
         if (names.n_items == 0)
                 return;

@@ -241,7 +241,11 @@ class Leaving(ClusterTest):
         self.assertEqual(first.active_services(names), before)
 
         # An update ends an old copy, unless web names that unit.
-        second.fleetctl("restart", "cache").ok()
+        self.cluster.put_unit("cache.service", service("/bin/sleep 7200"))
+        for command in ("restart", "cache"), ("start", "--replace", "cache.service"):
+            done = second.fleetctl(*command)
+            done.ok()
+            self.assertIn(f"an old copy of cache.service has not stopped yet on machine {first.name}", done.err)
         self.cluster.put_unit("queue.service", service("/bin/sleep 3600", fleet_lines=beside))
         second.fleetctl("start", "--replace", "queue.service").ok()
         wait_for(lambda: not first.is_active("queue.service"), 30)
@@ -249,7 +253,8 @@ class Leaving(ClusterTest):
 
         (second.root / "run/web-works").touch()
         second.fleetctl("start", "web").ok()
-        wait_for(lambda: first.unit_files() == [], 20)
+        wait_for(lambda: first.unit_files() == [] and not self.cluster.record(f"state/{first.id}/cache.service"), 20)
+        self.assertNotIn("old copy", second.fleetctl("restart", "--healthy-for=0", "cache").err)
 
     def test_stop_fails_if_a_move_is_about_to_undo_it(self):
         slow = service(service_lines=["ExecStop=sh -c 'while test -e /run/hold; do sleep 0.2; done'"], fleet_lines=["MachineOf=db.service", "Exclusive=true"])

@@ -93,8 +93,11 @@ void trace_begin(const Cli *cli);
 /* Call when the rollout is over: adds its units to the command's trace. */
 void trace_add(const Cli *cli, const Rollout *rollout);
 
-/* data-warnings.c: print the machines' warnings about the data of the units that were brought up. */
+/* warnings.c: print the machines' warnings about the data of the units that were brought up. */
 void run_warn_of_data(const Run *run);
+
+/* Name the old copies that still run beside the units that were restarted or replaced. */
+void run_warn_of_old_copies(const Run *run);
 
 /* left-down.c: for the steps that are under way, and for their users, call left_down_adopt(); and set
  * LeftDown.unproven. Errors are ignored. */

@@ -601,6 +601,7 @@ static int conclude(Run *run) {
         make_result(run, prunes && code == EXIT_OK);
 
         run_warn_of_data(run);
+        run_warn_of_old_copies(run);
         is_ok = rollout_has_succeeded(rollout, false);
         if (rollout->policy->words && !is_ok)
                 print_failure(run);

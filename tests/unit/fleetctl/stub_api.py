@@ -336,8 +336,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def page(self, cluster, kind, query):
         with cluster.lock:
             rows = {"units": list(cluster.units.values()), "state": cluster.unit_states(), "machines": cluster.machines}[kind]
-        if kind == "state" and "unitName" in query:
-            rows = [row for row in rows if row["name"] == query["unitName"][0]]
+        for parameter, member in (("unitName", "name"), ("machineID", "machineID")):
+            if kind == "state" and parameter in query:
+                rows = [row for row in rows if row[member] == query[parameter][0]]
         for parameter, member in (("unitPrefix", "name"), ("machinePrefix", "id" if kind == "machines" else "machineID")):
             if cluster.knows_prefixes and parameter in query:
                 rows = [row for row in rows if (row.get(member) or "").startswith(query[parameter][0])]

@@ -79,6 +79,31 @@ class Scopes(CommandTest):
                     self.assertEqual((result.returncode, "app.service stays launched" in result.stderr), (0, pulls))
                     self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 2 if pulls and active == "active" else 1)
 
+    def test_stop_is_not_repeated_against_a_later_start(self):
+        self.cluster.add("app.service", f"{PLAIN}[Unit]\nWants=db.service\n", "launched")
+        self.report("active", self.ids[:1])
+        started = {"name": "db.service", "desiredState": "launched"}
+        self.cluster.on_change["db.service"] = lambda: self.cluster.replies.update({("GET", "/fleet/v1/units/db.service"): started})
+        result = self.run_raw("stop", "db")
+        self.assertEqual((result.returncode, "another request has changed" in result.stderr), (1, True), result.stderr)
+        self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 1)
+
+    def test_stop_warns_if_it_cannot_read_the_dependents(self):
+        self.cluster.refuse["GET", "/fleet/v1/state"] = (503, "the store is down")
+        result = self.run_raw("--request-timeout=0.5", "stop", "db")
+        self.assertEqual((result.returncode, "cannot check whether other units" in result.stderr), (0, True), result.stderr)
+
+    def test_an_update_names_an_old_copy_but_not_the_one_that_it_has_moved(self):
+        state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
+        self.cluster.history = lambda query: [{**state, "event": "state", "atMs": 5000, "revision": 1}]
+        for active, home, warns in (("active", 0, True), ("inactive", 0, False), ("active", 1, False)):
+            self.cluster.states = [{**state, "machineID": self.ids[0]}, {**state, "systemdActiveState": active}]
+            after = {("GET", "/fleet/v1/units/db.service"): {"name": "db.service", "machineID": self.ids[home]}}
+            self.cluster.replies.clear()
+            self.cluster.on_change["db.service"] = lambda: self.cluster.replies.update(after)
+            result = self.run_raw("restart", "db")
+            self.assertEqual((result.returncode, "an old copy of db.service" in result.stderr), (0, warns), result.stderr)
+
     def test_stop_of_many_units_after_many_losses(self):
         events = []
         for i in range(1, 301):

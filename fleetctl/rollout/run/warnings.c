@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Prints what the machines have found out about the data of the units that a rollout has brought up.
- * Only a machine has the image and the folders, so none of this is known beforehand. */
+/* Warnings after a rollout, about what only the machines know: local data, and old copies. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run/private.h"
+#include "fleetctl/units/lost.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/quadlet.h"
@@ -38,4 +38,21 @@ void run_warn_of_data(const Run *run) {
                 xstrlist_add(&said, state->data_warning);
                 cli_warn("%s: %s", state->name, state->data_warning);
         }
+}
+
+/* An old copy stays only beside a successor, so the unit must have had a machine. */
+static bool may_have_old_copy(const Change *change) {
+        return (change->kind == CHANGE_CONTENT || change_is_restart(change)) &&
+               !change->is_global && change->current && change->current->machine_id;
+}
+
+void run_warn_of_old_copies(const Run *run) {
+        _cleanup_(freep) Unit *units = NULL; /* shallow copies */
+        size_t n_units = 0;
+
+        FOREACH_STEP (step, &run->rollout)
+                if (step->state == STEP_DONE && may_have_old_copy(step->change))
+                        *XARRAY_APPEND(units, n_units) = *step->change->current;
+        if (n_units > 0 && !run->rollout.policy->no_block)
+                lost_warn_of_old_copies(run->cli->client, &(Found){ units, .n_units = n_units });
 }
