@@ -3,6 +3,12 @@ check = declare_dependency(
   link_with: static_library('quiet', 'unit/quiet.c'),
   link_args: '-Wl,--wrap=_mark_point')
 
+# ninja keeps all processors busy, so lld's threads would only add work.
+lld = ['-fuse-ld=lld', '-Wl,--threads=1,--build-id=none']
+if not cc.has_multi_link_arguments(lld)
+  lld = []
+endif
+
 # What a test program links with: Check, a main, and allocations that can be made to fail (tests/unit/fault.h).
 # There are hundreds of these programs. Their own code is not optimised, and lld links them, which saves minutes.
 unit_test = declare_dependency(
@@ -11,7 +17,11 @@ unit_test = declare_dependency(
   include_directories: root,
   compile_args: '-O0',
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=reallocarray', '-Wl,--wrap=strdup',
-              '-Wl,--wrap=strndup', '-Wl,--wrap=free'] + cc.get_supported_link_arguments('-fuse-ld=lld'))
+              '-Wl,--wrap=strndup', '-Wl,--wrap=free'] + lld)
+
+# A long series of cases takes five times as long with sanitizers, so that build plays one case in CASE_STRIDE: a prime, so that each
+# column of a table varies. Such a test has the suite "twice", which plays them all.
+stride = '-DCASE_STRIDE=@0@'.format(get_option('b_sanitize') == 'none' ? 1 : 11)
 
 # One folder per kind of test; a folder's tests are named in its own meson.build. Beside the suite of its kind, a test can have:
 #   slow    it takes more than some five seconds, or needs etcd, so only `scripts/test all` runs it

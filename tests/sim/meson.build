@@ -17,8 +17,8 @@ sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
 
 foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'socket-moves', 'standby', 'ttl', 'unhealthy', 'wait-for']
   test('sim ' + name,
-    executable('test-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
-    suite: name in ['cluster', 'jobs', 'overload'] ? ['sim', 'slow'] : 'sim', env: ['CK_FORK=no'], timeout: 120)
+    executable('test-' + name, 'test-' + name + '.c', c_args: stride, dependencies: unit_test, link_with: sim_cluster, include_directories: root),
+    suite: ['sim', {'cluster': 'slow', 'jobs': ['slow', 'twice'], 'overload': ['slow', 'twice']}.get(name, [])], env: ['CK_FORK=no'], timeout: 120)
 endforeach
 
 # Plays stories; see `simulate --help`.
@@ -74,16 +74,14 @@ sim_ctl = declare_dependency(
   link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure'],
   dependencies: check)
 
-# All rows without sanitizers, and one in so many with them: a prime, so that each column varies.
-stride = '-DCASE_STRIDE=@0@'.format(slowness == 1 ? 1 : 11)
 test('sim update-table',
   executable('test-update-table', 'test-update-table.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: 240)
 
 foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
   test('sim ' + name,
-    executable('test-' + name, 'test-' + name + '.c', 'deploy.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-    suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: timeout)
+    executable('test-' + name, 'test-' + name + '.c', 'deploy.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
+    suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: timeout)
 endforeach
 
 simulate_outages = executable('simulate-outages', 'simulate-outages.c', dependencies: sim_ctl, include_directories: root)
@@ -108,13 +106,11 @@ foreach seed, title : {
   test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
 endforeach
 
-test('sim takeover',
-  executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
-
-test('sim after-failure',
-  executable('test-after-failure', 'test-after-failure.c', dependencies: [unit_test, sim_ctl], include_directories: root),
-  suite: ['sim', 'slow'], env: ['CK_FORK=no'], timeout: 240)
+foreach name : ['takeover', 'after-failure']
+  test('sim ' + name,
+    executable('test-' + name, 'test-' + name + '.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
+    suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: 240)
+endforeach
 
 test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),

@@ -5,7 +5,8 @@
  * of the product.
  *
  * A run is named STYLE/END/STEP/STEP. An argument is a pattern for the runs to play, and a plain name
- * also prints what happens. Without one, a sample is played that has every end and every pair. */
+ * also prints what happens. Without one, a sample is played; without sanitizers, it has every end and
+ * every pair. */
 
 #include <check.h>
 #include <fnmatch.h>
@@ -16,7 +17,7 @@
 #include "tests/unit/fault.h"
 
 enum {
-        SAMPLE_STRIDE = 29, /* a prime, so that the pairs differ from end to end */
+        SAMPLE_STRIDE = 29 * CASE_STRIDE, /* primes, so that the pairs differ from end to end */
         POLL_MS = 100,
         SETTLE_MS = 3 * 1000,
         /* Enough for a failover, and well below the two minutes after which WaitFor= gives up. */

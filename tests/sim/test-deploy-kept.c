@@ -3,7 +3,6 @@
 /* Failed deployments with a service whose former version no longer starts. With the argument "trace",
  * it prints what happens. */
 
-#include "lib/base/collections/foreach.h"
 #include "lib/model/record/update.h"
 #include "tests/sim/deploy.h"
 #include "tests/unit/fault.h"
@@ -137,7 +136,7 @@ END_TEST
 
 START_TEST(test_a_service_keeps_its_version_whenever_the_owner_is_lost) {
         for (size_t i = 0; i < ELEMENTSOF(upgrades); i++) {
-                for (unsigned n = 1; n_writes_left == 0; n++) {
+                for (unsigned n = 1; n_writes_left == 0; n += CASE_STRIDE) {
                         set_up_upgrade(i, crashes);
                         fail_without_owner_after(n);
                         ck_assert_msg(streq(tags(), "22 11 1"), "%u: %s: %.3000s", n, tags(),
@@ -228,23 +227,24 @@ START_TEST(test_commands_during_the_outage_do_not_end_the_retries) {
                 "apply",
                 "secret",
         };
+        const size_t n_variants = 4 * ELEMENTSOF(upgrades);
 
-        FOREACH_IN_ARRAY (const char *const, command, commands, ELEMENTSOF(commands))
-                for (size_t i = 0; i < 4 * ELEMENTSOF(upgrades); i++) {
-                        char context[128];
+        for (size_t row = 0; row < ELEMENTSOF(commands) * n_variants; row += CASE_STRIDE) {
+                const char *command = commands[row / n_variants];
+                const size_t i = row % n_variants;
+                char context[128];
 
-                        (void)snprintf(context, sizeof(context), "%s (%zu)", *command, i);
-                        fail_with_both(i / 4);
-                        if (i & 2)
-                                await_newer_start();
-                        if (streq(*command, "secret"))
-                                ck_assert_int_eq(shop_set_secret(&shop, 2), 1);
-                        else
-                                EXPECT(1, "%s %s", *command,
-                                       streq(*command, "apply") ? site->folder : "");
-                        expect_recovery(1 + i % 2, context);
-                        site_done(site);
-                }
+                (void)snprintf(context, sizeof(context), "%s (%zu)", command, i);
+                fail_with_both(i / 4);
+                if (i & 2)
+                        await_newer_start();
+                if (streq(command, "secret"))
+                        ck_assert_int_eq(shop_set_secret(&shop, 2), 1);
+                else
+                        EXPECT(1, "%s %s", command, streq(command, "apply") ? site->folder : "");
+                expect_recovery(1 + i % 2, context);
+                site_done(site);
+        }
 }
 END_TEST
 
@@ -312,7 +312,7 @@ END_TEST
 
 START_TEST(test_a_retry_loses_its_owner_after_each_write) {
         n_writes_left = 0;
-        for (unsigned n = 1; n_writes_left == 0; n++) {
+        for (unsigned n = 1; n_writes_left == 0; n += CASE_STRIDE) {
                 fail_with_both(1);
                 site->on_child = count_writes;
                 n_writes_left = n;

@@ -587,7 +587,7 @@ START_TEST(test_scale_fails_if_it_cannot_stop_an_update) {
 END_TEST
 
 START_TEST(test_a_failing_deployment_loses_its_owner_after_each_write) {
-        for (unsigned n = 1; n_writes_left == 0; n++) {
+        for (unsigned n = 1; n_writes_left == 0; n += CASE_STRIDE) {
                 set_up();
                 *shop_program(&shop, SHOP_WEB, 2) = crashes;
                 fail_without_owner_after(n);
@@ -606,7 +606,7 @@ END_TEST
 START_TEST(test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write) {
         n_writes_left = 0;
         /* The first two writes store the update. */
-        for (unsigned n = 3; n_writes_left == 0; n++) {
+        for (unsigned n = 3; n_writes_left == 0; n += CASE_STRIDE) {
                 Ctl apply = { .on_request = count_write };
                 char line[256];
 

@@ -364,7 +364,7 @@ static void play_seed(uint64_t seed) {
 START_TEST(test_job_stories) {
         unsigned n_stories = 0, n_runs = 0, n_ends = 0, n_global_ends = 0;
 
-        for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        for (uint64_t seed = 1; seed <= SEEDS; seed += CASE_STRIDE) {
                 play_seed(seed);
                 n_stories++;
                 n_runs += play.n_runs;

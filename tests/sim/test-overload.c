@@ -239,7 +239,7 @@ static uint64_t count_seeds(void) {
 }
 
 static void play_seeds(const Plot *plot) {
-        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
+        for (uint64_t seed = 0; seed < count_seeds(); seed += CASE_STRIDE) {
                 const uint64_t n_usual = play(plot, seed, false).n_requests;
                 const uint64_t n_requests = play(plot, seed, true).n_requests;
 
@@ -315,7 +315,7 @@ static unsigned play_counted(uint64_t seed, uint64_t count_ms) {
 START_TEST(test_overload_by_a_foreign_client_ends) {
         unsigned n_lost = 0;
 
-        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
+        for (uint64_t seed = 0; seed < count_seeds(); seed += CASE_STRIDE) {
                 ck_assert_uint_eq(play_counted(seed, 700), 0);
                 ck_assert_uint_le(play_counted(seed, 3000), N_MACHINES / 4);
                 n_lost += play_counted(seed, 8000);
@@ -333,7 +333,7 @@ static void on_ignored(StoreRequest *request, int status, const StoreReply *repl
 /* The store refuses renewals until long after all leases have ended, as etcd does while it revokes them. The
  * machines return one by one, leave the lead to the standby, and report afterwards. */
 START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
-        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
+        for (uint64_t seed = 0; seed < count_seeds(); seed += CASE_STRIDE) {
                 Overload o = { .plot = &(Plot){ .name = "outage", .ttl_s = LARGE_TTL_S },
                                .has_standby = true,
                                .seed = seed,

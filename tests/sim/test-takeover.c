@@ -299,7 +299,7 @@ static bool judge(const char *name, const Scene *scene, const Outcome *expected)
 static unsigned play_writes(const Scene *scene, Victim victim, const Outcome *whole,
                             unsigned *n_runs) {
         const bool is_common = scene < scenes + N_COMMON_SCENES && victim <= CHILD;
-        const unsigned stride = plays_all || wanted || is_common ? 1 : 12;
+        const unsigned stride = plays_all || wanted ? 1 : is_common ? CASE_STRIDE : 12;
         unsigned n_failed = 0;
 
         for (unsigned n = 1 + stride / 2; n < 100; n += stride) {

@@ -4,7 +4,7 @@
  * The real fleetctl runs against the real API; replicas are counted on the machines.
  *
  * `test-update-table apply/pod/exits-1/all-up` prints what happens in the rows whose names contain
- * that text. Otherwise it plays one row in CASE_STRIDE (meson.build). */
+ * that text. Otherwise it plays one row in CASE_STRIDE (tests/meson.build). */
 
 #include <check.h>
 

@@ -210,7 +210,7 @@ static void apply_random(Cluster *cluster, VirtualEnv *env, bool has_ports) {
 
 /* The order in which records arrive changes neither the plan nor the reasons. */
 START_TEST(test_any_order) {
-        for (uint64_t seed = 0; seed < 80; seed++) {
+        for (uint64_t seed = 0; seed < 80; seed += CASE_STRIDE) {
                 char first[65536] = "", whys[N_UNITS][1025];
 
                 for (int order = 0; order < 3; order++) {
@@ -258,7 +258,7 @@ END_TEST
 /* Random changes in random order, only some of which are committed: every plan obeys the rules, and
  * planning comes to rest. */
 START_TEST(test_any_life) {
-        for (uint64_t seed = 0; seed < 100; seed++) {
+        for (uint64_t seed = 0; seed < 100; seed += CASE_STRIDE) {
                 VirtualEnv env;
                 Cluster cluster;
 

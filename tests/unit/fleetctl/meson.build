@@ -37,9 +37,9 @@ endforeach
 
 # Predictions, against the engine. Of fleetctl, only what is tested: the rest has names that the daemon has, too.
 test('fleetctl predict',
-  executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
+  executable('test-predict', 'test-predict.c', c_args: stride, dependencies: [unit_test, jansson],
     objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c', 'alloc/alloc.c'), link_with: [view, placement]),
-  suite: ['unit', 'slow'], env: ['CK_FORK=no'], timeout: 120)
+  suite: ['unit', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: 120)
 
 test('fleetctl sets',
   executable('test-sets', 'test-sets.c', dependencies: [unit_test, jansson, libcurl], link_with: [fleetctl_parts, model, unit, base]),

@@ -10,7 +10,7 @@
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"
 
-enum { MACHINES_MAX = 4, UNITS_MAX = 12, N_SEEDS = 2000 };
+enum { MACHINES_MAX = 4, UNITS_MAX = 12, N_SEEDS = 2000 / CASE_STRIDE };
 
 /* The three lists, and the items. */
 typedef struct Lists {
