@@ -15,11 +15,11 @@ POD = {
     "twin.volume": "[Volume]\nDevice=/srv/bound\nType=none\nOptions=bind\n",
     "inner.volume": "[Volume]\nDevice=/srv/outer/inner\nType=none\nOptions=bind\n",
     "pair.pod": "[Pod]\nNetwork=none\nVolume=pair:/data\n",
-    # It writes without a break, so a backup that did not freeze it would fail.
+    # It keeps writing, so a backup that did not freeze it would fail.
     "member.container": "[Container]\nImage=localhost/member:1\nPod=pair.pod\nStopSignal=SIGKILL\nVolume=own:/own\n"
                         "Volume=emptied:/usr/share/zoneinfo\nVolume=bound.volume:/bound\n"
                         "Volume=twin.volume:/twin\nVolume=/srv/outer:/outer\nVolume=inner.volume:/inner\n"
-                        "Exec=/bin/sh -c 'echo mine >>/own/starts; while :; do echo >/data/busy; /usr/bin/locale >/dev/null; done'\n"
+                        "Exec=/bin/sh -c 'echo mine >>/own/starts; while :; do echo >/data/busy; /bin/sleep 0.05; done'\n"
                         "[X-Fleet]\nBackupCommand=/bin/sh -c 'read line </own/starts; echo $$line'\n",
 }
 

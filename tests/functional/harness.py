@@ -34,7 +34,7 @@ PREFIX = "/fleet/"
 STORE = "etcd"  # the default store of a cluster; or "served"
 
 MACHINE_ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb",
-               "ASAN_OPTIONS": "malloc_context_size=8:quarantine_size_mb=32"}
+               "ASAN_OPTIONS": "malloc_context_size=8:quarantine_size_mb=8"}
 SANITIZER_REPORTS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:")
 
 _PR_SET_CHILD_SUBREAPER = 36

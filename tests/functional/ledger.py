@@ -64,7 +64,7 @@ Backup=2199-01-01
 def import_image(machine):
     archive = machine.lab.state / "shared/ledger.tar"
     if not archive.exists():
-        programs = [BIN / "postgres", BIN / "initdb", "/bin/sh", "/usr/bin/locale"]
+        programs = [BIN / "postgres", BIN / "initdb", "/bin/sh", "/bin/sleep", "/usr/bin/locale"]
         libraries = re.findall(r"(/\S+) \(", subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout)
         modules = [BIN.parent / "lib" / name for name in ("plpgsql.so", "dict_snowball.so")]
         subprocess.run(["tar", "-chf", archive, *programs, *modules, *set(libraries), "/usr/share/postgresql", "/usr/share/zoneinfo/UTC",

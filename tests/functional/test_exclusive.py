@@ -10,7 +10,7 @@ from harness import ClusterTest, let_pass, service, wait_for
 from watch import Watch
 
 NAME = "only.service"
-CLOCK = "cut -d' ' -f1 /proc/uptime"
+CLOCK = "read now idle </proc/uptime; echo $$now"
 STOP_S = 1  # the longest stop: four times TimeoutStopSec=
 
 

@@ -19,6 +19,7 @@ ENVIRONMENT = ("FLEETCTL_SSH_USERNAME=root", f"FLEETCTL_REQUEST_TIMEOUT={3 * BUS
 
 SSHD_CONFIG = """\
 HostKey /root/sshd/host_key
+KexAlgorithms curve25519-sha256
 AuthorizedKeysFile /root/sshd/authorized_keys
 PidFile none
 UsePAM no

@@ -16,6 +16,7 @@ import way_back
 from harness import ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
+from restic_key import weaken_key
 from transfers import FILL, PASSWORD, REPOSITORY, Gate, await_idle, back_up, data, describe, restic, set_repository, wrap
 
 WAIT_S = 60
@@ -31,6 +32,7 @@ class TransferTest(JoinedTest):
         self.addCleanup(keep_journals_if_failed, self, self.cluster)
         self.m1, self.m2, self.m3 = self.machines
         set_repository(self.cluster)
+        weaken_key(self.m1)
 
     def destroy_units(self):
         for machine in self.cluster.running():
