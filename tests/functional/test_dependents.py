@@ -179,6 +179,19 @@ class OfASingleUnit(DependentsTest):
         self.assert_returns([("app", 0), ("proxy", 2)])
         self.deploy_site("V=3")
 
+    def test_the_app_needs_the_proxy_through_units_of_the_machine(self):
+        for name, needed in ("inner", "proxy"), ("outer", "inner"):
+            path = self.desk.root / f"run/systemd/system/{name}.service"
+            path.write_text(server(0, unit=beside(needed)))
+            self.addCleanup(path.unlink)
+        self.apply_proxy(1, service=["ExecStartPre=test ${VERSION} != 2"])
+        self.apply_others(app=server(0, unit=beside("outer"), fleet=QUICK))
+        for argument, code, version in ("V=2", 1, 1), ("V=3", 0, 3):
+            self.deploy_site(argument, code=code)
+            self.assert_alive([("app", 0), ("inner", 0), ("outer", 0), ("proxy", version)])
+        self.apply_proxy(4, code=1, service=["ExecStartPre=false"])
+        self.assert_alive([("app", 0), ("inner", 0), ("outer", 0), ("proxy", 3)])
+
     def test_a_build_that_breaks_only_the_app(self):
         self.apply_proxy(1, service=[NAMES_PROTOCOL])
         self.apply_others(app=server(0, f"grep -qx 1 {SCRATCH}/protocol || exit 0", unit=NEEDS_PROXY, fleet=QUICK))

@@ -2,6 +2,7 @@
 
 /* Reads from systemd how fleet's units depend on each other (HostUnit.relations). Its answer covers
  * every source: a unit's file, the machine's drop-ins, [Install] sections, mounts, slices and Quadlet.
+ * A stop also propagates through units that are not fleet's, so the needs of those are followed.
  *
  * Each property takes a call, because GetAll makes systemd search its directories of unit files. There
  * is one call at a time, and none while systemd has many of our jobs, so no start is slowed down. */
@@ -35,6 +36,8 @@ struct SystemdReading {
         char *name;                /* owned; the unit that is being read, or NULL */
         const Directive *property; /* the one that is being read */
         StrList found[_HOST_RELATION_MAX];
+        StrList foreign;   /* the units outside fleet that `name` needs, directly or not */
+        size_t n_followed; /* if not 0, `property` is that of foreign.items[n_followed - 1] */
         SystemdCall call;
 };
 
@@ -62,6 +65,8 @@ void systemd_relations_renew_all(HostSystemd *host) {
 static void forget_unit(SystemdReading *reading) {
         free(TAKE(reading->name));
         reading->property = next_property(NULL);
+        strlist_done(&reading->foreign);
+        reading->n_followed = 0;
         for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
                 strlist_done(&reading->found[i]);
 }
@@ -98,24 +103,54 @@ static void end_unit(HostSystemd *host) {
         forget_unit(reading);
 }
 
+/* Nearly every unit needs these, so following them would double the calls. */
+static bool is_basic(const char *name) {
+        return streq(name, "sysinit.target") || streq(name, "-.mount") ||
+               streq_optional(strrchr(name, '.'), ".slice");
+}
+
+static void add_related(HostSystemd *host, HostRelation relation, const char *name) {
+        const HostOrigin *origin = host_origin_of(&host->base, name);
+        SystemdReading *reading = host->reading;
+
+        if (streq(name, reading->name))
+                return;
+        if (host_entry_find(&host->base, name))
+                (void)strlist_add_once(&reading->found[relation],
+                                       origin ? origin->unit.name : name);
+        else if (relation == HOST_NEEDS && !is_basic(name))
+                (void)strlist_add_once(&reading->foreign, name);
+}
+
+/* Returns false if nothing more is to be read for this unit. */
+static bool advance(SystemdReading *reading) {
+        reading->property = reading->n_followed > 0
+                                    ? directive_next(reading->property, DIRECTIVE_STOPS_WITH)
+                                    : next_property(reading->property);
+        if (!reading->property && reading->n_followed < reading->foreign.n_items) {
+                reading->n_followed++;
+                reading->property = directive_next(NULL, DIRECTIVE_STOPS_WITH);
+        }
+        return reading->property;
+}
+
+static const char *asked_unit(const SystemdReading *reading) {
+        return reading->n_followed > 0 ? reading->foreign.items[reading->n_followed - 1]
+                                       : reading->name;
+}
+
 static void on_property(HostSystemd *host, sd_bus_message *reply) {
         SystemdReading *reading = host->reading;
         const HostRelation relation = relation_of(reading->property);
-        StrList *found = &reading->found[relation];
         const bool has_names = systemd_enter_strings(reply);
         const char *name;
 
-        while (has_names && sd_bus_message_read_basic(reply, 's', &name) > 0) {
-                const HostOrigin *origin = host_origin_of(&host->base, name);
-
-                if (host_entry_find(&host->base, name))
-                        (void)strlist_add_once(found, origin ? origin->unit.name : name);
-        }
-        reading->property = next_property(reading->property);
-        /* Give up on an error, except for Upholds=, which systemd has only since version 249. */
-        if (!has_names && relation != HOST_UPHOLDS)
+        while (has_names && sd_bus_message_read_basic(reply, 's', &name) > 0)
+                add_related(host, relation, name);
+        /* Give up on an error about the unit itself. systemd has Upholds= only since version 249. */
+        if (!has_names && relation != HOST_UPHOLDS && reading->n_followed == 0)
                 forget_unit(reading);
-        else if (!reading->property)
+        else if (!advance(reading))
                 end_unit(host);
         loop_defer(host->base.loop, &host->flush);
 }
@@ -156,7 +191,7 @@ void systemd_relations_flush(HostSystemd *host) {
         if (!reading || reading->call.slot || host->n_jobs > BUSY_JOBS)
                 return;
         if (!choose_unit(host) ||
-            systemd_unit_call(host, &call, reading->name, systemd_unit_interface,
+            systemd_unit_call(host, &call, asked_unit(reading), systemd_unit_interface,
                               reading->property->name) < 0 ||
             systemd_call_send(host, &reading->call, call, SYSTEMD_CALL_TIMEOUT_US, on_property) < 0)
                 systemd_relations_clear(host);
