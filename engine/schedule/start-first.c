@@ -5,6 +5,7 @@
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
 #include "engine/view/cluster-wanted.h"
+#include "engine/view/memory.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 
@@ -42,15 +43,67 @@ static int list_old_machines(const Cluster *cluster, StrList *ret_ids) {
         FOREACH_IN_LIST (const ClusterUnitExtra, moving, &cluster->moving, moving_node) {
                 const ClusterPlacement *placement = moving->unit->wanted;
 
-                if (placement->former && strlist_add(ret_ids, placement->from) < 0)
+                if (placement->former && strlist_add_once(ret_ids, placement->from) < 0)
                         return -ENOMEM;
         }
         return 0;
 }
 
+/* Returns 1 if the unit's old copy keeps the group off its machine, or its content is unknown; else 0,
+ * and adds its memory to `*mib`; or -ENOMEM. Instances of one template stay apart: keep_spread(). */
+static int check_old_copy(const Cluster *cluster, const ClusterUnit *old, const Group *group,
+                          uint64_t *mib) {
+        const ClusterFile *file = cluster_find_file(cluster, old->wanted->former);
+        _cleanup_(requirements_freep) Requirements *former = NULL;
+
+        if (!file || !file->fleet)
+                return 1;
+        if (requirements_new(&former, file->fleet, old->name) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < group->n_units; i++) {
+                const ClusterUnit *unit = group->units[i];
+
+                if ((unit->family && unit->family == old->family && !unit->file->has_own_domain) ||
+                    requirements_exclude(unit->name, unit->requirements, old->name, former))
+                        return 1;
+        }
+        *mib += former->memory_mib;
+        return 0;
+}
+
+/* Returns 1 if the old copies on the machine leave no room for the group, 0, or -ENOMEM. */
+static int check_old_machine(const Cluster *cluster, const char *id, const Group *group) {
+        const ClusterMachine *machine = cluster_find_machine(cluster, id);
+        uint64_t own_mib = 0, old_mib = 0;
+        int r = 0;
+
+        for (size_t i = 0; i < group->n_units; i++)
+                own_mib += group->units[i]->requirements->memory_mib;
+        FOREACH_IN_LIST (const ClusterUnitExtra, moving, &cluster->moving, moving_node)
+                if (r == 0 && moving->unit->wanted->former && streq(moving->unit->wanted->from, id))
+                        r = check_old_copy(cluster, moving->unit, group, &old_mib);
+        return r ?: !machine || (own_mib > 0 && own_mib + old_mib > memory_left_mib(machine, 0));
+}
+
+/* Prefers a machine without old copies, since the others are not as empty as they look. */
+static int find_other_machine(Candidates *candidates, const Group *group,
+                              ClusterMachine **ret_machine) {
+        _cleanup_(strlist_done) StrList old = { 0 }, full = { 0 };
+        int r = list_old_machines(candidates->cluster, &old)
+                        ?: target_find_away(candidates, group, &old, ret_machine);
+
+        if (r < 0 || *ret_machine || old.n_items == 0)
+                return r;
+        for (size_t i = 0; i < old.n_items; i++) {
+                r = check_old_machine(candidates->cluster, old.items[i], group);
+                if (r < 0 || (r > 0 && strlist_add(&full, old.items[i]) < 0))
+                        return -ENOMEM;
+        }
+        return target_find_away(candidates, group, &full, ret_machine);
+}
+
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target) {
-        _cleanup_(strlist_done) StrList avoided = { 0 };
         Group group;
         int r;
 
@@ -59,9 +112,7 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         if (ret_target->why)
                 return 0;
 
-        r = list_old_machines(candidates->cluster, &avoided);
-        if (r == 0)
-                r = target_find_away(candidates, &group, &avoided, &ret_target->machine);
+        r = find_other_machine(candidates, &group, &ret_target->machine);
         /* target_find_away() assumes that a pool of one machine holds only the current one. */
         if (r == 0 && !ret_target->machine && group.n_units == 1 &&
             !fit_allows(current->unit, current->machine))

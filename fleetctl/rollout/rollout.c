@@ -451,7 +451,8 @@ static void begin_plain(Turn *turn) {
                         continue;
                 if (!turn_has_room(turn, step))
                         return;
-                turn_begin(turn, step);
+                if (!rollout_awaits_old_copy(turn->rollout, step))
+                        turn_begin(turn, step);
         }
 }
 

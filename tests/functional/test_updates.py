@@ -378,6 +378,21 @@ class AcrossMachines(UpdateTest):
         self.cluster.wait_for_machines(others)
         return lost[0], others
 
+    def test_several_services_all_start_first(self):
+        """Each machine has an old copy; or, with one port, only one machine is free."""
+        for names, lines in ("abc", []), ("de", ["Port=http:8080", "StopDelay=0"]):
+            def files(version, fault="true"):
+                return {f"{name}.service": server(version, fault, fleet=["UpdateOrder=start-first", "HealthyFor=1s", *lines]) for name in names}
+
+            self.apply(files(1))
+            before = self.assert_alive([(name, 1) for name in names])
+            self.apply(files(2, EXITS_1), code=1)
+            self.assertEqual(before, self.assert_alive([(name, 1) for name in names]))
+            self.apply(files(3))
+            after = self.assert_alive([(name, 3) for name in names])
+            self.assertFalse({(p.unit, p.machine) for p in before} & {(p.unit, p.machine) for p in after})
+            self.fleetctl("destroy", *names)
+
     def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):
         fleet = ["Global=true", self.NOT_ON_THE_DESK]
         self.deploy({"filter.service": server(1, fleet=fleet)})

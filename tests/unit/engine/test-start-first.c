@@ -88,6 +88,39 @@ START_TEST(test_an_earlier_request_begins_no_move) {
 }
 END_TEST
 
+START_TEST(test_an_old_copy_keeps_off_only_what_does_not_fit_beside_it) {
+        static const struct {
+                const char *old, *other, *plan;
+        } rows[] = {
+                { "[Container]\nPublishPort=80:80", "[Container]\nPublishPort=81:80", "a=m2 b=m1" },
+                { "[Container]\nPublishPort=80:80", "[Container]\nPublishPort=80:80", "a=m2 b=m2" },
+                { "Conflicts=b.service", "", "a=m2 b=m2" },
+                { "Memory=400M", "Memory=600M", "a=m2 b=m1" },
+                { "Memory=500M", "Memory=600M", "a=m2 b=m2" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Cluster cluster;
+
+                cluster_init(&cluster, 1);
+                view_machine(&cluster, "m1", "memory=1000");
+                view_unit(&cluster, "a", rows[i].old, L, 1);
+                view_plan_all(&cluster);
+                EXPECT(&cluster, "a=m1");
+                view_machine(&cluster, "m2", "memory=1000");
+                view_unit(&cluster, "b", rows[i].other, L, 1);
+                EXPECT(&cluster, "a=m1 b=m2");
+                update(&cluster, "Conflicts=y.service", 2);
+                EXPECT(&cluster, "a=m2 b=m2");
+                view_unit_says(
+                        &cluster, "b", rows[i].other,
+                        &(UnitRecord){ .desired = L, .generation = 3, .starts_first = true });
+                EXPECT(&cluster, rows[i].plan);
+                cluster_done(&cluster);
+        }
+}
+END_TEST
+
 static uint32_t trial_group(const Cluster *cluster, const char *name) {
         const ClusterUnit *unit = cluster_find_unit(cluster, name);
 
@@ -171,6 +204,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_an_earlier_request_begins_no_move,
+                                       test_an_old_copy_keeps_off_only_what_does_not_fit_beside_it,
                                        test_sidecars_that_ask_for_it_move_along_and_back,
                                        test_instances_stay_evenly_spread,
                                        test_the_new_copy_starts_beside_the_old_one,
