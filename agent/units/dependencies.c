@@ -25,6 +25,7 @@
 
 #include "agent/core/step.h"
 #include "agent/units/units.h"
+#include "lib/base/text.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
@@ -399,11 +400,18 @@ static bool has_had_its_jobs(const AgentUnit *unit, const AgentUnit *other) {
                streq(agent_unit_active(unit), "failed");
 }
 
+/* systemd also knows the needs that lead through units which are not fleet's. */
+static bool returns_with(const AgentNeeds *needs, const AgentUnit *other) {
+        return unit_needs_stop_with(&needs->names, other->name) ||
+               text_has_word(host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS),
+                             other->name);
+}
+
 /* `other` was started: starts the units that stopped with it again, or with `may_start` false, gives up
  * on them. */
 static void needs_started(const AgentUnit *other, bool may_start) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (!needs->is_to_return || !unit_needs_stop_with(&needs->names, other->name))
+                if (!needs->is_to_return || !returns_with(needs, other))
                         continue;
                 needs->is_to_return = false;
                 if (may_start && agent_unit_is_to_run(needs->unit) &&
@@ -449,7 +457,7 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
                     !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
-                    !unit_needs_stop_with(&needs->names, other->name))
+                    !returns_with(needs, other))
                         continue;
                 /* A oneshot may be a migration. */
                 if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))

@@ -185,11 +185,17 @@ class OfASingleUnit(DependentsTest):
             path.write_text(server(0, unit=beside(needed)))
             self.addCleanup(path.unlink)
         self.apply_proxy(1, service=["ExecStartPre=test ${VERSION} != 2"])
-        self.apply_others(app=server(0, unit=beside("outer"), fleet=QUICK))
+        self.apply_others(app=server(0, if_marked("down", "exit 1"), unit=beside("outer"), fleet=QUICK))
         for argument, code, version in ("V=2", 1, 1), ("V=3", 0, 3):
             self.deploy_site(argument, code=code)
             self.assert_alive([("app", 0), ("inner", 0), ("outer", 0), ("proxy", version)])
         self.apply_proxy(4, code=1, service=["ExecStartPre=false"])
+        self.assert_alive([("app", 0), ("inner", 0), ("outer", 0), ("proxy", 3)])
+
+        self.mark("down")
+        self.apply_proxy(5, code=1)
+        self.unmark("down")
+        self.fleetctl("rollback", "proxy")
         self.assert_alive([("app", 0), ("inner", 0), ("outer", 0), ("proxy", 3)])
 
     def test_a_build_that_breaks_only_the_app(self):
