@@ -232,6 +232,11 @@ static WaitOutcome judge_arrival(const WaitUnit *unit, const char **ret_why) {
                 return outcome;
         if (is_overruled(unit, ret_why))
                 return WAIT_FAILED;
+        if (state && unit->record.starts_first && unit->placement.why &&
+            unit->placement.generation >= unit->generation) {
+                *ret_why = unit->placement.why;
+                return WAIT_HELD_UP;
+        }
         return state ? outcome : judge_absence(unit, ret_why);
 }
 

@@ -64,7 +64,10 @@ static int check_old_copy(const Cluster *cluster, const ClusterUnit *old, const 
                 const ClusterUnit *unit = group->units[i];
 
                 if ((unit->family && unit->family == old->family && !unit->file->has_own_domain) ||
-                    requirements_exclude(unit->name, unit->requirements, old->name, former))
+                    requirements_conflict(unit->name, unit->requirements, old->name, former) ||
+                    requirements_replace(unit->name, unit->requirements, old->name) ||
+                    requirements_replace(old->name, former, unit->name) ||
+                    ports_clash(&unit->requirements->ports, &former->ports, NULL))
                         return 1;
         }
         *mib += former->memory_mib;
@@ -87,19 +90,24 @@ static int check_old_machine(const Cluster *cluster, const char *id, const Group
 
 /* Prefers a machine without old copies, since the others are not as empty as they look. */
 static int find_other_machine(Candidates *candidates, const Group *group,
-                              ClusterMachine **ret_machine) {
+                              StartFirstTarget *target) {
+        ClusterMachine *later = NULL;
         _cleanup_(strlist_done) StrList old = { 0 }, full = { 0 };
         int r = list_old_machines(candidates->cluster, &old)
-                        ?: target_find_away(candidates, group, &old, ret_machine);
+                        ?: target_find_away(candidates, group, &old, &target->machine);
 
-        if (r < 0 || *ret_machine || old.n_items == 0)
+        if (r < 0 || target->machine || old.n_items == 0)
                 return r;
         for (size_t i = 0; i < old.n_items; i++) {
                 r = check_old_machine(candidates->cluster, old.items[i], group);
                 if (r < 0 || (r > 0 && strlist_add(&full, old.items[i]) < 0))
                         return -ENOMEM;
         }
-        return target_find_away(candidates, group, &full, ret_machine);
+        r = target_find_away(candidates, group, &full, &target->machine);
+        if (r == 0 && !target->machine)
+                r = target_find_away(candidates, group, &(StrList){ 0 }, &later);
+        target->awaited = later;
+        return r;
 }
 
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
@@ -112,7 +120,9 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         if (ret_target->why)
                 return 0;
 
-        r = find_other_machine(candidates, &group, &ret_target->machine);
+        r = find_other_machine(candidates, &group, ret_target);
+        if (ret_target->awaited)
+                return r;
         /* target_find_away() assumes that a pool of one machine holds only the current one. */
         if (r == 0 && !ret_target->machine && group.n_units == 1 &&
             !fit_allows(current->unit, current->machine))
@@ -316,13 +326,26 @@ static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
         return cluster_note_former(cluster, unit, current->wanted.file);
 }
 
-int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
+/* A plain request, such as a start, must not carry out in place what an earlier one is waiting with. */
+static bool is_to_start_first(const ClusterAssignment *current) {
+        const ClusterUnit *unit = current->unit;
+        const ClusterPlacement *known = cluster_placement(unit);
+        const bool has_waited = known->why && known->generation > current->wanted.generation;
+
+        return unit->record.starts_first ||
+               (has_waited && unit->file->starts_first &&
+                (!streq(current->wanted.file, unit->record.file) || restarts_first(current)));
+}
+
+int start_first_plan(Candidates *candidates, ClusterAssignment *current,
+                     const ClusterMachine **ret_awaited) {
         Cluster *cluster = candidates->cluster;
         const ClusterUnit *unit = current->unit;
         StartFirstTarget target = { 0 };
         Group group;
         int r;
 
+        *ret_awaited = NULL;
         if (current->wanted.has_trial_group) {
                 group_gather(&group, cluster, current);
                 if (number_trial(&group, current->unit) < 0)
@@ -340,11 +363,14 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
                         return 0;
                 return group_move(&group, cluster, target.machine) ?: 1;
         }
-        if (!unit->record.starts_first || !current->is_stored || !current->machine->is_present)
+        if (!is_to_start_first(current) || !current->is_stored || !current->machine->is_present)
                 return spare_old_copy(cluster, current);
 
         group_gather(&group, cluster, current);
         r = start_first_find(candidates, current, &target);
+        *ret_awaited = target.awaited;
+        if (target.awaited)
+                return r;
         if (r == 0 && target.machine)
                 r = keep_spread(candidates, &group, current, &target.machine);
         if (r < 0 || !target.machine)

@@ -12,10 +12,11 @@
 
 #include "engine/schedule/candidates.h"
 
-/* The machine on which the new copy can start; or else why there is none, as static text. */
+/* Where the new copy can start. Exactly one member is set. */
 typedef struct StartFirstTarget {
         ClusterMachine *machine;
-        const char *why;
+        const ClusterMachine *awaited; /* it fits once the old copy of another update has stopped */
+        const char *why;               /* static text: why it must be replaced in place */
 } StartFirstTarget;
 
 /* Find the target for the wanted assignment of a unit that is not global. Returns 0 or -ENOMEM. */
@@ -23,5 +24,7 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target);
 
 /* If the unit has a newer request than this wanted assignment, begin the move that it asks for, or the
- * return to the old copy. Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. */
-int start_first_plan(Candidates *candidates, ClusterAssignment *current);
+ * return to the old copy. Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. If
+ * `*ret_awaited` is set, the assignment must not get the request yet. */
+int start_first_plan(Candidates *candidates, ClusterAssignment *current,
+                     const ClusterMachine **ret_awaited);

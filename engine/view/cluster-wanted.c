@@ -647,6 +647,9 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
 }
 
 static void note_placement(Cluster *cluster, ClusterUnit *unit) {
+        /* Another unit may be waiting for the room of the old copy. */
+        if (cluster_placement_former(&unit->stored) && !cluster_placement_former(unit->wanted))
+                cluster_mark_waiting_dirty(cluster);
         if (!unit->wanted->from)
                 list_remove(&unit->extra->moving_node);
         else

@@ -168,6 +168,14 @@ static int find_skipped(Work *work, Diag *diag) {
         return r;
 }
 
+/* Only the states tell whether there is a running copy to keep. */
+static bool any_starts_first(const Changes *changes) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->options.starts_first)
+                        return true;
+        return false;
+}
+
 static int bring_up_planned(Work *work, Diag *diag) {
         const Options *options = &work->cli->options;
         const RolloutWords words = {
@@ -184,7 +192,7 @@ static int bring_up_planned(Work *work, Diag *diag) {
         print_findings(&work->plan);
         takes_instances = offer_instances(&work->plan);
         gather_changes(work, takes_instances);
-        if (r == 0 && options->replace && !options->no_block)
+        if (r == 0 && options->replace && (!options->no_block || any_starts_first(&work->changes)))
                 r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
         if (r == 0)
                 r = newer_check(work->cli->client, &work->changes, &work->snapshot, diag);

@@ -451,8 +451,7 @@ static void begin_plain(Turn *turn) {
                         continue;
                 if (!turn_has_room(turn, step))
                         return;
-                if (!rollout_awaits_old_copy(turn->rollout, step))
-                        turn_begin(turn, step);
+                turn_begin(turn, step);
         }
 }
 

@@ -66,9 +66,6 @@ void rollout_observe_users(Rollout *rollout, const Page *states, uint64_t now_s)
 /* dependencies.c: find the steps that each step waits for, and set Step.is_staged. */
 void rollout_find_dependencies(Rollout *rollout);
 
-/* start-first.c: may the step's new copy need the room of an old copy that is being replaced? */
-bool rollout_awaits_old_copy(const Rollout *rollout, const Step *step);
-
 /* Set Step.awaits_job. */
 void rollout_mark_awaiting_jobs(const Rollout *rollout);
 

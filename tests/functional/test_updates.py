@@ -388,9 +388,12 @@ class AcrossMachines(UpdateTest):
             before = self.assert_alive([(name, 1) for name in names])
             self.apply(files(2, EXITS_1), code=1)
             self.assertEqual(before, self.assert_alive([(name, 1) for name in names]))
-            self.apply(files(3))
-            after = self.assert_alive([(name, 3) for name in names])
-            self.assertFalse({(p.unit, p.machine) for p in before} & {(p.unit, p.machine) for p in after})
+            for version, command in (3, ["apply", FOLDER]), (4, ["start", "--replace", "--no-block", *(f"{FOLDER}/{name}.service" for name in names)]):
+                self.put_folder(files(version))
+                self.fleetctl(*command)
+                after = wait_for(lambda: self.assert_alive([(name, version) for name in names]))
+                self.assertFalse({(p.unit, p.machine) for p in before} & {(p.unit, p.machine) for p in after})
+                before = after
             self.fleetctl("destroy", *names)
 
     def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):

@@ -559,10 +559,3 @@ bool requirements_allow_machine(const Requirements *requirements, const char *ma
         return strlen(wanted) == MACHINE_ID_SHORT_BYTES &&
                strncmp(wanted, machine_id, MACHINE_ID_SHORT_BYTES) == 0;
 }
-
-bool requirements_exclude(const char *name_a, const Requirements *a, const char *name_b,
-                          const Requirements *b) {
-        return requirements_conflict(name_a, a, name_b, b) ||
-               requirements_replace(name_a, a, name_b) || requirements_replace(name_b, b, name_a) ||
-               ports_clash(&a->ports, &b->ports, NULL);
-}

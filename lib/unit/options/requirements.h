@@ -85,7 +85,3 @@ bool requirements_replace(const char *a, const Requirements *ra, const char *b);
 
 /* Does MachineID allow this machine? True when there is no MachineID. */
 bool requirements_allow_machine(const Requirements *requirements, const char *machine_id);
-
-/* Do Conflicts=, Replaces= or their ports keep two running units apart, in either direction? */
-bool requirements_exclude(const char *name_a, const Requirements *a, const char *name_b,
-                          const Requirements *b);

@@ -88,7 +88,7 @@ START_TEST(test_an_earlier_request_begins_no_move) {
 }
 END_TEST
 
-START_TEST(test_an_old_copy_keeps_off_only_what_does_not_fit_beside_it) {
+START_TEST(test_an_old_copy_holds_up_only_what_does_not_fit_beside_it) {
         static const struct {
                 const char *old, *other, *plan;
         } rows[] = {
@@ -116,8 +116,38 @@ START_TEST(test_an_old_copy_keeps_off_only_what_does_not_fit_beside_it) {
                         &cluster, "b", rows[i].other,
                         &(UnitRecord){ .desired = L, .generation = 3, .starts_first = true });
                 EXPECT(&cluster, rows[i].plan);
+                if (streq(rows[i].plan, "a=m2 b=m2")) {
+                        ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g1");
+                        ck_assert_ptr_nonnull(strstr(view_why(&cluster, "b"), "start first on m1"));
+                }
+                cluster_end_move(&cluster, cluster_find_unit(&cluster, "a.service"));
+                EXPECT(&cluster, "a=m2 b=m1");
                 cluster_done(&cluster);
         }
+}
+END_TEST
+
+START_TEST(test_a_start_keeps_a_unit_waiting_and_a_revert_does_not) {
+        const char *old = "UpdateOrder=start-first", *new = "UpdateOrder=start-first\nConflicts=z";
+        Cluster cluster;
+
+        set_up(&cluster, "Conflicts=b.service");
+        cluster_find_machine(&cluster, "m1")->level = LEVEL_2_4;
+        cluster_find_machine(&cluster, "m2")->level = LEVEL_2_4;
+        view_unit(&cluster, "b", old, L, 1);
+        EXPECT(&cluster, "a=m1 b=m2");
+        update(&cluster, "Conflicts=y.service", 2);
+        view_unit_says(&cluster, "b", new,
+                       &(UnitRecord){ .desired = L, .generation = 3, .starts_first = true });
+        EXPECT(&cluster, "a=m2 b=m2");
+
+        view_unit(&cluster, "b", new, L, 4);
+        EXPECT(&cluster, "a=m2 b=m2");
+        ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g1 former");
+        view_unit(&cluster, "b", old, L, 5);
+        EXPECT(&cluster, "a=m2 b=m2");
+        ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g5");
+        cluster_done(&cluster);
 }
 END_TEST
 
@@ -204,7 +234,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_an_earlier_request_begins_no_move,
-                                       test_an_old_copy_keeps_off_only_what_does_not_fit_beside_it,
+                                       test_a_start_keeps_a_unit_waiting_and_a_revert_does_not,
+                                       test_an_old_copy_holds_up_only_what_does_not_fit_beside_it,
                                        test_sidecars_that_ask_for_it_move_along_and_back,
                                        test_instances_stay_evenly_spread,
                                        test_the_new_copy_starts_beside_the_old_one,
