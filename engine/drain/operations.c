@@ -19,6 +19,7 @@
 enum {
         TURN_WORK_MAX = 1 << 19,
         PAUSE_US = 50 * US_PER_MS,
+        GATHER_US = 250 * US_PER_MS,
         WORK_PER_US = 2, /* makes a pause about five times as long as the work took */
 };
 
@@ -150,6 +151,9 @@ static int apply_operation(Operations *operations, const Record *record) {
                 return 0;
         }
 
+        /* A command requests its drains one by one, and no unit is to move to its next machine. */
+        if (!entry && !record->is_deleted && verb == OPERATION_DRAIN)
+                timer_set_in(operations_loop(operations), &operations->gather, GATHER_US);
         if (entry)
                 entry_free(operations, entry);
         if (record->is_deleted ||
@@ -258,7 +262,7 @@ int operations_turn(Operations *operations, bool is_troubled) {
                         steer_automatic(operations, is_troubled);
                 r = moves_turn(&operations->moves);
         }
-        return r < 0 ? r : advance_due(operations);
+        return r < 0 || timer_is_set(&operations->gather) ? r : advance_due(operations);
 }
 
 /* Progress */
@@ -307,6 +311,7 @@ void operations_init(Operations *operations, Registry *registry, Cluster *cluste
         *operations = (Operations){
                 .moves = { .registry = registry, .cluster = cluster, .ended = on_move_ended },
                 .pause.fn = on_pause_over,
+                .gather.fn = on_pause_over,
                 .calm.fn = on_calm,
         };
 }
@@ -330,4 +335,5 @@ void operations_end(Operations *operations) {
         operations_reset(operations);
         operations_synced(operations);
         timer_clear(&operations->pause);
+        timer_clear(&operations->gather);
 }

@@ -19,6 +19,7 @@ typedef struct Operations {
         struct OperationsEntry *automatic; /* OPERATION_AUTO, or NULL */
         struct OperationsEntry *written;   /* the one whose progress is being committed, or NULL */
         LoopTimer pause;                   /* delay between two calls that advance operations */
+        LoopTimer gather;                  /* after a new drain: until no further one is expected */
         LoopTimer calm;                    /* until automatic rebalancing may begin */
         int64_t newest_change; /* revision of the last change to a machine, unit or operation */
         int64_t newest_join;   /* highest creation revision of any machine's record */

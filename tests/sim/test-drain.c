@@ -101,6 +101,23 @@ START_TEST(test_a_drain_moves_exclusive_units_one_by_one) {
 }
 END_TEST
 
+START_TEST(test_machines_of_one_command_get_no_units_from_each_other) {
+        Sim sim;
+
+        set_up(&sim, SLOW, 2);
+        sim_start(&sim, sim_add_machine(&sim));
+        rig_run_ms(&sim.rig, 2000);
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        rig_run_ms(&sim.rig, 100);
+        rig_set(&sim.rig, "order/11111111111111111111111111111111/drain", "{}");
+        ck_assert_uint_eq(watch_drain(&sim, 2, 14000).n_down_most, 0);
+        for (size_t u = 0; u < 2; u++)
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[1].fake, units[u]), 0);
+        ck_assert_uint_eq(count_on(&sim, 2), 2);
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_a_unit_whose_successor_fails_is_taken_back) {
         Sim sim;
 
@@ -398,6 +415,7 @@ int main(void) {
         const TTest *tests[] = {
                 test_a_drain_keeps_its_pace_under_a_new_leader,
                 test_a_drain_moves_exclusive_units_one_by_one,
+                test_machines_of_one_command_get_no_units_from_each_other,
                 test_a_unit_whose_successor_fails_is_taken_back,
                 test_a_drain_tries_three_machines,
                 test_an_exclusive_unit_whose_successor_fails_is_taken_back,
