@@ -400,7 +400,7 @@ static bool has_open_update(const Moves *moves, const Group *group) {
                     health_is_up(move->from.health))
                         return true;
         }
-        return false;
+        return group_why_held(group);
 }
 
 static int take_back(Moves *moves, const Move *move) {

@@ -172,6 +172,8 @@ static int drain_group(Advance *advance, const Group *group) {
 
         if (group->why_broken)
                 return list_misfit(advance, group, group->why_broken);
+        if (group_why_held(group))
+                return list_misfit(advance, group, group_why_held(group));
         if (group_pinned_unit(group))
                 return list_pinned(advance, group);
         if (!group->machine->is_present)

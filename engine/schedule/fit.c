@@ -325,6 +325,22 @@ bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine) {
                is_new_to(unit, machine) && !streq_optional(unit->stored.home, machine->id);
 }
 
+/* Would the failover of an update's new copy replace the old one, which still serves here? Only a
+ * later request may do that (engine/schedule/start-first.h). */
+static bool would_replace_old_copy(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const ClusterPlacement *stored = &unit->stored;
+        const ClusterRequest *request = &unit->record;
+
+        if (!cluster_placement_former(stored) || !cluster_placement(unit)->from ||
+            !streq(stored->from, machine->id) || stored->generation != request->generation ||
+            (streq(stored->former, request->file) && request->restart != request->generation))
+                return false;
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
+                if (assignment->is_wanted && !assignment->machine->is_present)
+                        return true;
+        return false;
+}
+
 /* The rules that no move of others can meet. A pool has only machines with the right metadata. */
 static Misfit check_alone(const ClusterUnit *unit, const ClusterMachine *machine, bool is_in_pool) {
         const Requirements *requirements = unit->requirements;
@@ -349,6 +365,9 @@ static Misfit check_alone(const ClusterUnit *unit, const ClusterMachine *machine
                 return (Misfit){ .kind = MISFIT_PODMAN };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
+        if (would_replace_old_copy(unit, machine))
+                return (Misfit){ .kind = MISFIT_REFUSED,
+                                 .why = "runs its old copy, which fleetctl start would replace" };
         if (unit->extra->data && rename_rival(unit, machine))
                 return (Misfit){ .kind = MISFIT_DATA_IN_USE, .other = rename_rival(unit, machine) };
         return (Misfit){ .kind = MISFIT_NONE };

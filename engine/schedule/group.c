@@ -88,6 +88,14 @@ bool group_is_moving(const Group *group) {
         return false;
 }
 
+const char *group_why_held(const Group *group) {
+        const char *why = NULL;
+
+        for (size_t i = 0; !why && i < group->n_units; i++)
+                why = cluster_why_held(cluster_find_assignment(group->units[i], group->machine));
+        return why;
+}
+
 const char *group_why_pinned(const ClusterUnit *unit) {
         const Requirements *requirements = unit->requirements;
         size_t n_hostnames = 0;
@@ -125,7 +133,7 @@ bool group_moves_freely(const Group *group) {
                 if (group->units[i]->record.desired != JOB_STATE_LAUNCHED ||
                     group->units[i]->file->runs_once)
                         return false;
-        return !group_is_exclusive(group) && !group_pinned_unit(group);
+        return !group_is_exclusive(group) && !group_pinned_unit(group) && !group_why_held(group);
 }
 
 uint64_t group_cooldown_s(const Group *group, uint64_t wall_s) {

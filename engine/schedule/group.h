@@ -33,6 +33,10 @@ bool group_find(Group *group, Cluster *cluster, const char *name);
 /* Is one of its units moving? */
 bool group_is_moving(const Group *group);
 
+/* cluster_why_held() of any of its units, or NULL. An ordinary move would take that request along, and
+ * its way back would replace the running copy. */
+const char *group_why_held(const Group *group);
+
 /* The functions below need a group whose `why_broken` is NULL. */
 
 /* Why the unit cannot leave its machine, as static text; NULL if it can. */

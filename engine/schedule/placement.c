@@ -226,19 +226,6 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
         return cluster_want_placement(cluster, unit, id, why);
 }
 
-/* Leaves the running copy alone until the new one can start first on `awaited`. */
-static int await_room(Cluster *cluster, const ClusterAssignment *current,
-                      const ClusterMachine *awaited) {
-        char why[128 + MACHINE_NAME_BYTES];
-
-        (void)snprintf(
-                why, sizeof(why),
-                "waits to start first on %s, where the old copy of another update is in the way; see fleetctl doctor",
-                cluster_machine_name(awaited).text);
-        return cluster_want_placement(cluster, current->unit, current->machine->id, why)
-                       ?: set_waiting(cluster, current->unit);
-}
-
 /* The machine that keeps the unit because it was found there after a restore; or NULL. */
 static ClusterMachine *found_machine(const Cluster *cluster, const ClusterUnit *unit) {
         const ClusterPlacement *known = cluster_placement(unit);
@@ -286,7 +273,6 @@ static int settle_single(Round *round, ClusterUnit *unit) {
         Cluster *cluster = round->cluster;
         ClusterAssignment *current = current_assignment(unit);
         ClusterMachine *found = found_machine(cluster, unit);
-        const ClusterMachine *awaited = NULL;
         int r;
 
         unit->is_pending = false;
@@ -294,11 +280,11 @@ static int settle_single(Round *round, ClusterUnit *unit) {
                 return follow_data(cluster, unit, current);
         if (found && !affinity_switched_home(unit))
                 return keep_found(cluster, unit, found);
-        r = current ? start_first_plan(&round->candidates, current, &awaited) : 0;
+        r = current ? start_first_plan(&round->candidates, current) : 0;
+        if (r == START_FIRST_WAITS)
+                return set_waiting(cluster, unit);
         if (r != 0)
                 return r < 0 ? r : place_on(cluster, unit, current_assignment(unit)->machine);
-        if (awaited)
-                return await_room(cluster, current, awaited);
         if (current && !current->machine->is_present && !affinity_is_given_up(unit) &&
             (current->machine->is_retained || cluster_awaits_update(current)))
                 return keep_retained(cluster, unit, current);

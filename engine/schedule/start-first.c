@@ -2,6 +2,8 @@
 
 #include "engine/schedule/start-first.h"
 
+#include <stdio.h>
+
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
 #include "engine/view/cluster-wanted.h"
@@ -312,6 +314,10 @@ static bool restarts_first(const ClusterAssignment *current) {
         return unit->file->starts_first && unit->record.restart > current->wanted.generation;
 }
 
+static bool replaces_copy(const ClusterAssignment *current) {
+        return !streq(current->wanted.file, current->unit->record.file) || restarts_first(current);
+}
+
 /* The request replaces the unit's copy where it is. If that is a successor, the old copy must not get
  * the request when the successor fails. Returns 0 or -ENOMEM. */
 static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
@@ -320,32 +326,60 @@ static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
         const ClusterMachine *old = known->from ? cluster_find_machine(cluster, known->from) : NULL;
 
         if (!old || !old->is_present || known->is_return || unit->requirements->exclusive ||
-            unit->file->runs_once ||
-            (streq(current->wanted.file, unit->record.file) && !restarts_first(current)))
+            unit->file->runs_once || !replaces_copy(current))
                 return 0;
         return cluster_note_former(cluster, unit, current->wanted.file);
 }
 
-/* A plain request, such as a start, must not carry out in place what an earlier one is waiting with. */
-static bool is_to_start_first(const ClusterAssignment *current) {
-        const ClusterUnit *unit = current->unit;
-        const ClusterPlacement *known = cluster_placement(unit);
-        const bool has_waited = known->why && known->generation > current->wanted.generation;
+/* Leaves the running copy alone, and says why. */
+static int hold_request(Cluster *cluster, const ClusterAssignment *current,
+                        const StartFirstTarget *target) {
+        char why[256 + MACHINE_NAME_BYTES];
 
-        return unit->record.starts_first ||
-               (has_waited && unit->file->starts_first &&
-                (!streq(current->wanted.file, unit->record.file) || restarts_first(current)));
+        if (target->awaited)
+                (void)snprintf(
+                        why, sizeof(why),
+                        "waits to start first on %s, where the old copy of another update is in the way; see fleetctl doctor",
+                        cluster_machine_name(target->awaited).text);
+        else
+                (void)snprintf(why, sizeof(why),
+                               "waits to start first, but %s; fleetctl start replaces it in place",
+                               target->why);
+        return cluster_want_placement(cluster, current->unit, current->machine->id, why)
+                       ?: START_FIRST_WAITS;
 }
 
-int start_first_plan(Candidates *candidates, ClusterAssignment *current,
-                     const ClusterMachine **ret_awaited) {
+/* Only a new request may end in place. One that has waited was not planned that way, and its command
+ * may be over. */
+static int move_or_hold(Candidates *candidates, const ClusterAssignment *current) {
+        const bool has_waited = cluster_why_held(current) &&
+                                cluster_placement(current->unit)->generation ==
+                                        current->unit->record.generation;
         Cluster *cluster = candidates->cluster;
-        const ClusterUnit *unit = current->unit;
-        StartFirstTarget target = { 0 };
+        StartFirstTarget target;
         Group group;
         int r;
 
-        *ret_awaited = NULL;
+        /* A request for the running content cancels the one that waits. */
+        if (cluster_why_held(current) && !has_waited && !replaces_copy(current))
+                return 0;
+        r = start_first_find(candidates, current, &target);
+        if (r == 0 && (target.awaited || (has_waited && target.why)))
+                return hold_request(cluster, current, &target);
+        group_gather(&group, cluster, current);
+        if (r == 0 && target.machine)
+                r = keep_spread(candidates, &group, current, &target.machine);
+        if (r < 0 || !target.machine)
+                return r ?: spare_old_copy(cluster, current);
+        return begin_trial(cluster, &group, target.machine) ?: START_FIRST_MOVED;
+}
+
+int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
+        Cluster *cluster = candidates->cluster;
+        const ClusterUnit *unit = current->unit;
+        ClusterMachine *old;
+        Group group;
+
         if (current->wanted.has_trial_group) {
                 group_gather(&group, cluster, current);
                 if (number_trial(&group, current->unit) < 0)
@@ -357,23 +391,13 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current,
 
         if (cluster_placement_former(cluster_placement(unit))) {
                 group_gather(&group, cluster, current);
-                target.machine = find_return(cluster, &group);
-                if (!target.machine ||
+                old = find_return(cluster, &group);
+                if (!old ||
                     (restarts_first(current) && streq(current->wanted.file, unit->record.file)))
                         return 0;
-                return group_move(&group, cluster, target.machine) ?: 1;
+                return group_move(&group, cluster, old) ?: START_FIRST_MOVED;
         }
-        if (!is_to_start_first(current) || !current->is_stored || !current->machine->is_present)
+        if (!unit->record.starts_first || !current->is_stored || !current->machine->is_present)
                 return spare_old_copy(cluster, current);
-
-        group_gather(&group, cluster, current);
-        r = start_first_find(candidates, current, &target);
-        *ret_awaited = target.awaited;
-        if (target.awaited)
-                return r;
-        if (r == 0 && target.machine)
-                r = keep_spread(candidates, &group, current, &target.machine);
-        if (r < 0 || !target.machine)
-                return r ?: spare_old_copy(cluster, current);
-        return begin_trial(cluster, &group, target.machine) ?: 1;
+        return move_or_hold(candidates, current);
 }

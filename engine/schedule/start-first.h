@@ -23,8 +23,11 @@ typedef struct StartFirstTarget {
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target);
 
+enum {
+        START_FIRST_MOVED = 1, /* the unit has another machine now */
+        START_FIRST_WAITS,     /* the assignment must not get the request yet: cluster_why_held() */
+};
+
 /* If the unit has a newer request than this wanted assignment, begin the move that it asks for, or the
- * return to the old copy. Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. If
- * `*ret_awaited` is set, the assignment must not get the request yet. */
-int start_first_plan(Candidates *candidates, ClusterAssignment *current,
-                     const ClusterMachine **ret_awaited);
+ * return to the old copy. Returns one of the above, 0 if the ordinary rules apply, or -ENOMEM. */
+int start_first_plan(Candidates *candidates, ClusterAssignment *current);

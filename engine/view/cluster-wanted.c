@@ -586,6 +586,12 @@ bool cluster_awaits_update(const ClusterAssignment *assignment) {
                (!known->why || streq(known->why, cluster_why_awaits_update));
 }
 
+const char *cluster_why_held(const ClusterAssignment *assignment) {
+        const ClusterPlacement *known = cluster_placement(assignment->unit);
+
+        return known->generation > assignment->wanted.generation ? known->why : NULL;
+}
+
 /* Does the next commit take the unit from another machine to this one? */
 static bool goes_to(const Cluster *cluster, const ClusterUnit *unit, const char *id) {
         const ClusterAssignment *assignment;

@@ -66,6 +66,10 @@ int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former)
 /* Note that the unit's move has ended: clear `from` in its wanted placement. */
 void cluster_end_move(Cluster *cluster, ClusterUnit *unit);
 
+/* Why this wanted assignment of a non-global unit has not got a request that the leader has seen
+ * (engine/schedule/start-first.h); or NULL. Borrowed from the placement. */
+const char *cluster_why_held(const ClusterAssignment *assignment);
+
 /* The unit's placement: the wanted one, or the stored one if there is none. */
 const ClusterPlacement *cluster_placement(const ClusterUnit *unit);
 

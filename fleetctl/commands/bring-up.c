@@ -168,12 +168,13 @@ static int find_skipped(Work *work, Diag *diag) {
         return r;
 }
 
-/* Only the states tell whether there is a running copy to keep. */
-static bool any_starts_first(const Changes *changes) {
+/* Only the states tell whether a start-first unit has a running copy to keep. */
+static bool needs_snapshot(const Changes *changes, const Options *options) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->options.starts_first)
+                if (change->options.starts_first &&
+                    (options->replace || unit_may_be_held(change->current)))
                         return true;
-        return false;
+        return options->replace && !options->no_block;
 }
 
 static int bring_up_planned(Work *work, Diag *diag) {
@@ -192,7 +193,7 @@ static int bring_up_planned(Work *work, Diag *diag) {
         print_findings(&work->plan);
         takes_instances = offer_instances(&work->plan);
         gather_changes(work, takes_instances);
-        if (r == 0 && options->replace && (!options->no_block || any_starts_first(&work->changes)))
+        if (r == 0 && needs_snapshot(&work->changes, options))
                 r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
         if (r == 0)
                 r = newer_check(work->cli->client, &work->changes, &work->snapshot, diag);

@@ -275,11 +275,23 @@ static bool has_replica(const Change *change, const Page *states) {
         return false;
 }
 
+/* The leader plans without states, so each further request must say that there is a copy to keep. */
+static bool is_held(const Change *change, const Page *states) {
+        const Unit *unit = change->listed;
+        const UnitState *state = unit_may_be_held(unit)
+                                         ? states_find(states, unit->name, unit->machine_id)
+                                         : NULL;
+
+        return state && change->options.starts_first &&
+               health_is_up(unit_state_health(state, EXPECT_START).health);
+}
+
 static void examine_order(Change *change, const Snapshot *snapshot) {
         const bool is_replaced = change->kind == CHANGE_RESTART ||
                                  (change->kind == CHANGE_CONTENT &&
                                   change->difference == UNIT_CHANGE_RESTART);
 
+        change->is_held = is_held(change, &snapshot->states);
         if (!is_replaced || !health_is_up(change->health))
                 return;
         if (!change->options.starts_first) {

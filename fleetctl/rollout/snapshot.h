@@ -27,6 +27,11 @@ const Unit *snapshot_unit(const Snapshot *snapshot, const char *name);
 /* Like snapshot_unit(), but "db.service" also finds db.container. */
 const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name);
 
+/* May its last request be waiting to start first? `unit` may be NULL. */
+static inline bool unit_may_be_held(const Unit *unit) {
+        return unit && unit->machine_id && unit->why;
+}
+
 /* Does the copy come from a later request than the restored store knows? A differing state without a
  * hash does not count: that unit is only waiting for its local data. */
 static inline bool unit_state_is_newer(const UnitState *state) {

@@ -120,7 +120,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .by = has_content ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, health),
-                .starts_first = change->starts_first && health_is_up(health),
+                .starts_first = change->is_held || (change->starts_first && health_is_up(health)),
                 .seen_generation = change->seen_generation,
                 .has_run = change->has_run,
                 .is_proven = change->is_proven,
@@ -429,7 +429,8 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, step->health) && step->revert != REVERT_CONTENT,
                 /* If this copy has not failed, it serves clients, so start the old version first. */
-                .starts_first = change->starts_first && step->failure == WAIT_END_NONE,
+                .starts_first = change->is_held ||
+                                (change->starts_first && step->failure == WAIT_END_NONE),
         };
 
         if (!step->former && (!is_swap(step) || step->revert == REVERT_CONTENT)) {

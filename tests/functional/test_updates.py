@@ -396,6 +396,32 @@ class AcrossMachines(UpdateTest):
                 before = after
             self.fleetctl("destroy", *names)
 
+    def test_a_service_that_waits_to_start_first_keeps_its_process(self):
+        """a's new copy fails, so its old one stays in the way of b."""
+        def file(name, version, fault="true"):
+            return {f"{name}.service": server(version, fault, fleet=["UpdateOrder=start-first", "HealthyFor=500ms", "Conflicts=?.service"])}
+
+        def replace_b():
+            self.put_folder(file("b", 2))
+            self.fleetctl("start", "--replace", "--no-block", f"{FOLDER}/b.service")
+            wait_for(lambda: "waits to start first" in self.desk.fleetctl("why", "b").out)
+
+        self.deploy({**file("a", 1), **file("b", 1)})
+        _, b = before = self.assert_alive([("a", 1), ("b", 1)])
+        self.put_folder(file("a", 2, EXITS_1))
+        self.fleetctl("start", "--replace", f"{FOLDER}/a.service", code=1)
+        replace_b()
+        self.assertIn("waits to start first", self.fleetctl("start", "--block-attempts=2", "b", code=1))
+        self.assertIn("waits to start first", self.fleetctl("drain", "--wait", b.machine, code=1))
+        self.fleetctl("undrain", b.machine)
+        self.fleetctl("rollback", "b")
+        self.assertEqual(self.processes(), before)
+
+        replace_b()
+        self.kill(b)
+        self.fleetctl("start", "b")
+        self.assert_alive([("a", 1), ("b", 2)])
+
     def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):
         fleet = ["Global=true", self.NOT_ON_THE_DESK]
         self.deploy({"filter.service": server(1, fleet=fleet)})

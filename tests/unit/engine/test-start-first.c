@@ -127,27 +127,94 @@ START_TEST(test_an_old_copy_holds_up_only_what_does_not_fit_beside_it) {
 }
 END_TEST
 
-START_TEST(test_a_start_keeps_a_unit_waiting_and_a_revert_does_not) {
-        const char *old = "UpdateOrder=start-first", *new = "UpdateOrder=start-first\nConflicts=z";
+static const char b_old[] = "UpdateOrder=start-first",
+                  b_new[] = "UpdateOrder=start-first\nConflicts=z";
+
+static void request_b(Cluster *cluster, const char *options, uint64_t generation,
+                      bool starts_first) {
+        view_unit_says(cluster, "b", options,
+                       &(UnitRecord){ .desired = L,
+                                      .generation = generation,
+                                      .starts_first = starts_first });
+}
+
+/* b runs on m2, and waits for the old copy of a on m1. */
+static void set_up_waiting(Cluster *cluster) {
+        set_up(cluster, "Conflicts=b.service");
+        cluster_find_machine(cluster, "m1")->level = LEVEL_2_4;
+        cluster_find_machine(cluster, "m2")->level = LEVEL_2_4;
+        request_b(cluster, b_old, 1, false);
+        EXPECT(cluster, "a=m1 b=m2");
+        update(cluster, "Conflicts=y.service", 2);
+        request_b(cluster, b_new, 3, true);
+        EXPECT(cluster, "a=m2 b=m2");
+}
+
+START_TEST(test_the_next_request_decides_whether_a_unit_waits_on) {
+        static const struct {
+                const char *options;
+                bool starts_first;
+                const char *row;
+        } rows[] = {
+                { b_new, true, "g1 former" },
+                { b_new, false, "g4" }, /* its copy is down */
+                { b_old, true, "g4" },  /* a rollback */
+                { b_old, false, "g4" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Cluster cluster;
+
+                set_up_waiting(&cluster);
+                request_b(&cluster, rows[i].options, 4, rows[i].starts_first);
+                EXPECT(&cluster, "a=m2 b=m2");
+                ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), rows[i].row);
+                cluster_done(&cluster);
+        }
+}
+END_TEST
+
+START_TEST(test_a_wait_does_not_end_in_place_by_itself) {
         Cluster cluster;
 
-        set_up(&cluster, "Conflicts=b.service");
-        cluster_find_machine(&cluster, "m1")->level = LEVEL_2_4;
-        cluster_find_machine(&cluster, "m2")->level = LEVEL_2_4;
-        view_unit(&cluster, "b", old, L, 1);
-        EXPECT(&cluster, "a=m1 b=m2");
-        update(&cluster, "Conflicts=y.service", 2);
-        view_unit_says(&cluster, "b", new,
-                       &(UnitRecord){ .desired = L, .generation = 3, .starts_first = true });
-        EXPECT(&cluster, "a=m2 b=m2");
-
-        view_unit(&cluster, "b", new, L, 4);
+        set_up_waiting(&cluster);
+        view_drain(&cluster, "m1", true);
+        view_mark_all_dirty(&cluster);
         EXPECT(&cluster, "a=m2 b=m2");
         ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g1 former");
-        view_unit(&cluster, "b", old, L, 5);
+        ck_assert_ptr_nonnull(strstr(view_why(&cluster, "b"), "no other machine fits"));
+
+        request_b(&cluster, b_new, 4, true);
         EXPECT(&cluster, "a=m2 b=m2");
-        ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g5");
+        ck_assert_str_eq(view_row_text(&cluster, "m2", "b"), "g4");
         cluster_done(&cluster);
+}
+END_TEST
+
+START_TEST(test_a_failover_of_the_new_copy_spares_the_old_one) {
+        enum { REVERT, START, OLD_COPY_ENDS, THIRD_MACHINE, N_ENDS };
+
+        for (int end = 0; end < N_ENDS; end++) {
+                Cluster cluster;
+
+                set_up(&cluster, "Conflicts=x.service");
+                update(&cluster, "Conflicts=y.service", 2);
+                EXPECT(&cluster, "a=m2");
+                view_machine_gone(&cluster, "m2");
+                EXPECT(&cluster, "a=m2");
+                ck_assert_ptr_nonnull(strstr(view_why(&cluster, "a"), "runs its old copy"));
+
+                if (end == THIRD_MACHINE)
+                        view_machine(&cluster, "m3", "");
+                else if (end == OLD_COPY_ENDS)
+                        cluster_end_move(&cluster, cluster_find_unit(&cluster, "a.service"));
+                else
+                        view_unit(&cluster, "a",
+                                  end == START ? "Conflicts=y.service" : "Conflicts=x.service", L,
+                                  3);
+                EXPECT(&cluster, end == THIRD_MACHINE ? "a=m3" : "a=m1");
+                cluster_done(&cluster);
+        }
 }
 END_TEST
 
@@ -234,7 +301,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_an_earlier_request_begins_no_move,
-                                       test_a_start_keeps_a_unit_waiting_and_a_revert_does_not,
+                                       test_the_next_request_decides_whether_a_unit_waits_on,
+                                       test_a_wait_does_not_end_in_place_by_itself,
+                                       test_a_failover_of_the_new_copy_spares_the_old_one,
                                        test_an_old_copy_holds_up_only_what_does_not_fit_beside_it,
                                        test_sidecars_that_ask_for_it_move_along_and_back,
                                        test_instances_stay_evenly_spread,
