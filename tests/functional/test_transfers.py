@@ -578,6 +578,7 @@ class Retries(TransferTest):
 
 
 class ThirdMachines(JoinedTest):
+    is_long = True
     n_machines = 4
     ttl_s = 10
 
