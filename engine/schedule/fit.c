@@ -326,14 +326,15 @@ bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine) {
 }
 
 /* Would the failover of an update's new copy replace the old one, which still serves here? Only a
- * later request may do that (engine/schedule/start-first.h). */
+ * later, plain request may do that (engine/schedule/start-first.h). */
 static bool would_replace_old_copy(const ClusterUnit *unit, const ClusterMachine *machine) {
-        const ClusterPlacement *stored = &unit->stored;
-        const ClusterRequest *request = &unit->record;
+        const ClusterPlacement *known = unit->stored.from ? cluster_placement(unit) : NULL;
 
-        if (!cluster_placement_former(stored) || !cluster_placement(unit)->from ||
-            !streq(stored->from, machine->id) || stored->generation != request->generation ||
-            (streq(stored->former, request->file) && request->restart != request->generation))
+        if (!known || !cluster_placement_former(known) || !streq(known->from, machine->id) ||
+            (streq(known->former, unit->record.file) && !known->is_restart_due))
+                return false;
+        if (unit->stored.generation != unit->record.generation &&
+            cluster_request_is_plain(&unit->record))
                 return false;
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_wanted && !assignment->machine->is_present)

@@ -257,8 +257,23 @@ static int keep_spread(Candidates *candidates, const Group *group, const Cluster
 
 /* Moving */
 
-/* The machine of the old copies, if each unit is to have the content that runs there; or NULL. */
-static ClusterMachine *find_return(Cluster *cluster, const Group *group) {
+/* Is the new request a restart, which must not stop the old copy first? */
+static bool restarts_first(const ClusterAssignment *current) {
+        const ClusterUnit *unit = current->unit;
+
+        return unit->file->starts_first && unit->record.restart > current->wanted.generation;
+}
+
+/* Returns 0 or -ENOMEM. */
+static int note_restart(Cluster *cluster, ClusterUnit *unit) {
+        const char *former = cluster_placement_former(cluster_placement(unit));
+
+        return former ? cluster_note_former(cluster, unit, former, true) : 0;
+}
+
+/* The machine of the old copies, if each unit is to have the content that runs there, and the return
+ * restarts none unless `may_restart`; or NULL. */
+static ClusterMachine *find_return(Cluster *cluster, const Group *group, bool may_restart) {
         ClusterMachine *old = NULL;
 
         for (size_t i = 0; i < group->n_units; i++) {
@@ -266,7 +281,8 @@ static ClusterMachine *find_return(Cluster *cluster, const Group *group) {
 
                 if (!cluster_placement_former(known))
                         continue;
-                if (!streq(known->former, group->units[i]->record.file))
+                if (!streq(known->former, group->units[i]->record.file) ||
+                    (known->is_restart_due && !may_restart))
                         return NULL;
                 old = cluster_find_machine(cluster, known->from);
         }
@@ -290,10 +306,12 @@ static int number_trial(const Group *group, ClusterUnit *unit) {
 static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to) {
         for (size_t i = 0; i < group->n_units; i++) {
                 ClusterAssignment *old = cluster_find_assignment(group->units[i], group->machine);
+                const bool is_restart = restarts_first(old);
                 ClusterSchedule *wanted;
 
                 if (cluster_begin_move(cluster, old, to,
-                                       old->is_stored ? old->stored->file : NULL) < 0)
+                                       old->is_stored ? old->stored->file : NULL) < 0 ||
+                    (is_restart && note_restart(cluster, group->units[i]) < 0))
                         return -ENOMEM;
                 if (group->n_units == 1)
                         break;
@@ -305,13 +323,6 @@ static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to)
                                              ?: 1; /* it waits for the others at its end */
         }
         return 0;
-}
-
-/* Is the new request a restart, which must not stop the old copy first? */
-static bool restarts_first(const ClusterAssignment *current) {
-        const ClusterUnit *unit = current->unit;
-
-        return unit->file->starts_first && unit->record.restart > current->wanted.generation;
 }
 
 static bool replaces_copy(const ClusterAssignment *current) {
@@ -328,7 +339,7 @@ static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
         if (!old || !old->is_present || known->is_return || unit->requirements->exclusive ||
             unit->file->runs_once || !replaces_copy(current))
                 return 0;
-        return cluster_note_former(cluster, unit, current->wanted.file);
+        return cluster_note_former(cluster, unit, current->wanted.file, restarts_first(current));
 }
 
 /* Leaves the running copy alone, and says why. */
@@ -390,10 +401,11 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
                 return 0;
 
         if (cluster_placement_former(cluster_placement(unit))) {
+                if (restarts_first(current) && note_restart(cluster, current->unit) < 0)
+                        return -ENOMEM;
                 group_gather(&group, cluster, current);
-                old = find_return(cluster, &group);
-                if (!old ||
-                    (restarts_first(current) && streq(current->wanted.file, unit->record.file)))
+                old = find_return(cluster, &group, cluster_request_is_plain(&unit->record));
+                if (!old)
                         return 0;
                 return group_move(&group, cluster, old) ?: START_FIRST_MOVED;
         }

@@ -8,7 +8,9 @@
  * The leader never undoes such a move by itself, since the old machine would get the content that has
  * failed. The next request decides: a request for the old content (PlacementRecord.former) returns the
  * unit to the old copy, and any other request replaces the new copy. The move of a drain or a
- * rebalance becomes such a move if the unit gets other content meanwhile. */
+ * rebalance becomes such a move if the unit gets other content meanwhile.
+ *
+ * A return to a copy that has missed a restart would stop it, so only a plain request causes that. */
 
 #include "engine/schedule/candidates.h"
 

@@ -647,6 +647,7 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
                 next->from = known->from;
                 next->former = known->former;
                 next->is_return = known->is_return;
+                next->is_restart_due = known->is_restart_due;
         } else if (!known->from && is_move)
                 begin_move_if_leaving(cluster, unit, next);
         return 0;
@@ -782,12 +783,14 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         record.from = from;
         record.former = former;
         record.is_return = is_return;
+        record.is_restart_due = false;
         r = want_placement(cluster, unit, &record);
         note_placement(cluster, unit);
         return r;
 }
 
-int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former) {
+int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former,
+                        bool is_restart_due) {
         PlacementRecord record;
         int r;
 
@@ -795,6 +798,7 @@ int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former)
 
         (void)cluster_placement_to_record(cluster_placement(unit), &record); /* as above */
         record.former = former;
+        record.is_restart_due = is_restart_due;
         r = want_placement(cluster, unit, &record);
         note_placement(cluster, unit);
         return r;
@@ -810,6 +814,6 @@ void cluster_end_move(Cluster *cluster, ClusterUnit *unit) {
                 cluster_mark_dirty(cluster, unit); /* its assignment leaves its trial group */
         shared_text_unref(TAKE(own->from));
         shared_text_unref(TAKE(own->former));
-        own->is_return = false;
+        own->is_return = own->is_restart_due = false;
         note_placement(cluster, unit);
 }

@@ -59,9 +59,10 @@ enum { MOVES_MAX = 256 /* most moves in progress at once */ };
 int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to,
                        const char *former);
 
-/* Turn the unit's move into that of an update. Its old copy has the content `former`. Returns 0 or
- * -ENOMEM. */
-int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former);
+/* Turn the unit's move into that of an update. The last two arguments describe its old copy, as in
+ * PlacementRecord. Returns 0 or -ENOMEM. */
+int cluster_note_former(Cluster *cluster, ClusterUnit *unit, const char *former,
+                        bool is_restart_due);
 
 /* Note that the unit's move has ended: clear `from` in its wanted placement. */
 void cluster_end_move(Cluster *cluster, ClusterUnit *unit);

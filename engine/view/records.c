@@ -173,8 +173,9 @@ void cluster_schedule_done(ClusterSchedule *schedule) {
 int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
                                   ClusterPlacement *ret_placement) {
         *ret_placement = (ClusterPlacement){ .generation = record->generation,
-                                             .moved_s = record->moved_s & ((UINT64_C(1) << 35) - 1),
+                                             .moved_s = record->moved_s & ((UINT64_C(1) << 34) - 1),
                                              .found = record->found & ((1U << 28) - 1),
+                                             .is_restart_due = record->is_restart_due,
                                              .is_return = record->is_return };
         if (shared_text_get(texts, record->machine, &ret_placement->machine) < 0 ||
             shared_text_get(texts, record->why, &ret_placement->why) < 0 ||
@@ -195,6 +196,7 @@ int cluster_placement_to_record(const ClusterPlacement *placement, PlacementReco
                                          .former = cluster_placement_former(placement),
                                          .generation = placement->generation,
                                          .moved_s = placement->moved_s,
+                                         .is_restart_due = placement->is_restart_due,
                                          .is_return = placement->is_return };
         return placement->from ? 0 : shared_text_split(placement->left, &ret_record->left);
 }
@@ -212,7 +214,7 @@ bool cluster_placement_equals(const ClusterPlacement *a, const ClusterPlacement 
         return a->machine == b->machine && a->why == b->why && a->home == b->home &&
                a->found == b->found && a->from == b->from && a->left == b->left &&
                a->generation == b->generation && a->moved_s == b->moved_s &&
-               a->is_return == b->is_return;
+               a->is_return == b->is_return && a->is_restart_due == b->is_restart_due;
 }
 
 void cluster_placement_done(ClusterPlacement *placement) {

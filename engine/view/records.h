@@ -54,6 +54,11 @@ typedef struct ClusterRequest {
         bool has_run : 1;
 } _unpadded_ ClusterRequest;
 
+/* Is it neither a restart nor part of a stored update, as a request of `fleetctl start`? */
+static inline bool cluster_request_is_plain(const ClusterRequest *request) {
+        return request->update == 0 && request->restart != request->generation;
+}
+
 /* The compact form of a ScheduleRecord. */
 typedef struct ClusterSchedule {
         const char *file;  /* "" if the record is damaged */
@@ -98,9 +103,10 @@ typedef struct ClusterPlacement {
                 const char *former; /* if `from` is set; see cluster_placement_former() */
         };
         uint64_t generation;
-        uint64_t moved_s : 35; /* until the year 3058 */
+        uint64_t moved_s : 34; /* until the year 2514 */
         uint64_t found : 28;
         bool is_return : 1;
+        bool is_restart_due : 1;
 } ClusterPlacement;
 
 /* PlacementRecord.former, or NULL. */

@@ -214,6 +214,18 @@ static bool does_its_work(const Change *change, bool was_global) {
                (!change->has_failed && change->health != HEALTH_ENDED);
 }
 
+/* A unit's reason is that of its placement, or else that of its state. */
+static void examine_hold(Change *change, const Page *states) {
+        const Unit *unit = change->listed;
+        const UnitState *state = unit_may_be_held(unit)
+                                         ? states_find(states, unit->name, unit->machine_id)
+                                         : NULL;
+
+        if (state && !streq_optional(state->why, unit->why) &&
+            health_is_up(unit_state_health(state, EXPECT_START).health))
+                change->held_at = state->hash;
+}
+
 static void examine_content(Change *change) {
         const UnitFile *old_file = change->current->options;
         const bool was_global = found_is_global(change->current);
@@ -222,8 +234,9 @@ static void examine_content(Change *change) {
         if (change->kind != CHANGE_CONTENT || !old_file)
                 return;
 
-        change->difference = change->differs ? UNIT_CHANGE_RESTART
-                                             : unit_file_change(old_file, change->file);
+        change->difference = change->differs || change_skips_version(change)
+                                     ? UNIT_CHANGE_RESTART
+                                     : unit_file_change(old_file, change->file);
         change->may_move = unit_file_may_move(old_file, change->file);
         change->is_by_machine = was_global && change->is_global &&
                                 (change->runs || change->current->former) &&
@@ -275,23 +288,11 @@ static bool has_replica(const Change *change, const Page *states) {
         return false;
 }
 
-/* The leader plans without states, so each further request must say that there is a copy to keep. */
-static bool is_held(const Change *change, const Page *states) {
-        const Unit *unit = change->listed;
-        const UnitState *state = unit_may_be_held(unit)
-                                         ? states_find(states, unit->name, unit->machine_id)
-                                         : NULL;
-
-        return state && change->options.starts_first &&
-               health_is_up(unit_state_health(state, EXPECT_START).health);
-}
-
 static void examine_order(Change *change, const Snapshot *snapshot) {
         const bool is_replaced = change->kind == CHANGE_RESTART ||
                                  (change->kind == CHANGE_CONTENT &&
                                   change->difference == UNIT_CHANGE_RESTART);
 
-        change->is_held = is_held(change, &snapshot->states);
         if (!is_replaced || !health_is_up(change->health))
                 return;
         if (!change->options.starts_first) {
@@ -358,6 +359,7 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
                 examine_workload(change, &activations);
                 examine_health(change, snapshot);
                 if (change->current) {
+                        examine_hold(change, &snapshot->states);
                         examine_content(change);
                         examine_order(change, snapshot);
                 }

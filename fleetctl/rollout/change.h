@@ -48,25 +48,25 @@ typedef struct Change {
         char becomes[UNIT_HASH_BYTES];  /* hash of the content afterwards, or "none" */
 
         /* Found by changes_examine(). */
+        const char *held_at; /* the hash of a copy that is up, and waits to start first; or NULL */
         Workload workload, former_workload;
         uint32_t since_s; /* of its state, for canaries_choose(); or 0 */
         Health health;    /* of the best copy; HEALTH_WAITING if it should run but has no state */
-        UnitChange difference; /* what the new content requires, such as a restart */
-        bool may_move;         /* the new content may not fit its machine */
-        bool has_state;        /* a machine reports it */
-        bool has_needs;        /* systemd restarts it with another unit of fleet */
-        bool has_failed;       /* a copy has failed on some machine */
-        bool may_recover;      /* a copy is failing, but systemd runs or retries it */
-        bool is_stopped;       /* systemd has stopped a launched copy on some machine */
-        bool is_skipped;       /* a copy is a oneshot whose former content has failed */
-        bool is_marked;        /* the last update to its present content has failed */
-        bool is_unconfirmed;   /* the last update ended without recording its result */
-        bool differs;          /* a copy runs neither the restored store's content nor `file` */
-        bool is_stale;         /* systemd does not answer on the machine of a copy */
-        bool runs;             /* it is running; for a job, it has not failed */
-        bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
-        bool is_held;      /* its copy is up, and an earlier request is waiting to start first */
-        bool starts_first; /* UpdateOrder= starts the new copy before the old one stops */
+        UnitChange difference;    /* what the new content requires, such as a restart */
+        bool may_move;            /* the new content may not fit its machine */
+        bool has_state;           /* a machine reports it */
+        bool has_needs;           /* systemd restarts it with another unit of fleet */
+        bool has_failed;          /* a copy has failed on some machine */
+        bool may_recover;         /* a copy is failing, but systemd runs or retries it */
+        bool is_stopped;          /* systemd has stopped a launched copy on some machine */
+        bool is_skipped;          /* a copy is a oneshot whose former content has failed */
+        bool is_marked;           /* the last update to its present content has failed */
+        bool is_unconfirmed;      /* the last update ended without recording its result */
+        bool differs;             /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;            /* systemd does not answer on the machine of a copy */
+        bool runs;                /* it is running; for a job, it has not failed */
+        bool is_by_machine;       /* it runs as a global unit, and is replaced machine by machine */
+        bool starts_first;        /* UpdateOrder= starts the new copy before the old one stops */
         bool interrupts_domain;   /* the only copy of a Domain= stops before its replacement */
         const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
@@ -181,3 +181,8 @@ Health change_pod_health(const Change *change, Health own, const Page *states);
 /* Can the unit take the new content without ending, beginning or repeating a run? With `runs_jobs`, a
  * job that has failed or needs a restart must run again, so the answer for it is false. */
 bool change_keeps_running(const Change *change, bool runs_jobs);
+
+/* Does it replace a version that has only waited to start first? */
+static inline bool change_skips_version(const Change *change) {
+        return change->held_at && !streq(change->held_at, change->replaces);
+}

@@ -105,6 +105,11 @@ static bool starts_once(const Step *step, Health health) {
                 health == HEALTH_STARTING);
 }
 
+/* The leader plans without states, so each further request must say that there is a copy to keep. */
+static bool keeps_waiting(const Change *change) {
+        return change->held_at && change->options.starts_first;
+}
+
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) {
         const Change *change = step->change;
         const bool has_content = change_brings_content(change) &&
@@ -120,7 +125,8 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .by = has_content ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, health),
-                .starts_first = change->is_held || (change->starts_first && health_is_up(health)),
+                .starts_first = keeps_waiting(change) ||
+                                (change->starts_first && health_is_up(health)),
                 .seen_generation = change->seen_generation,
                 .has_run = change->has_run,
                 .is_proven = change->is_proven,
@@ -429,7 +435,7 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, step->health) && step->revert != REVERT_CONTENT,
                 /* If this copy has not failed, it serves clients, so start the old version first. */
-                .starts_first = change->is_held ||
+                .starts_first = (keeps_waiting(change) && step->failure == WAIT_END_TIMEOUT) ||
                                 (change->starts_first && step->failure == WAIT_END_NONE),
         };
 

@@ -418,6 +418,10 @@ class AcrossMachines(UpdateTest):
         self.assertEqual(self.processes(), before)
 
         replace_b()
+        self.apply({"b.service": server(3, EXITS_1, fleet=["Conflicts=?.service"])}, code=1)
+        _, b = self.assert_alive([("a", 1), ("b", 1)])
+
+        replace_b()
         self.kill(b)
         self.fleetctl("start", "b")
         self.assert_alive([("a", 1), ("b", 2)])

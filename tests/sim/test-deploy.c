@@ -215,6 +215,8 @@ START_TEST(test_restarts_that_start_first_and_fail_leave_no_gap) {
                 *shop_program(&shop, SHOP_REPORT, 1) = crashes;
                 expect_no_gap(1, "restart", "solo.container");
                 expect_no_gap(1, "restart", "solo.container");
+                expect_no_gap(1, "apply --var=TAG=1", site->folder);
+                expect_no_gap(1, "deploy --set=shop", "TAG=2");
                 *shop_program(&shop, SHOP_REPORT, 1) = *shop_program(&shop, SHOP_REPORT, 3);
                 expect_no_gap(0, "restart", "solo.container");
                 ck_assert_uint_eq(sim_running(&site->sim, "solo.service"), 1);

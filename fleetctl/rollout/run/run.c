@@ -64,9 +64,14 @@ static UnitFile *read_former(const Run *run, Step *step) {
         Client *client = run->cli->client;
 
         unit_versions_done(&step->versions);
-        if ((!is_bad && !change->is_unconfirmed) ||
+        if ((!is_bad && !change->is_unconfirmed && !change_skips_version(change)) ||
             client_get_versions(client, change->name, &step->versions, &(Diag){ 0 }) < 0)
                 return NULL;
+        FOREACH_IN_ARRAY (const UnitVersion, version, step->versions.versions,
+                          step->versions.n_versions)
+                if (!change->is_unconfirmed && change_skips_version(change) &&
+                    streq(version->hash, change->held_at))
+                        return version->options;
         /* If the command itself returns to a content that has passed, there is no better one. */
         if (!is_bad && (!passed_is_open(&step->versions, change->current) ||
                         passed_find(&step->versions, 0) == step->versions.versions))

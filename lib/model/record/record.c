@@ -121,6 +121,7 @@ static const Field placement_fields[] = {
         { "moved", MEMBER(PlacementRecord, moved_s) },
         { "previous", MEMBER(PlacementRecord, previous) },
         { "reason", MEMBER(PlacementRecord, reason) },
+        { "restartDue", MEMBER(PlacementRecord, is_restart_due) },
         { "return", MEMBER(PlacementRecord, is_return) },
         { "sharesHostname", MEMBER(PlacementRecord, shares_hostname) },
         { "why", MEMBER(PlacementRecord, why) },

@@ -99,7 +99,9 @@ typedef struct PlacementRecord {
          * fit there: the first seven hex digits of that content's hash. Otherwise 0. */
         uint32_t found;
         uint64_t moved_s; /* time of its last move, since the epoch; 0 = never */
-        bool is_return;   /* it is moving back, because it failed on `from` */
+        /* With `former`: the old copy has missed a restart, which a return would carry out. */
+        bool is_restart_due;
+        bool is_return; /* it is moving back, because it failed on `from` */
         /* For the history, and only in the write that changes `machine`: why the new machine was
          * chosen, and the ID of the previous one. Else NULL. */
         const char *reason, *previous;

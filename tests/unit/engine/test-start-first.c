@@ -203,6 +203,9 @@ START_TEST(test_a_failover_of_the_new_copy_spares_the_old_one) {
                 view_machine_gone(&cluster, "m2");
                 EXPECT(&cluster, "a=m2");
                 ck_assert_ptr_nonnull(strstr(view_why(&cluster, "a"), "runs its old copy"));
+                view_unit_says(&cluster, "a", "Conflicts=y.service",
+                               &(UnitRecord){ .desired = L, .generation = 3, .update = 1 });
+                EXPECT(&cluster, "a=m2");
 
                 if (end == THIRD_MACHINE)
                         view_machine(&cluster, "m3", "");
@@ -211,7 +214,7 @@ START_TEST(test_a_failover_of_the_new_copy_spares_the_old_one) {
                 else
                         view_unit(&cluster, "a",
                                   end == START ? "Conflicts=y.service" : "Conflicts=x.service", L,
-                                  3);
+                                  4);
                 EXPECT(&cluster, end == THIRD_MACHINE ? "a=m3" : "a=m1");
                 cluster_done(&cluster);
         }
