@@ -305,6 +305,11 @@ static bool is_unsettled(const Move *move, const ClusterUnit *unit) {
                 health == HEALTH_RESTARTING || health == HEALTH_STOPPING);
 }
 
+static bool is_alive(const MoveCopy *copy) {
+        return health_is_up(copy->health) || copy->health == HEALTH_STARTING ||
+               copy->health == HEALTH_RESTARTING;
+}
+
 static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_why) {
         const MoveCopy *from = &move->from;
         const char *why;
@@ -314,6 +319,9 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
                 return MOVE_OPEN;
         if (from->is_stuck)
                 return MOVE_UNSTOPPABLE;
+        /* With no copy left to spare, the unit may fail over to its old machine. */
+        if (move->is_update && !move->to.machine->is_present && !is_alive(from))
+                return MOVE_OVER;
 
         update_timers(move, unit);
         why = why_failed(move, unit);
@@ -326,10 +334,7 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
                 return MOVE_FAILED;
         if (!from->has_state)
                 return is_unsettled(move, unit) ? MOVE_OPEN : MOVE_OVER;
-        return why && (health_is_up(from->health) || from->health == HEALTH_STARTING ||
-                       from->health == HEALTH_RESTARTING)
-                       ? MOVE_FAILED
-                       : MOVE_OPEN;
+        return why && is_alive(from) ? MOVE_FAILED : MOVE_OPEN;
 }
 
 /* The move of a unit of the group that a user has stopped since that move began, or NULL. */

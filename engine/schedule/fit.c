@@ -325,16 +325,14 @@ bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine) {
                is_new_to(unit, machine) && !streq_optional(unit->stored.home, machine->id);
 }
 
-/* Would the failover of an update's new copy replace the old one, which still serves here? Only a
- * later, plain request may do that (engine/schedule/start-first.h). */
+/* Would the failover of an update's new copy replace the old one, which still serves here? */
 static bool would_replace_old_copy(const ClusterUnit *unit, const ClusterMachine *machine) {
         const ClusterPlacement *known = unit->stored.from ? cluster_placement(unit) : NULL;
 
         if (!known || !cluster_placement_former(known) || !streq(known->from, machine->id) ||
             (streq(known->former, unit->record.file) && !known->is_restart_due))
                 return false;
-        if (unit->stored.generation != unit->record.generation &&
-            cluster_request_is_plain(&unit->record))
+        if (unit->record.desired != JOB_STATE_LAUNCHED)
                 return false;
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_wanted && !assignment->machine->is_present)
@@ -367,8 +365,10 @@ static Misfit check_alone(const ClusterUnit *unit, const ClusterMachine *machine
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
         if (would_replace_old_copy(unit, machine))
-                return (Misfit){ .kind = MISFIT_REFUSED,
-                                 .why = "runs its old copy, which fleetctl start would replace" };
+                return (Misfit){
+                        .kind = MISFIT_REFUSED,
+                        .why = "runs its old copy (to replace that, stop the unit first)"
+                };
         if (unit->extra->data && rename_rival(unit, machine))
                 return (Misfit){ .kind = MISFIT_DATA_IN_USE, .other = rename_rival(unit, machine) };
         return (Misfit){ .kind = MISFIT_NONE };

@@ -272,8 +272,8 @@ static int note_restart(Cluster *cluster, ClusterUnit *unit) {
 }
 
 /* The machine of the old copies, if each unit is to have the content that runs there, and the return
- * restarts none unless `may_restart`; or NULL. */
-static ClusterMachine *find_return(Cluster *cluster, const Group *group, bool may_restart) {
+ * restarts none; or NULL. */
+static ClusterMachine *find_return(Cluster *cluster, const Group *group) {
         ClusterMachine *old = NULL;
 
         for (size_t i = 0; i < group->n_units; i++) {
@@ -281,8 +281,7 @@ static ClusterMachine *find_return(Cluster *cluster, const Group *group, bool ma
 
                 if (!cluster_placement_former(known))
                         continue;
-                if (!streq(known->former, group->units[i]->record.file) ||
-                    (known->is_restart_due && !may_restart))
+                if (!streq(known->former, group->units[i]->record.file) || known->is_restart_due)
                         return NULL;
                 old = cluster_find_machine(cluster, known->from);
         }
@@ -404,7 +403,7 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
                 if (restarts_first(current) && note_restart(cluster, current->unit) < 0)
                         return -ENOMEM;
                 group_gather(&group, cluster, current);
-                old = find_return(cluster, &group, cluster_request_is_plain(&unit->record));
+                old = find_return(cluster, &group);
                 if (!old)
                         return 0;
                 return group_move(&group, cluster, old) ?: START_FIRST_MOVED;

@@ -10,7 +10,7 @@
  * unit to the old copy, and any other request replaces the new copy. The move of a drain or a
  * rebalance becomes such a move if the unit gets other content meanwhile.
  *
- * A return to a copy that has missed a restart would stop it, so only a plain request causes that. */
+ * There is no return to a copy that has missed a restart, since that would stop it. */
 
 #include "engine/schedule/candidates.h"
 

@@ -54,11 +54,6 @@ typedef struct ClusterRequest {
         bool has_run : 1;
 } _unpadded_ ClusterRequest;
 
-/* Is it neither a restart nor part of a stored update, as a request of `fleetctl start`? */
-static inline bool cluster_request_is_plain(const ClusterRequest *request) {
-        return request->update == 0 && request->restart != request->generation;
-}
-
 /* The compact form of a ScheduleRecord. */
 typedef struct ClusterSchedule {
         const char *file;  /* "" if the record is damaged */

@@ -426,6 +426,24 @@ class AcrossMachines(UpdateTest):
         self.fleetctl("start", "b")
         self.assert_alive([("a", 1), ("b", 2)])
 
+    def test_a_copy_that_a_failed_restart_has_left_stays_while_it_runs(self):
+        self.deploy(web(1, if_marked("no-database", EXITS_1), n=1, fleet=["UpdateOrder=start-first", "HealthyFor=2s", self.NOT_ON_THE_DESK]))
+        (old,) = self.assert_alive(replicas(1))
+        self.mark("no-database")
+        self.fleetctl("restart", "web@1", code=1)
+        for command in ["scale", "web@.service=1"], ["start", "web@1"]:
+            self.desk.fleetctl(*command)  # its exit code depends on how soon the new copy ends
+            self.assert_untouched([old])
+
+        self.unmark("no-database")
+        other = next(machine for machine in self.machines[1:] if machine.name != old.machine)
+        other.power_off()
+        wait_for(lambda: "runs its old copy" in self.desk.fleetctl("why", "web@1").out)
+        self.assertEqual(self.processes(), [old])
+        next(machine for machine in self.machines if machine.name == old.machine).exec("kill", "-KILL", old.pid).ok()
+        wait_for(lambda: self.assert_alive(replicas(1)) != [old])
+        self.boot(other)
+
     def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):
         fleet = ["Global=true", self.NOT_ON_THE_DESK]
         self.deploy({"filter.service": server(1, fleet=fleet)})

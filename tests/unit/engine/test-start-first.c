@@ -192,7 +192,7 @@ START_TEST(test_a_wait_does_not_end_in_place_by_itself) {
 END_TEST
 
 START_TEST(test_a_failover_of_the_new_copy_spares_the_old_one) {
-        enum { REVERT, START, OLD_COPY_ENDS, THIRD_MACHINE, N_ENDS };
+        enum { REVERT, STOP, OLD_COPY_ENDS, THIRD_MACHINE, N_ENDS };
 
         for (int end = 0; end < N_ENDS; end++) {
                 Cluster cluster;
@@ -203,18 +203,17 @@ START_TEST(test_a_failover_of_the_new_copy_spares_the_old_one) {
                 view_machine_gone(&cluster, "m2");
                 EXPECT(&cluster, "a=m2");
                 ck_assert_ptr_nonnull(strstr(view_why(&cluster, "a"), "runs its old copy"));
-                view_unit_says(&cluster, "a", "Conflicts=y.service",
-                               &(UnitRecord){ .desired = L, .generation = 3, .update = 1 });
+                view_unit(&cluster, "a", "Conflicts=y.service", L, 3);
                 EXPECT(&cluster, "a=m2");
 
                 if (end == THIRD_MACHINE)
                         view_machine(&cluster, "m3", "");
                 else if (end == OLD_COPY_ENDS)
                         cluster_end_move(&cluster, cluster_find_unit(&cluster, "a.service"));
+                else if (end == STOP)
+                        view_unit(&cluster, "a", "Conflicts=y.service", JOB_STATE_LOADED, 4);
                 else
-                        view_unit(&cluster, "a",
-                                  end == START ? "Conflicts=y.service" : "Conflicts=x.service", L,
-                                  4);
+                        view_unit(&cluster, "a", "Conflicts=x.service", L, 4);
                 EXPECT(&cluster, end == THIRD_MACHINE ? "a=m3" : "a=m1");
                 cluster_done(&cluster);
         }
