@@ -278,14 +278,27 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
         return 0;
 }
 
-/* Reads the units and their templates. Reads all units if one is loaded or a pod, since any other unit
- * may activate or join it. */
-static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
+static bool may_start_first(const Candidate *candidate) {
+        UpdateOptions options = { 0 };
+
+        FOREACH_IN_ARRAY (const UnitVersion, version, candidate->versions.versions,
+                          candidate->versions.n_versions)
+                if (version->options && !options.starts_first)
+                        (void)update_options_read(version->options, &options, NULL);
+        return options.starts_first && unit_desired(candidate->unit) == JOB_STATE_LAUNCHED;
+}
+
+/* Reads the units and their templates. Reads all units if one is loaded, is a pod or starts first,
+ * since any other unit may activate it, join it or be tied to its machine. */
+static int read_cluster(const Cli *cli, const Candidate *candidates, size_t n,
+                        Snapshot *ret_cluster, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
 
-        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units) {
+        FOREACH_IN_ARRAY (const Candidate, candidate, candidates, n) {
+                const Unit *unit = candidate->unit;
+
                 if (unit_desired(unit) == JOB_STATE_LOADED ||
-                    quadlet_kind(unit->name) == QUADLET_POD)
+                    quadlet_kind(unit->name) == QUADLET_POD || may_start_first(candidate))
                         return snapshot_read(cli->client, NULL, ret_cluster, diag);
                 xstrlist_add_bytes(&prefixes, unit->name, unit_name_family_bytes(unit->name));
         }
@@ -299,7 +312,7 @@ int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag
         for (size_t i = 0; r == 0 && i < found->n_units; i++)
                 r = candidate_read(cli, &found->units[i], &candidates[i], diag);
         if (r == 0)
-                r = read_cluster(cli, found, &intent->cluster, diag);
+                r = read_cluster(cli, candidates, found->n_units, &intent->cluster, diag);
         if (r == 0)
                 r = want_candidates(cli, candidates, found->n_units, intent, diag);
 
