@@ -26,6 +26,7 @@ agent = static_library('agent', [
     'moves/await-predecessor.c',
     'moves/handover.c',
     'moves/keeper.c',
+    'moves/old-copy.c',
     'moves/leave.c',
     'moves/takeover.c',
     'moves/triggers.c',

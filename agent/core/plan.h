@@ -65,8 +65,9 @@ typedef struct AgentSituation {
         bool is_reload_open; /* a reload was interrupted, so `hash` does not say what runs */
         bool must_wait;      /* do not load or start it yet */
         bool must_restart;   /* what runs cannot take over the new file without a restart */
-        bool is_let_go; /* without an assignment: stop it without waiting for another machine */
-        bool is_barred; /* it must leave the host, whatever the assignment says */
+        bool is_let_go;   /* without an assignment: stop it without waiting for another machine */
+        bool may_restart; /* without an assignment: it is kept although `active` may say down */
+        bool is_barred;   /* it must leave the host, whatever the assignment says */
         /* Stop it even if `active` says that it is down, unless the assignment starts it. */
         bool must_stop;
         bool is_kept;      /* the assignment only changes content, and agent_request() is done */

@@ -109,6 +109,7 @@ typedef struct Handover {
         SuccessorGoal goal;
         Orphan orphan;
         bool is_planned;      /* the leader moves it: PlacementRecord.from */
+        bool is_update;       /* that move is one of an update: PlacementRecord.former */
         bool is_over;         /* the wait for a new assignment here has ended */
         bool is_loaded;       /* base.machine has the unit's file */
         bool is_watched;      /* the assignment on base.machine has a healthy period */
@@ -135,6 +136,10 @@ static Handover *handover_of(RegistryFollow *follow) {
 
 static bool is_here(const Handover *handover) {
         return streq(handover->base.machine, handover->base.unit->agent->machine);
+}
+
+static unsigned own_progress(const Handover *handover) {
+        return old_copy_progress(&handover->base.copy, handover->base.unit);
 }
 
 /* A state of an earlier generation may be that of a former copy there, which is still stopping. */
@@ -166,7 +171,7 @@ static const AgentUnit *handover_keeper(const Handover *handover) {
         if (handover->place != PLACE_MACHINE || goal == GOAL_AWAIT_US ||
             agent_timer_is_persistent(unit))
                 return NULL;
-        if (goal != GOAL_OWN_DATA && !agent_unit_is_running(unit))
+        if (goal != GOAL_OWN_DATA && !agent_unit_is_running(unit) && own_progress(handover) == 0)
                 return trigger_await(unit);
         if (goal == GOAL_STOP)
                 return NULL;
@@ -255,8 +260,8 @@ static bool can_stand_in(const Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
 
         return (unit->agent->stay == AGENT_STAYS || handover->is_planned) &&
-               agent_progress(agent_unit_active(unit)) == 2 &&
-               !host_check_reason(unit->agent->host, unit->name) && unit_keeps_running(unit);
+               own_progress(handover) == 2 && !host_check_reason(unit->agent->host, unit->name) &&
+               unit_keeps_running(unit);
 }
 
 /* Both copies are up, and the other machine times no healthy period. May set the timer. */
@@ -339,7 +344,7 @@ static void ask_for_trial(Handover *handover) {
  * complete its request, or get as far as the copy here (agent_progress()). */
 static AgentMove successor_progress(Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
-        const unsigned progress = agent_progress(agent_unit_active(unit));
+        const unsigned progress = own_progress(handover);
 
         if (handover->is_planned && handover->goal != GOAL_ON_DEMAND &&
             !agent_timer_is_persistent(unit) && progress == 2)
@@ -365,13 +370,11 @@ static AgentMove successor_progress(Handover *handover) {
 
 /* Must the copy here stay until successor_progress() says that the other one works? */
 static bool needs_successor(const Handover *handover) {
-        const AgentUnit *unit = handover->base.unit;
-
         switch (handover->goal) {
         case GOAL_RUN:
                 return true;
         case GOAL_TRIAL:
-                return agent_progress(agent_unit_active(unit)) == 2;
+                return own_progress(handover) == 2;
         case GOAL_ON_DEMAND:
                 return can_stand_in(handover);
         default:
@@ -465,6 +468,9 @@ static void handover_check(Handover *handover) {
         const bool was_relieved = handover->base.is_relieved;
         AgentMove move;
 
+        handover->base.copy.is_needed = handover->is_update ||
+                                        (!handover->is_planned &&
+                                         handover->health[EXPECT_START] == HEALTH_FAILED);
         ask_for_trial(handover);
         move = successor_progress(handover);
         handover->base.is_relieved = false;
@@ -519,6 +525,7 @@ static void on_placement(Handover *handover, const Record *record) {
                 handover->place = machine ? PLACE_MACHINE : PLACE_NOWHERE;
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
         handover->is_planned = machine && record->placement.from;
+        handover->is_update = machine && record->placement.former;
         handover->shares_hostname = machine && record->placement.shares_hostname;
         if (machine)
                 (void)snprintf(handover->hostname, sizeof(handover->hostname), "%s",
@@ -678,6 +685,8 @@ static int handover_begin(AgentUnit *unit) {
         handover->base.unit = unit;
         handover->base.timer.fn = on_timer;
         handover->base.ended = on_ended;
+        handover->base.copy.is_service = unit_keeps_running(unit);
+        old_copy_update(&handover->base.copy, unit);
         r = handover_follow(handover, WATCH_NOTHING);
         if (r < 0) {
                 free(handover);
@@ -692,6 +701,16 @@ static int handover_begin(AgentUnit *unit) {
 static bool is_on_call(AgentUnit *unit, AgentStep step) {
         return step == AGENT_STEP_UNLOAD && !agent_assignment(unit) &&
                unit->bar == AGENT_BAR_NONE && !agent_unit_is_let_go(unit) && trigger_await(unit);
+}
+
+static bool handover_update(AgentUnit *unit) {
+        if (agent_wait(unit) && !agent_assignment(unit))
+                old_copy_update(&agent_wait(unit)->copy, unit);
+        return true;
+}
+
+static void handover_describe(const AgentUnit *unit, AgentSituation *situation) {
+        situation->may_restart = agent_wait(unit) && agent_wait(unit)->copy.state != OLD_COPY_DOWN;
 }
 
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {
@@ -725,4 +744,6 @@ static void handover_turn(Agent *agent) {
 const AgentFeature handover_feature = { .agent_bytes = sizeof(int64_t),
                                         .on_assignment = handover_on_assignment,
                                         .turn = handover_turn,
+                                        .update = handover_update,
+                                        .describe = handover_describe,
                                         .filter = handover_filter };

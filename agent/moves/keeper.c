@@ -68,7 +68,7 @@ static bool is_relieved(const AgentUnit *unit) {
 /* A oneshot is never up, so nothing stays for its run: on an open socket, one would follow another. */
 static bool serves_until_replaced(const AgentUnit *unit) {
         return is_handed_over(unit) && !is_relieved(unit) && unit->bar == AGENT_BAR_NONE &&
-               agent_progress(agent_unit_active(unit)) == 2;
+               old_copy_progress(&agent_wait(unit)->copy, unit) == 2;
 }
 
 /* A timer uses no unit here: if it stayed for its service, it would fire on both machines. */

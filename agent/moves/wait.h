@@ -5,6 +5,7 @@
  * (handover.c). */
 
 #include "agent/core/feature.h"
+#include "agent/moves/old-copy.h"
 
 /* Decides when other machines no longer have a copy of a unit: when none of them has a state of it. A
  * state that was seen and then deleted is enough. One that is missing from the start may be about to be
@@ -43,6 +44,7 @@ typedef struct AgentWait {
         char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
         bool is_relieved; /* handover.c: the unit runs on only because other units need it */
         bool wants_trial; /* handover.c: the leader is asked to have its idle successor started */
+        OldCopy copy;     /* handover.c */
         WaitGroup group;
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];

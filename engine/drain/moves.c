@@ -319,9 +319,6 @@ static MoveStage evaluate(Move *move, const ClusterUnit *unit, const char **ret_
                 return MOVE_OPEN;
         if (from->is_stuck)
                 return MOVE_UNSTOPPABLE;
-        /* With no copy left to spare, the unit may fail over to its old machine. */
-        if (move->is_update && !move->to.machine->is_present && !is_alive(from))
-                return MOVE_OVER;
 
         update_timers(move, unit);
         why = why_failed(move, unit);
@@ -369,6 +366,12 @@ static void evaluate_group(Move *move, const Group *group) {
 
         move->stage = evaluate_beside(move, stopped, &why);
         (void)snprintf(move->why, sizeof(move->why), "%s", why);
+        /* With no copy left to spare, this unit may fail over to its old machine. */
+        if (move->is_update && !move->to.machine->is_present && !move->from.has_state &&
+            registry_follow_is_synced(&move->follow)) {
+                move->stage = MOVE_OVER;
+                return;
+        }
         for (size_t i = 0; i < group->n_units; i++) {
                 Move *other = moves_find(move->moves, group->units[i]);
                 MoveStage stage = other ? evaluate_beside(other, stopped, &why) : MOVE_OVER;

@@ -444,6 +444,28 @@ class AcrossMachines(UpdateTest):
         wait_for(lambda: self.assert_alive(replicas(1)) != [old])
         self.boot(other)
 
+    def test_old_copies_outlast_their_restarts(self):
+        def files(app, side, *lines):
+            fleet = ["UpdateOrder=start-first", "HealthyFor=500ms"]
+            return {"app.service": server(app, service=["Restart=always", *lines], fleet=fleet),
+                    "side.service": server(side, unit=["Requires=app.service", "After=app.service"], fleet=[*fleet, "MachineOf=app.service"])}
+
+        self.deploy(files(1, 1))
+        self.deploy(files(1, 2))
+        self.fleetctl("rollback", "side")
+        expected = [("app", 1), ("side", 1)]
+        before = self.assert_alive(expected, timeout_s=30)
+        home = next(machine for machine in self.machines if machine.name == before[0].machine)
+        self.put_folder(files(2, 1, "ExecStartPre=/bin/false"))
+        self.fleetctl("start", "--replace", f"{FOLDER}/app.service", code=1)
+        wait_for(lambda: "app.service: it is not scheduled there: runs on" in self.desk.fleetctl("doctor").out)
+        for verb in "kill", "restart":
+            home.exec("systemctl", verb, "app").ok()
+            wait_for(lambda: not set(self.assert_alive(expected)) & set(before))
+            before = self.processes()
+        self.fleetctl("rollback", "app")
+        self.assertEqual(self.processes(), before)
+
     def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):
         fleet = ["Global=true", self.NOT_ON_THE_DESK]
         self.deploy({"filter.service": server(1, fleet=fleet)})
