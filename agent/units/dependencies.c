@@ -361,6 +361,13 @@ void agent_needs_stop(const AgentUnit *other) {
         }
 }
 
+/* systemd also knows the needs that lead through units which are not fleet's. */
+static bool returns_with(const AgentNeeds *needs, const AgentUnit *other) {
+        return unit_needs_stop_with(&needs->names, other->name) ||
+               text_has_word(host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS),
+                             other->name);
+}
+
 static void begin_search(Agent *agent) {
         needs_read_all(agent);
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(agent)->needing, node)
@@ -372,8 +379,7 @@ static bool visit_from(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
         bool is_any = false;
 
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (needs->is_visited || !unit_needs_stop_with(&needs->names, other->name) ||
-                    !is_up(needs->unit))
+                if (needs->is_visited || !returns_with(needs, other) || !is_up(needs->unit))
                         continue;
                 needs->is_visited = true;
                 is_any |= visit(needs->unit, data);
@@ -398,13 +404,6 @@ static bool is_returning(const AgentUnit *unit) {
 static bool has_had_its_jobs(const AgentUnit *unit, const AgentUnit *other) {
         return other->assignment.follows_job || other->assignment.skips_jobs ||
                streq(agent_unit_active(unit), "failed");
-}
-
-/* systemd also knows the needs that lead through units which are not fleet's. */
-static bool returns_with(const AgentNeeds *needs, const AgentUnit *other) {
-        return unit_needs_stop_with(&needs->names, other->name) ||
-               text_has_word(host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS),
-                             other->name);
 }
 
 /* `other` was started: starts the units that stopped with it again, or with `may_start` false, gives up

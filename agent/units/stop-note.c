@@ -34,6 +34,7 @@ typedef enum Course {
 typedef struct StopNote {
         Course course;
         uint32_t request; /* of the unit's last assignment, even if that is deleted */
+        char *needs; /* owned; as an earlier run has reported them, until it is up again; or NULL */
 } StopNote;
 
 /* A unit that waits for its cause, whose AgentUnit may be freed meanwhile. */
@@ -96,6 +97,8 @@ static void set_course(AgentUnit *unit, Course course, const AgentUnit *cause) {
                 agent_link_write(unit, link_prefix, target);
         } else if (note->course > COURSE_UP)
                 agent_link_write(unit, link_prefix, NULL);
+        if (course == COURSE_UP)
+                free(TAKE(note->needs));
         note->course = course;
 }
 
@@ -109,6 +112,18 @@ static void add_units(const Agent *agent, const StrList *names, StrList *found) 
                 if (other && !unit_is_among(found, other->name))
                         (void)strlist_add(found, other->name);
         }
+}
+
+/* Only systemd knows the needs that lead through units which are not fleet's. */
+static void add_related(const AgentUnit *unit, StrList *found) {
+        const char *names = host_unit_related(agent_host_unit(unit), HOST_NEEDS)
+                                    ?: note_of(unit)->needs;
+
+        if (!names)
+                return;
+        FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node)
+                if (text_has_word(names, other->name))
+                        (void)strlist_add_once(found, other->name);
 }
 
 /* Returns a unit that `counts` accepts, and whose PropagatesStopTo= has one of `names`; or NULL. */
@@ -147,6 +162,7 @@ static AgentUnit *find_needed(const AgentUnit *unit, bool (*counts)(const AgentU
                         continue;
                 add_units(unit->agent, &needs.to_start, &found);
                 add_units(unit->agent, &needs.part_of, &found);
+                add_related(other, &found);
         }
         return find_stopper(unit->agent, &found, counts);
 }
@@ -238,6 +254,9 @@ static void wake_waiters(const AgentUnit *cause) {
 /* What an earlier run has left */
 
 void agent_stop_note_adopt(AgentUnit *unit, const StateRecord *state) {
+        /* The host reads no relations of a unit that is down. */
+        if (state->relations.needs && !note_of(unit)->needs)
+                note_of(unit)->needs = strdup(state->relations.needs);
         if (agent_progress(state->active) > 0 && note_of(unit)->course == COURSE_UNKNOWN)
                 note_of(unit)->course = COURSE_UP;
 }
@@ -338,6 +357,11 @@ static void stop_note_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = "waits for a unit that it needs to start again";
 }
 
+static void stop_note_free(AgentUnit *unit) {
+        waiter_free(unit);
+        free(TAKE(note_of(unit)->needs));
+}
+
 const AgentFeature stop_note_feature = {
         .unit_bytes = sizeof(StopNote),
         .agent_bytes = sizeof(Stops),
@@ -348,5 +372,5 @@ const AgentFeature stop_note_feature = {
         .begin = stop_note_begin,
         .ended = stop_note_ended,
         .report = stop_note_report,
-        .free = waiter_free,
+        .free = stop_note_free,
 };

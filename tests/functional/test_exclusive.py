@@ -133,6 +133,22 @@ class Exclusive(ClusterTest):
             self.first.begin_daemon()
             wait_for(lambda: self.first.main_pid("dump"), what=f"the run starts over ({restarts_daemon=})")
 
+    def test_a_service_that_needs_it_through_a_unit_of_the_machine_returns(self):
+        path = self.first.root / "run/systemd/system/between.service"
+        path.write_text(f"[Unit]\nRequires={NAME}\nAfter={NAME}\n{service()}")
+        self.addCleanup(path.unlink)
+        self.cluster.fleetctl("drain", self.other.name).ok()
+        self.addCleanup(self.cluster.fleetctl, "undrain", self.other.name)
+        self.cluster.start({"user.service": f"[Unit]\nRequires=between.service\nAfter=between.service\n{service()}"}).ok()
+        for restarts_daemon in False, True:
+            self.cluster.members[0].stop()
+            if restarts_daemon:
+                self.first.end_daemon()
+            wait_for(lambda: not self.first.main_pid("user") and not self.first.main_pid(NAME), what="both stop")
+            self.cluster.members[0].start()
+            self.first.begin_daemon()
+            wait_for(lambda: self.first.main_pid("user"), what=f"it runs again ({restarts_daemon=})")
+
     def test_a_failover_does_not_undo_a_stop(self):
         user = f"[Unit]\nRequires={NAME}\nAfter={NAME}\n" + service(fleet_lines=[f"MachineOf={NAME}"])
         self.cluster.start({"user.service": user}).ok()
