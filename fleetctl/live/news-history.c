@@ -5,6 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
+#include "lib/model/entity/history.h"
 #include "lib/model/machine-name.h"
 
 static const Picture empty;
@@ -84,7 +85,8 @@ static void describe_repeats(const Event *event, const Verdict *verdict, Words *
         words->health = GROUP_FAILING;
         xbuf_printf(&words->text, "failed %u times", (unsigned)event->count);
         add_machine(words, " on ", event->machine, event->hostname);
-        add(words, ", last at ", news_time(facts.ended_s * UINT64_C(1000) ?: event->last_ms, last));
+        add(words, ", last at ",
+            news_time(facts.ended_s * UINT64_C(1000) ?: history_event_end_ms(event), last));
         add(words, ": ", *unit_facts_describe(&facts, cause) ? cause : verdict->why);
         if (streq(event->active, "active"))
                 add(words, "; ", "then it ran again");

@@ -221,7 +221,7 @@ static void add_failure(Lines *lines, const Event *event) {
                 cause = text;
         if (event->count > 1)
                 repeats = lines_format(lines, " (%" PRIu32 " times until %s)", event->count,
-                                       lines_time(lines, event->last_ms));
+                                       lines_time(lines, history_event_end_ms(event)));
         lines_add(lines, "Failures", "%s %s%son %s: %s%s",
                   lines_time(lines, event->count <= 1 && !event->why && facts.ended_s > 0
                                             ? (uint64_t)facts.ended_s * 1000

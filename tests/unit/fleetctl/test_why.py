@@ -84,6 +84,12 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
       Try: fleetctl journal -n 100 web@3.service
   Journal: journalctl [--unit=web@3.service] [--namespace=*] [--no-pager] [--lines=205] [--output=json]""" % stub_api.digest(stub_api.parse(PLAIN)))
 
+    def test_why_dates_failures_that_were_first_reported_together(self):
+        self.place("a.service", M2)
+        self.event(0, "state", "a.service", M2, systemdActiveState="activating", systemdSubState="auto-restart", count=3, **CRASHES)
+        self.state("a.service", M2, "activating", "auto-restart", **CRASHES)
+        self.assertIn("(3 times until Mar 01 03:12:00)", self.why("-n", "0", "a"))
+
     def test_why_reads_no_whole_list(self):
         self.place("a.service", M2)
         self.state("a.service", M2, "active", "running")
