@@ -417,6 +417,21 @@ static int encode_units(const Client *client, const Unit *units, size_t n_units,
         return page_encode(&page, body);
 }
 
+/* Lists leave out damaged units, so a command may try to create one. The API takes that for a race. */
+static void explain_if_damaged(Client *client, const Unit *units, size_t n_units, Diag *diag) {
+        _cleanup_(freep) Unit *stored = xcalloc(n_units, sizeof(*stored));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        Diag damage = { 0 };
+
+        for (size_t i = 0; i < n_units; i++)
+                if (streq_optional(units[i].replaces, "none"))
+                        xstrlist_add(&names, units[i].name);
+        if (names.n_items > 0 && api_get_units(client, &names, stored, &damage) == -ENODATA && diag)
+                *diag = damage;
+        for (size_t i = 0; i < names.n_items; i++)
+                unit_done(&stored[i]);
+}
+
 int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *diag) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
         ClientCall call = { "POST", "units", .is_change = true, .is_owned = true };
@@ -439,6 +454,8 @@ int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *di
                 if (call.is_in_doubt)
                         append_doubt(diag);
         }
+        if (call.status == HTTP_STATUS_CONFLICT && !call.is_in_doubt)
+                explain_if_damaged(client, units, n_units, diag);
         return r;
 }
 

@@ -87,6 +87,14 @@ class BadVersions(UpdateTest):
         self.apply(web(2, "test %i = 1 || exit 1", n=2, service=restarts), code=1)
         self.assert_alive(replicas(2, 1))
 
+    def test_apply_names_damaged_content_that_it_cannot_replace(self):
+        before = self.deploy_three()
+        self.cluster.etcdctl("del", "/fleet/file/" + self.cluster.record("unit/web@1.service")["file"])
+        self.assertIn("is missing or damaged", self.apply(web(2), code=1))
+        self.apply(web(1))
+        self.assertEqual(self.processes(), before)
+        self.assertEqual(self.stored_version("web@1"), 1)
+
     def test_start_replace_tries_a_missing_program_on_the_replica_that_is_down(self):
         before = self.deploy_three()
         self.kill(before[2])
