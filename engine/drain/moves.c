@@ -10,6 +10,7 @@
 
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
+#include "engine/schedule/start-first.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
 
@@ -263,6 +264,11 @@ static bool must_try_next(const Move *move) {
         return may_return(move) && !move->from.machine->is_present;
 }
 
+/* Should an update's failed copy go elsewhere? Its machine may be the cause, and is to be emptied. */
+static bool must_leave_drained(const Move *move) {
+        return move->is_update && move->to.machine->is_drained;
+}
+
 static bool is_meant_to_run(const Move *move, const ClusterUnit *unit) {
         return fit_is_placeable(unit) &&
                (expectation_of(move) != EXPECT_STABLE || move->from.was_up) &&
@@ -428,18 +434,20 @@ static int take_back(Moves *moves, const Move *move) {
         return r < 0 ? r : group_move(&group, moves->cluster, home);
 }
 
-/* Finds a machine that the group has not failed on yet; or NULL. */
+/* Finds the machine for the next try; or NULL. An update's tries end because each needs a drain. */
 static int find_next(const Move *move, const Group *group, ClusterMachine **ret_machine) {
         Candidates candidates;
-        int r;
+        int r = 0;
 
         *ret_machine = NULL;
-        if (move->tried.n_items + 1 >= MOVE_TRIES_MAX || group->why_broken ||
-            !group->machine->is_present || group_pinned_unit(group))
+        if (group->why_broken || !group->machine->is_present || group_pinned_unit(group))
                 return 0;
 
         candidates_init(&candidates, move->moves->cluster);
-        r = target_find_away(&candidates, group, &move->tried, ret_machine);
+        if (move->is_update)
+                r = start_first_find_retry(&candidates, group, ret_machine);
+        else if (move->tried.n_items + 1 < MOVE_TRIES_MAX)
+                r = target_find_away(&candidates, group, &move->tried, ret_machine);
         candidates_done(&candidates);
         return r;
 }
@@ -447,16 +455,19 @@ static int find_next(const Move *move, const Group *group, ClusterMachine **ret_
 /* The placement keeps its `from`, and the next successor waits until the failed one is gone. */
 static int replace_successor(Moves *moves, ClusterUnit *unit, const ClusterMachine *failed,
                              ClusterMachine *next) {
+        ClusterAssignment *before = cluster_find_assignment(unit, failed);
         Move *move = moves_find(moves, unit);
         Cluster *cluster = moves->cluster;
 
-        if (move && strlist_add(&move->tried, failed->id) < 0)
+        if (move && strlist_add_once(&move->tried, failed->id) < 0)
                 return -ENOMEM;
         if (cluster_want_assignment(cluster, unit, next, cluster_find_assignment(unit, next)) < 0)
                 return -ENOMEM;
-        if (cluster_find_assignment(unit, failed)->wanted.starts_once)
+        if (before->wanted.starts_once)
                 cluster_try_successor(cluster_find_assignment(unit, next));
-        cluster_unwant_assignment(cluster, cluster_find_assignment(unit, failed));
+        if (before->wanted.has_trial_group)
+                start_first_join_trial(cluster_find_assignment(unit, next));
+        cluster_unwant_assignment(cluster, before);
         return cluster_want_placement(cluster, unit, next->id, NULL);
 }
 
@@ -468,7 +479,8 @@ static int try_next(Moves *moves, const Move *move) {
         if (!group_find(&group, moves->cluster, move->unit))
                 return 0;
         r = find_next(move, &group, &next);
-        if (r < 0)
+        /* The old copy of an update must keep its move, or the failover could replace it. */
+        if (r < 0 || (!next && move->is_update))
                 return r;
 
         log_unit(LOG_WARNING, move->unit, "%s does not run on machine %s, and %s: %s", move->unit,
@@ -480,6 +492,12 @@ static int try_next(Moves *moves, const Move *move) {
                 else
                         cluster_end_move(moves->cluster, group.units[i]);
         return r;
+}
+
+static int handle_failure(Moves *moves, const Move *move) {
+        if (must_try_next(move) || must_leave_drained(move))
+                return try_next(moves, move);
+        return may_return(move) ? take_back(moves, move) : 0;
 }
 
 int moves_turn(Moves *moves) {
@@ -496,8 +514,8 @@ int moves_turn(Moves *moves) {
                         cluster_end_move(moves->cluster,
                                          cluster_find_unit(moves->cluster, move->unit));
                         r = report_ended(moves, move);
-                } else if (move->stage == MOVE_FAILED && may_return(move) && is_current(move))
-                        r = must_try_next(move) ? try_next(moves, move) : take_back(moves, move);
+                } else if (move->stage == MOVE_FAILED && is_current(move))
+                        r = handle_failure(moves, move);
         }
         return r < 0 ? r : moves_watch(moves);
 }

@@ -7,7 +7,10 @@
  * fails. A new leader finds the moves in the placements.
  *
  * The units of a leaving machine move in the same way. They cannot move back, so they try the next
- * machine. When none is left to try, the move ends, which tells the old agent to wait no longer. */
+ * machine. When none is left to try, the move ends, which tells the old agent to wait no longer.
+ *
+ * The new copy of an update cannot move back either. If it has failed, it stays where it is until that
+ * machine is drained. */
 
 #include "engine/view/cluster-wanted.h"
 #include "lib/model/health.h"

@@ -65,7 +65,8 @@ static int check_old_copy(const Cluster *cluster, const ClusterUnit *old, const 
         for (size_t i = 0; i < group->n_units; i++) {
                 const ClusterUnit *unit = group->units[i];
 
-                if ((unit->family && unit->family == old->family && !unit->file->has_own_domain) ||
+                if (unit == old ||
+                    (unit->family && unit->family == old->family && !unit->file->has_own_domain) ||
                     requirements_conflict(unit->name, unit->requirements, old->name, former) ||
                     requirements_replace(unit->name, unit->requirements, old->name) ||
                     requirements_replace(old->name, former, unit->name) ||
@@ -135,6 +136,16 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                 *ret_target = (StartFirstTarget){
                         .why = "other units must be on the same machine, and moving them needs fleet 2.4.0"
                 };
+        return r;
+}
+
+int start_first_find_retry(Candidates *candidates, const Group *group,
+                           ClusterMachine **ret_machine) {
+        StartFirstTarget target = { 0 };
+        const int r = find_other_machine(candidates, group, &target);
+
+        *ret_machine = target.machine && can_try_together(group, target.machine) ? target.machine
+                                                                                 : NULL;
         return r;
 }
 
@@ -302,11 +313,17 @@ static int number_trial(const Group *group, ClusterUnit *unit) {
         return 0;
 }
 
+void start_first_join_trial(ClusterAssignment *successor) {
+        ClusterSchedule *wanted = &successor->wanted;
+
+        wanted->has_trial_group = true;
+        wanted->healthy_ms = wanted->healthy_ms ?: 1; /* it waits for the others at its end */
+}
+
 static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to) {
         for (size_t i = 0; i < group->n_units; i++) {
                 ClusterAssignment *old = cluster_find_assignment(group->units[i], group->machine);
                 const bool is_restart = restarts_first(old);
-                ClusterSchedule *wanted;
 
                 if (cluster_begin_move(cluster, old, to,
                                        old->is_stored ? old->stored->file : NULL) < 0 ||
@@ -316,10 +333,7 @@ static int begin_trial(Cluster *cluster, const Group *group, ClusterMachine *to)
                         break;
                 if (number_trial(group, group->units[i]) < 0)
                         return -ENOMEM;
-                wanted = &cluster_find_assignment(group->units[i], to)->wanted;
-                wanted->has_trial_group = true;
-                wanted->healthy_ms = wanted->healthy_ms
-                                             ?: 1; /* it waits for the others at its end */
+                start_first_join_trial(cluster_find_assignment(group->units[i], to));
         }
         return 0;
 }

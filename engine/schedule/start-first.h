@@ -12,7 +12,7 @@
  *
  * There is no return to a copy that has missed a restart, since that would stop it. */
 
-#include "engine/schedule/candidates.h"
+#include "engine/schedule/group.h"
 
 /* Where the new copy can start. Exactly one member is set. */
 typedef struct StartFirstTarget {
@@ -24,6 +24,15 @@ typedef struct StartFirstTarget {
 /* Find the target for the wanted assignment of a unit that is not global. Returns 0 or -ENOMEM. */
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target);
+
+/* Find another machine for new copies that have failed, but never that of their old copies; NULL if
+ * none fits. The group is as for target_find(). Returns 0 or -ENOMEM. */
+int start_first_find_retry(Candidates *candidates, const Group *group,
+                           ClusterMachine **ret_machine);
+
+/* Let a new copy pass only together with the others of its group (ScheduleRecord.trial_group). The
+ * assignment must be wanted and not stored yet. */
+void start_first_join_trial(ClusterAssignment *successor);
 
 enum {
         START_FIRST_MOVED = 1, /* the unit has another machine now */

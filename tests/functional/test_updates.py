@@ -452,6 +452,48 @@ class AcrossMachines(UpdateTest):
         wait_for(lambda: self.assert_alive(replicas(1)) != [old])
         self.boot(other)
 
+    def test_a_drain_moves_new_copies_that_have_failed(self):
+        """They work only on the third machine, which is drained at first."""
+        def files(version, fault="true"):
+            fleet = ["UpdateOrder=start-first", "HealthyFor=500ms"]
+            return {"app.service": server(version, fault, fleet=fleet), "side.service": server(1, fleet=[*fleet, "MachineOf=app.service"])}
+
+        self.deploy(files(1))
+        old = self.assert_alive([("app", 1), ("side", 1)])
+        broken, spare = (machine for machine in self.machines if machine.name != old[0].machine)
+        self.addCleanup(self.desk.fleetctl, "undrain", broken.name, spare.name)
+        self.fleetctl("drain", "--wait", spare.name)
+        self.mark("broken", [broken])
+        self.put_folder(files(2, if_marked("broken", EXITS_1)))
+        self.fleetctl("start", "--replace", f"{FOLDER}/app.service", code=1)
+        self.fleetctl("drain", "--wait", broken.name, code=1)
+        self.assert_untouched(old)
+
+        self.fleetctl("undrain", spare.name)
+        self.assert_alive([("app", 2), ("side", 1)], [spare], timeout_s=10)
+        self.fleetctl("drain", "--wait", broken.name)
+        self.assert_alive([("app", 2), ("side", 1)], timeout_s=10)
+
+    def test_a_dead_old_copy_fails_over_beside_its_sidecar(self):
+        """The machine of the new copies is lost, and only that of the old ones fits."""
+        def files(version, fault="true"):
+            fleet = ["UpdateOrder=start-first", "HealthyFor=500ms"]
+            return {"app.service": server(version, fault, fleet=[*fleet, self.NOT_ON_THE_DESK]),
+                    "side.service": server(1, fleet=[*fleet, "MachineOf=app.service"])}
+
+        self.deploy(files(1))
+        app, side = self.assert_alive([("app", 1), ("side", 1)])
+        home, other = sorted(self.machines[1:], key=lambda machine: machine.name != app.machine)
+        self.mark("broken", [other])
+        self.put_folder(files(2, if_marked("broken", EXITS_1)))
+        self.fleetctl("start", "--replace", f"{FOLDER}/app.service", code=1)
+        other.power_off()
+        wait_for(lambda: "runs its old copy" in self.desk.fleetctl("why", "app").out)
+        self.assertEqual(self.processes(), [app, side])
+        home.exec("kill", "-KILL", app.pid).ok()
+        self.assert_alive([("app", 2), ("side", 1)], timeout_s=10)
+        self.boot(other)
+
     def test_old_copies_outlast_their_restarts(self):
         def files(app, side, *lines):
             fleet = ["UpdateOrder=start-first", "HealthyFor=500ms"]
