@@ -5,6 +5,7 @@
 
 #include "api/list.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 #include "lib/loop/cipher.h"
 #include "lib/model/entity/secret.h"
 #include "lib/unit/options/secret.h"
@@ -97,7 +98,7 @@ int list_take_secret(SecretList *list, const Record *record) {
                 entry->current = record->current;
         if (is_current || record->is_bad)
                 return 0;
-        if (secret_version_parse(record->key.unit) == entry->current.version) {
+        if (number_parse(record->key.unit) == entry->current.version) {
                 entry->at_s = record->secret.at_s;
                 if (text_copy(record->secret.by, &entry->by) < 0)
                         return -ENOMEM;
@@ -442,7 +443,7 @@ static int reencrypt_on_version(ApiCall *call, const RegistryPage *page) {
 
         if (page->n_records == 0)
                 return api_call_reply(call, 204, NULL);
-        version = secret_version_parse(record->key.unit);
+        version = number_parse(record->key.unit);
         (void)secret_version_format(version, self->version);
         self->mod_revision = record->mod_revision;
         secret_record_done(&self->record);

@@ -4,6 +4,7 @@
  * encrypted. PUT backup-times/UNIT says when the unit's next backup is due. */
 
 #include "api/api-private.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
 
 /* GET backup-secret */
@@ -20,7 +21,7 @@ static int on_secret(ApiCall *call, const Record *record) {
                 return refuse_missing(call);
         return api_call_reply_value(call, &transfer_secret_schema,
                                     &(TransferSecret){ record->secret.key, record->secret.data,
-                                                       secret_version_parse(record->key.unit) });
+                                                       number_parse(record->key.unit) });
 }
 
 static int on_current(ApiCall *call, const Record *record) {

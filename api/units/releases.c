@@ -10,6 +10,7 @@
 #include "api/units/releases.h"
 
 #include "api/list.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 
@@ -89,7 +90,7 @@ static int get_start(ApiCall *call) {
 
         if (!api_call_check_set(call))
                 return 0;
-        self->wanted = wanted ? secret_version_parse(wanted) : 0;
+        self->wanted = wanted ? number_parse(wanted) : 0;
         if (wanted && self->wanted == 0)
                 return api_call_error(call, 400, "contents must be the number of a release");
         return api_call_get(call, list_key(self), on_list);

@@ -110,8 +110,8 @@ int api_call_check_owner(ApiCall *call, ApiStep then) {
                 term = list_parameter(call->exchange, "term");
         }
         if (update) {
-                call->owner.update = (uint32_t)secret_version_parse(update);
-                call->owner.term = secret_version_parse(term ?: "");
+                call->owner.update = (uint32_t)number_parse(update);
+                call->owner.term = number_parse(term ?: "");
                 if (call->owner.update == 0 || call->owner.term == 0)
                         return api_call_error(call, 400, "update and term must be numbers");
                 if (api_role(call->api, call->exchange) != ROLE_ADMIN)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
 
 enum { RETRY_US = 2 * US_PER_S };
@@ -100,7 +101,7 @@ void takeovers_reset(Takeovers *takeovers) {
 }
 
 int takeovers_apply(Takeovers *takeovers, const Record *record) {
-        const uint64_t number = secret_version_parse(record->key.unit);
+        const uint64_t number = number_parse(record->key.unit);
         const UpdateRecord *update = &record->update;
         Watched *watched = watched_find(takeovers, number);
 

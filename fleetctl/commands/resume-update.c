@@ -4,7 +4,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/update/update.h"
-#include "lib/unit/options/secret.h"
+#include "lib/base/text.h"
 
 /* Wraps stdout or stderr, and copies each line into the log in a deployment's record. */
 typedef struct Tee {
@@ -62,8 +62,8 @@ static int carry_out(Update *update, Intent *intent) {
 }
 
 static int run(Cli *cli) {
-        const uint64_t number = secret_version_parse(cli->args.items[0]);
-        const uint64_t term = secret_version_parse(cli->args.items[1]);
+        const uint64_t number = number_parse(cli->args.items[0]);
+        const uint64_t term = number_parse(cli->args.items[1]);
         _cleanup_(intent_done) Intent intent = { 0 };
         Update update = { cli };
         Diag diag = { 0 };

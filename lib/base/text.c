@@ -46,6 +46,15 @@ void text_mask(char *text) {
                         *text = '?';
 }
 
+uint64_t number_parse(const char *text) {
+        uint64_t number;
+
+        if (text[strspn(text, "0123456789")] != '\0' || *text == '0')
+                return 0;
+        number = strtoull(text, NULL, 10);
+        return number <= INT64_MAX ? number : 0;
+}
+
 int boolean_parse(const char *text) {
         static const char *const words[][2] = {
                 { "0", "1" },        { "no", "yes" }, { "n", "y" },

@@ -24,6 +24,10 @@ void text_mask(char *text);
  * upper or lower case, or -EINVAL for anything else. */
 int boolean_parse(const char *text);
 
+/* Parse a decimal number from 1 to INT64_MAX, without leading zeros, such as that of a version or an
+ * update. Returns 0 for any other text. */
+uint64_t number_parse(const char *text);
+
 /* Is `word` one of `words`, which are separated by spaces? `words` may be NULL, for none. */
 bool text_has_word(const char *words, const char *word);
 

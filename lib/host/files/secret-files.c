@@ -214,7 +214,7 @@ static bool is_pinned(const UnitFile *file, const char *entry) {
         (void)snprintf(copy, sizeof(copy), "%s", entry);
         name = strsep(&rest, "~");
         version = strsep(&rest, "~");
-        return !version || secret_pinned(file, name) == secret_version_parse(version);
+        return !version || secret_pinned(file, name) == number_parse(version);
 }
 
 static void clean(const char *path, const UnitFile *file) {

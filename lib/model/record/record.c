@@ -352,7 +352,7 @@ static const Field secret_fields[] = {
 const Schema secret_record_schema = { SCHEMA(SecretRecord, secret_fields) };
 
 bool secret_record_version_is_valid(const char *text) {
-        return secret_version_parse(text) > 0;
+        return number_parse(text) > 0;
 }
 
 static int current_finish(void *value, Diag *diag) {

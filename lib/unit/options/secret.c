@@ -11,6 +11,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -37,15 +38,6 @@ static bool consists_of(const char *text, const char *characters) {
 bool secret_name_is_valid(const char *name) {
         return consists_of(name, ALPHANUMERIC "-_.") && isalnum((unsigned char)*name) &&
                strlen(name) <= SECRET_NAME_MAX_BYTES;
-}
-
-uint64_t secret_version_parse(const char *text) {
-        uint64_t version;
-
-        if (!consists_of(text, "0123456789") || *text == '0')
-                return 0;
-        version = strtoull(text, NULL, 10);
-        return version <= INT64_MAX ? version : 0;
 }
 
 const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYTES]) {
@@ -147,7 +139,7 @@ bool secret_pin_parse(const char *value, SecretPin *ret_pin) {
 
         if (n_bytes == 0 || n_bytes > SECRET_NAME_MAX_BYTES || !value[n_bytes])
                 return false;
-        *ret_pin = (SecretPin){ .version = secret_version_parse(value + n_bytes + 1) };
+        *ret_pin = (SecretPin){ .version = number_parse(value + n_bytes + 1) };
         memcpy(ret_pin->name, value, n_bytes);
         return ret_pin->version > 0 && secret_name_is_valid(ret_pin->name);
 }

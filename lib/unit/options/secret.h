@@ -57,9 +57,6 @@ typedef struct SecretPin {
 /* Letters, digits and "-_.", the first a letter or digit, at most SECRET_NAME_MAX_BYTES. */
 bool secret_name_is_valid(const char *name);
 
-/* A version is a number from 1 to INT64_MAX, without leading zeros. Returns 0 for any other text. */
-uint64_t secret_version_parse(const char *text);
-
 /* Returns the version as text, in `room`. */
 const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYTES]);
 
