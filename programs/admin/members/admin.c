@@ -96,7 +96,7 @@ static bool says(const Exchange *exchange, const char *text) {
         return exchange->code != GRPC_OK && strstr(exchange->message, text);
 }
 
-static bool is_passing(const Exchange *exchange) {
+static bool is_transient(const Exchange *exchange) {
         return exchange->code == GRPC_UNAVAILABLE || exchange->code == GRPC_DEADLINE_EXCEEDED ||
                exchange->code == GRPC_UNKNOWN || exchange->code == GRPC_CANCELLED ||
                says(exchange, "in sync with leader") || says(exchange, "not enough started");
@@ -122,7 +122,7 @@ static int exchange_run(Exchange *exchange, const char *path, const ProtobufCMes
                 return diag_set(exchange->diag, r == -ENOMEM ? r : -EAGAIN, "%s: %s", exchange->url,
                                 strerror(-r));
         if (exchange->code != GRPC_OK)
-                return diag_set(exchange->diag, is_passing(exchange) ? -EAGAIN : -EREMOTEIO,
+                return diag_set(exchange->diag, is_transient(exchange) ? -EAGAIN : -EREMOTEIO,
                                 "%s: %.300s", exchange->url, exchange->message);
         return exchange->call.answer ? 0
                                      : diag_set(exchange->diag, -EBADMSG, "%s: the answer is empty",

@@ -64,13 +64,17 @@ static int repair_member(const Setup *setup, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const ClusterMember *own;
         char host[CLUSTER_HOST_BYTES];
+        int r;
 
         (void)cluster_record_load(&cluster, NULL);
         own = cluster_record_member(&cluster, setup->identity.machine);
         if (!own || !cluster_url_parse(own->url, host, NULL))
                 return 0;
+        r = etcd_configure(setup, host, diag);
+        if (r == 0)
+                r = authority_certify_self(own->machine, host, NULL, diag);
         /* Restart etcd, since its sandbox still has the old folder if that was replaced. */
-        return etcd_configure(setup, host, diag) ?: authority_certify_self(own->machine, host, NULL, diag) ?: service_do("try-restart", ETCD_UNIT, diag);
+        return r ?: service_do("try-restart", ETCD_UNIT, diag);
 }
 
 int repair_files(Setup *setup, Diag *diag) {
