@@ -148,7 +148,7 @@ static bool is_started(const Change *change) {
                 return false;
         return change->kind == CHANGE_CONTENT
                        ? !change->runs || change->difference == UNIT_CHANGE_RESTART
-                       : change->kind >= CHANGE_STATE && change->kind != CHANGE_PRUNE;
+                       : change_needs_request(change) && change->kind != CHANGE_PRUNE;
 }
 
 /* fleet does not rerun a finished job, but systemd does if a starting unit pulls it in. */
@@ -394,7 +394,7 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         FOREACH_IN_ARRAY (Change, change, ret_changes->items, ret_changes->n_items) {
                 if (change->kind == CHANGE_NONE)
                         change->kind = decide_state(&comparison, change);
-                if (options->has_gates && change->kind >= CHANGE_STATE &&
+                if (options->has_gates && change_needs_request(change) &&
                     change->desired != JOB_STATE_INACTIVE)
                         find_unfinished_job(&comparison, change);
         }

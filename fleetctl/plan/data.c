@@ -78,7 +78,7 @@ static bool is_outgoing(const Intent *intent, const Unit *unit) {
 
 /* A unit that exists already may be left from a rename that has failed, or has lacked --prune. */
 static bool may_take_data(const Change *change) {
-        return change->file && change->kind > CHANGE_SET && !change->is_global &&
+        return change->file && change_is_due(change) && !change->is_global &&
                !(change->current && change->current->machine_id) &&
                !unit_data_is_waived(change->file);
 }
@@ -215,7 +215,7 @@ static bool names_data(const UnitFile *file) {
 /* A service stays with its data after its file has lost Data=local. */
 static bool needs_records(const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->kind > CHANGE_SET &&
+                if (change_is_due(change) &&
                     (change_has_local_data(change) || names_data(change->file) ||
                      (change->may_move && change->runs && !change->is_global)))
                         return true;

@@ -310,14 +310,14 @@ static int sample_fits_all(Client *client, const Intent *intent, Prediction *ite
 
 /* May the unit need a different machine? A loaded unit takes its ports only when it is launched. */
 static bool needs_machine(const Change *change) {
-        if (change->kind <= CHANGE_SET || change->desired == JOB_STATE_INACTIVE)
+        if (!change_is_due(change) || change->desired == JOB_STATE_INACTIVE)
                 return false;
         return change->may_move || !change->has_state ||
                change->desired > unit_desired(change->current);
 }
 
 static PodmanNeed need_of(const Change *change) {
-        return change->kind >= CHANGE_STATE && change->file && change->desired != JOB_STATE_INACTIVE
+        return change_needs_request(change) && change->file && change->desired != JOB_STATE_INACTIVE
                        ? podman_need(change->file)
                        : (PodmanNeed){ 0 };
 }
@@ -362,7 +362,7 @@ static int predict(Client *client, Intent *intent, bool needs_podman, Diag *diag
         int r = 0;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
+                if (change_is_due(change) && change->kind != CHANGE_RESTART)
                         items[n_items++] = (Prediction){ change->name,
                                                          change->file,
                                                          change->desired,
@@ -404,7 +404,7 @@ static void resume_swaps(Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 are_requested |= change->is_unconfirmed && change->kind != CHANGE_PRUNE;
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                if (change->kind <= CHANGE_SET || change->kind == CHANGE_PRUNE ||
+                if (!change_is_due(change) || change->kind == CHANGE_PRUNE ||
                     change->predecessors.n_items > 0 || (are_requested && change->may_move) ||
                     !(are_requested ? change->is_unconfirmed : needs_machine(change)))
                         continue;

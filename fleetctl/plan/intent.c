@@ -86,7 +86,7 @@ static void warn(const Changes *changes) {
         const char *path = "";
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (change->kind < CHANGE_CONTENT || !change->file || streq(change->path, path))
+                if (!change_brings_content(change) || !change->file || streq(change->path, path))
                         continue;
                 path = change->path;
                 unit_check_spelling(change->name, change->file, &findings);

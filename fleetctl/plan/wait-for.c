@@ -69,7 +69,7 @@ static void find_hint(const Changes *changes, const Snapshot *cluster, Change *c
                 if (readiness > READINESS_BLOCKED)
                         continue;
                 wait_for_format(WAIT_FOR_UNLIMITED, names.items[i], readiness, text);
-                if (change->kind < CHANGE_AWAIT)
+                if (!change_is_due(change))
                         faults_add(ret_warnings, change->path, "its next start %s", text);
                 else
                         change->why_waits = xstrdup(text);

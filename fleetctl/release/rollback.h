@@ -28,7 +28,7 @@ static inline void rollback_want(Intent *intent, const Unit *unit, const UnitFil
 /* A rollback never runs a job. The job of a complete release has succeeded before, so the failure of a
  * later version of it must not hold up the units that wait for it. */
 static inline bool rollback_counts_as_run(const Change *change, bool is_complete) {
-        if (change->workload != WORKLOAD_JOB || change->kind < CHANGE_STATE)
+        if (change->workload != WORKLOAD_JOB || !change_needs_request(change))
                 return false;
         return change->former_workload != WORKLOAD_JOB || (is_complete && change->has_failed);
 }

@@ -126,6 +126,16 @@ size_t changes_count(const Changes *changes, ChangeKind kind);
 /* Find the change for a unit by linear search. Returns NULL if there is none. */
 const Change *changes_search(const Changes *changes, const char *name);
 
+/* Does the unit get another state or content, or a restart, or is it destroyed? */
+static inline bool change_needs_request(const Change *change) {
+        return change->kind >= CHANGE_STATE;
+}
+
+/* Is that so, or is an earlier request still to be awaited? */
+static inline bool change_is_due(const Change *change) {
+        return change->kind == CHANGE_AWAIT || change_needs_request(change);
+}
+
 /* Is the unit created, or does its content change? */
 static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;

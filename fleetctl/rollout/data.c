@@ -91,7 +91,7 @@ static void report_similar(const char *unit, const DataRecord *own, const DataRe
 }
 
 static bool may_have_moved(const Change *change) {
-        return change->file && change->kind >= CHANGE_STATE &&
+        return change->file && change_needs_request(change) &&
                (change->may_move || change_places(change)) && change_has_local_data(change);
 }
 

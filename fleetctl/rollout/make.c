@@ -70,7 +70,7 @@ static bool raises_stakes(const Change *change) {
         if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs || change->is_tried)
                 return true;
         /* A unit that failed before gets a healthy period, or a retry would pass unchecked. */
-        return change->kind > CHANGE_SET &&
+        return change_is_due(change) &&
                (change->is_marked || change->is_unconfirmed ||
                 (change->has_failed && (change_expectation(change) != EXPECT_NOTHING ||
                                         change->workload == WORKLOAD_ON_DEMAND)));

@@ -43,7 +43,7 @@ void newer_list_secrets(const Snapshot *snapshot, const SecretList *secrets, Str
 /* Is the unit loaded or started with `file`, by a new request? */
 static bool is_requested(const Change *change) {
         return change->file && change->desired != JOB_STATE_INACTIVE &&
-               change->kind >= CHANGE_STATE && change->kind != CHANGE_PRUNE;
+               change_needs_request(change) && change->kind != CHANGE_PRUNE;
 }
 
 /* --- secrets --- */

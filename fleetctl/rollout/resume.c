@@ -26,7 +26,7 @@ static bool restore_swap(const UpdateProgress *progress, const Changes *changes,
         bool is_out = false;
 
         strlist_done(&change->predecessors);
-        for (size_t i = 0; change->kind > CHANGE_SET && i < progress->swaps.n_items; i++) {
+        for (size_t i = 0; change_is_due(change) && i < progress->swaps.n_items; i++) {
                 const char *swap = progress->swaps.items[i];
                 const Change *old = begins_with(swap, change->name) && swap[n_bytes] == ' '
                                             ? changes_search(changes, swap + n_bytes + 1)

@@ -589,7 +589,7 @@ static bool is_reverted_already(const Step *step) {
         const Change *change = step->change;
 
         return step->state == STEP_WAITING && step->service->had_failed && change->is_begun &&
-               change->kind >= CHANGE_STATE && !(change->current && change->current->former);
+               change_needs_request(change) && !(change->current && change->current->former);
 }
 
 static void advance_steps(Rollout *rollout, Requests *requests) {

@@ -104,7 +104,7 @@ static void adapt(const Update *update, Changes *changes) {
 
                 if (!strlist_has(&services, service_name(change->name).text))
                         change->kind = CHANGE_NONE;
-                else if (change->kind < CHANGE_STATE && is_down)
+                else if (!change_needs_request(change) && is_down)
                         change->kind = CHANGE_STATE;
                 change->is_by_machine |= change->kind == CHANGE_STATE &&
                                          change_has_left_down(change);

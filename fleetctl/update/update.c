@@ -113,7 +113,7 @@ int update_begin(Update *update, Intent *intent) {
                 const ServiceName service = service_name(change->name);
 
                 xstrlist_add_once(&record->covers, service.text);
-                if (change->kind > CHANGE_LATER)
+                if (change->kind == CHANGE_SET || change_is_due(change))
                         xstrlist_add_once(&record->services, service.text);
         }
         if (!update->was_joined) {
