@@ -24,6 +24,7 @@ const AgentFeature *const agent_features[] = {
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */
+        &blocked_feature,      /* order/blocked.c: until systemd could start it again */
         &after_feature,        /* order/after.c: until systemd can keep the order of After= */
         &ports_feature,        /* units/ports.c: until its ports are free */
         &data_check_feature,   /* units/data-check.c: until its data is there, and free */

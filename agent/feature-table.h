@@ -16,7 +16,7 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
         after_feature, lock_feature, note_feature, differing_feature, wait_for_feature,
         job_wait_for_feature, followers_feature, found_feature, data_check_feature,
         data_use_feature, local_data_feature, held_secrets_feature, hold_feature, together_feature,
-        stop_order_feature, job_once_feature, keeper_feature, triggers_feature;
+        stop_order_feature, job_once_feature, keeper_feature, triggers_feature, blocked_feature;
 
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
@@ -29,6 +29,13 @@ bool agent_starts_with_others(const AgentUnit *unit);
 
 /* Resume the units that are After= this one, unless its start is still pending (order/after.c). */
 void agent_after_check(AgentUnit *unit);
+
+/* Is the unit down, and does its own WaitFor= delay its start, or is it about to? Then returns the
+ * reason, which may be empty, and is borrowed until the next decision; else NULL (order/wait-for.c). */
+const char *agent_wait_for_reason(const AgentUnit *unit);
+
+/* Does any unit here have such a reason? */
+bool agent_wait_for_holds_any(const Agent *agent);
 
 /* Call every turn: while this machine is leaving, move to the next stage when it is time
  * (moves/leave.c). */

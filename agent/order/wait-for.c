@@ -483,6 +483,29 @@ static bool is_waiting(const AgentUnit *unit) {
                gate_of(unit)->phase != GATE_PASSED;
 }
 
+/* A unit that another feature defers does not count: it may be waiting for the one that asks. */
+const char *agent_wait_for_reason(const AgentUnit *unit) {
+        const Gate *gate;
+
+        if (!unit->assignment.has_wait_for || !agent_unit_is_to_run(unit) ||
+            agent_unit_is_done(unit) || agent_unit_is_running(unit))
+                return NULL;
+        gate = gate_of(unit);
+        if (is_waiting(unit))
+                return has_expired(gate) ? "" : gate->text;
+        if (gate && gate->phase == GATE_PASSED)
+                return NULL;
+        return unit->op || list_node_is_linked(&unit->work_node) ? "" : NULL;
+}
+
+bool agent_wait_for_holds_any(const Agent *agent) {
+        if (gates_of(agent)->n_used > 0)
+                FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                        if (agent_wait_for_reason(unit))
+                                return true;
+        return false;
+}
+
 /* ALONE */
 
 static int alone_begin(AgentUnit *unit) {

@@ -2,6 +2,7 @@
 """WaitFor= with real leases. The simulator has the other cases (tests/sim/test-wait-for.c)."""
 
 from harness import ClusterTest, service, wait_for
+from updates import FOLDER, UpdateTest, server
 
 
 class WaitFor(ClusterTest):
@@ -31,3 +32,53 @@ class WaitFor(ClusterTest):
         second.power_off()
         second.power_on()
         wait_for(lambda: second.is_active("web.service"), 60, "it believes the old state")
+
+
+class BehindAWaitingUnit(UpdateTest):
+    """proxy waits for a db that does not exist, so systemd would not start web, which is ordered after it."""
+
+    WAITS = ["WaitFor=db.service"]
+
+    def await_reason(self, unit):
+        wait_for(lambda: "for db.service (WaitFor=)" in self.desk.fleetctl("why", "-n", "0", unit).out, what=f"{unit} waits")
+
+    def begin_proxy(self, *lines):
+        self.cluster.put_unit("proxy.service", server(1, unit=lines, fleet=self.WAITS))
+        self.fleetctl("start", "--no-block", "proxy.service")
+        self.await_reason("proxy")
+
+    def test_an_update_keeps_the_process_until_the_wait_is_over(self):
+        self.deploy({"web.service": server(1)})
+        before = self.assert_alive([("web", 1)])
+        files = {"proxy.service": server(1, fleet=self.WAITS), "web.service": server(2, unit=["Wants=proxy.service", "After=proxy.service"])}
+        self.assertIn("web.service is still waiting", self.apply(files, code=1))
+        self.desk.exec("systemctl", "restart", "fleet").ok()
+        self.assertIn("db.service", self.fleetctl("start", "web", code=1))
+        self.assertEqual(self.processes(), before)
+        self.cluster.start({"db.service": server(1)}).ok()
+        self.assert_alive([("db", 1), ("proxy", 1), ("web", 2)], timeout_s=10)
+
+    def test_each_way_to_come_after_it_keeps_the_process(self):
+        self.deploy({"web.service": server(1)})
+        before = self.assert_alive([("web", 1)])
+        self.begin_proxy("Before=web.service")
+        self.cluster.put_unit("middle.service", server(1, unit=["Wants=proxy.service", "After=proxy.service"]))
+        self.fleetctl("load", "middle.service")
+        for lines in ["Requires=proxy.service"], ["Wants=middle.service", "After=middle.service"]:
+            self.put_folder({"web.service": server(2, unit=lines)})
+            self.assertIn("db.service", self.fleetctl("start", "--replace", f"{FOLDER}/web.service", code=1))
+            self.assertEqual(self.processes(), before)
+            self.apply({"web.service": server(1)})
+            self.assertEqual(self.processes(), before)
+
+    def test_a_restart_waits_only_if_something_pulls_the_unit_in(self):
+        self.deploy({"web.service": server(1, unit=["After=proxy.service"])})
+        self.begin_proxy()
+        self.fleetctl("restart", "web")
+        before = self.assert_alive([("web", 1)])
+        self.desk.exec("systemctl", "start", "--no-block", "proxy").ok()
+        self.fleetctl("restart", "--no-block", "web")
+        self.await_reason("web")
+        self.assertEqual(self.processes(), before)
+        self.fleetctl("stop", "proxy")
+        wait_for(lambda: self.assert_alive([("web", 1)]) != before)

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: keeps a unit's process while systemd could not start the next one.
+ *
+ * A unit that waits for WaitFor= is held (hold.c), perhaps without limit, and so is every start that
+ * systemd orders after it. So the stop for an update or a restart is deferred until that wait is over.
+ * The unit reports the reason of the held one, so that clients treat both alike.
+ *
+ * The new content may add the dependency, so it is read first; but only while some unit here waits. */
+
+#include <stdio.h>
+
+#include "agent/feature-table.h"
+#include "lib/model/readiness.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/quadlet.h"
+
+/* A running unit whose stop is being checked, or is deferred. */
+typedef struct Blocked {
+        ListNode node;   /* in blocked_units_of() */
+        AgentUnit *unit; /* back pointer */
+        RegistryFollow follow;
+        bool is_read;
+        UnitFile *file; /* the assigned content; NULL until it is read, or if that is impossible */
+        char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
+        AgentObject object;
+} Blocked;
+
+DEFINE_AGENT_STATE(blocked_units_of, List, blocked_feature)
+DEFINE_UNIT_OBJECT(blocked, Blocked, blocked_feature)
+
+/* The units that a start waits for */
+
+/* What a unit's file says about its start. */
+typedef struct Order {
+        const char *name; /* borrowed */
+        StrList pulled, earlier;
+} Order;
+
+static void order_done(Order *order) {
+        strlist_done(&order->pulled);
+        strlist_done(&order->earlier);
+}
+
+/* podman's generator makes a unit require the Quadlet files that it names, and start after them. */
+static int order_read(Order *order, const UnitFile *file) {
+        return quadlet_named(file, order->name, &order->pulled)
+                       ?: strlist_copy(&order->pulled, &order->earlier)
+                       ?: unit_read_named(file, DIRECTIVE_PULLS, order->name, &order->pulled)
+                       ?: unit_needs_after(file, order->name, &order->earlier);
+}
+
+/* Would `other`, which is down, have a start job that comes first? Its own file may say so, too. */
+static bool comes_first(const Order *order, const AgentUnit *other) {
+        _cleanup_(strlist_done) StrList later = { 0 }, pulling = { 0 };
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const HostUnit *host_unit = agent_host_unit(other);
+
+        if (agent_unit_read(other, &file) == 0) {
+                (void)unit_needs_before(file, other->name, &later);
+                (void)unit_read_installed(file, DIRECTIVE_PULLS, other->name, &pulling);
+        }
+        if (!unit_is_among(&order->earlier, other->name) && !unit_is_among(&later, order->name))
+                return false;
+        return unit_is_among(&order->pulled, other->name) || unit_is_among(&pulling, order->name) ||
+               (host_unit && host_unit->has_job);
+}
+
+static const AgentUnit *find_held_first(const Agent *agent, const Order *order) {
+        FOREACH_IN_MAP (const AgentUnit, other, &agent->units, node)
+                if (agent_wait_for_reason(other) && comes_first(order, other))
+                        return other;
+        return NULL;
+}
+
+/* Adds the other units of this machine that the start would have to await. */
+static void add_earlier(const Agent *agent, const Order *order, StrList *names) {
+        for (size_t i = 0; i < order->earlier.n_items; i++) {
+                const AgentUnit *other = agent_find_meant(agent, order->earlier.items[i]);
+
+                if (other && !agent_unit_is_running(other) && comes_first(order, other))
+                        (void)strlist_add_once(names, other->name);
+        }
+}
+
+/* Returns the held unit that the start would wait for, directly or not. After an error, finds none. */
+static const AgentUnit *find_held(const Blocked *blocked) {
+        const Agent *agent = blocked->unit->agent;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const AgentUnit *held = NULL;
+
+        (void)strlist_add(&names, blocked->unit->name);
+        for (size_t i = 0; !held && blocked->file && i < names.n_items; i++) {
+                _cleanup_(order_done) Order order = { names.items[i] };
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+                if ((i > 0 && agent_unit_read(agent_find(agent, order.name), &file) < 0) ||
+                    order_read(&order, file ?: blocked->file) < 0)
+                        continue;
+                held = find_held_first(agent, &order);
+                add_earlier(agent, &order, &names);
+        }
+        return held;
+}
+
+/* The assigned content */
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        Blocked *blocked = container_of(follow, Blocked, follow);
+
+        if (!record->is_bad && !blocked->file)
+                (void)unit_file_parse(record->text, record->n_text_bytes, &blocked->file, NULL);
+}
+
+static void on_synced(RegistryFollow *follow) {
+        Blocked *blocked = container_of(follow, Blocked, follow);
+
+        registry_follow_stop(follow);
+        blocked->is_read = true;
+        agent_mark_work(blocked->unit);
+}
+
+/* Returns 0 or a negative errno. */
+static int blocked_begin(AgentUnit *unit) {
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
+        const RegistryFollowKey key = { .key = { RECORD_FILE, .unit = unit->assignment.file },
+                                        .is_list_only = true };
+        Blocked *blocked = calloc(1, sizeof(*blocked));
+
+        if (!blocked)
+                return -ENOMEM;
+        blocked->unit = unit;
+        blocked->is_read = agent_unit_has_content(unit);
+        blocked_attach(unit, blocked);
+        list_append(blocked_units_of(unit->agent), &blocked->node);
+        if (!blocked->is_read)
+                return registry_follow_start(unit->agent->registry, &blocked->follow, &key, 1,
+                                             &fns);
+        (void)agent_unit_read(unit, &blocked->file);
+        return 0;
+}
+
+static void blocked_free(AgentUnit *unit) {
+        Blocked *blocked = blocked_detach(unit);
+
+        if (!blocked)
+                return;
+        registry_follow_stop(&blocked->follow);
+        list_remove(&blocked->node);
+        unit_file_free(blocked->file);
+        free(blocked);
+}
+
+static void blocked_end(AgentUnit *unit) {
+        if (blocked_of(unit) && *blocked_of(unit)->text)
+                agent_mark_state(unit);
+        blocked_free(unit);
+}
+
+/* Hooks */
+
+static bool ends_process_for_start(const AgentUnit *unit, AgentStep step) {
+        return (step == AGENT_STEP_STOP || step == AGENT_STEP_RESTART) && agent_assignment(unit) &&
+               agent_assignment_starts(&unit->assignment) && unit->bar == AGENT_BAR_NONE &&
+               agent_progress(agent_unit_active(unit)) > 0;
+}
+
+static void explain(Blocked *blocked, const AgentUnit *held) {
+        char text[sizeof(blocked->text)];
+
+        if (*agent_wait_for_reason(held))
+                (void)snprintf(text, sizeof(text), "%s", agent_wait_for_reason(held));
+        else
+                (void)snprintf(text, sizeof(text), "waits for %s, which starts before it",
+                               held->name);
+        if (streq(text, blocked->text))
+                return;
+        memcpy(blocked->text, text, strlen(text) + 1);
+        agent_mark_state(blocked->unit);
+}
+
+static AgentStep blocked_filter(AgentUnit *unit, AgentStep step) {
+        const AgentUnit *held;
+
+        if (!ends_process_for_start(unit, step) ||
+            (!blocked_of(unit) && !agent_wait_for_holds_any(unit->agent)))
+                return step;
+        if (!blocked_of(unit) && blocked_begin(unit) < 0) {
+                blocked_end(unit);
+                agent_retry_later(unit);
+                return AGENT_STEP_DEFER;
+        }
+        if (!blocked_of(unit)->is_read)
+                return AGENT_STEP_DEFER;
+
+        held = find_held(blocked_of(unit));
+        if (held)
+                explain(blocked_of(unit), held);
+        else
+                blocked_end(unit);
+        return held ? AGENT_STEP_DEFER : step;
+}
+
+/* The decision on any other unit may end a wait. Those units are down, so they are not blocked. */
+static void blocked_planned(AgentUnit *unit, AgentStep step) {
+        if (!ends_process_for_start(unit, step))
+                blocked_end(unit);
+        if (!blocked_of(unit))
+                FOREACH_IN_LIST (Blocked, blocked, blocked_units_of(unit->agent), node)
+                        agent_mark_work(blocked->unit);
+}
+
+static void blocked_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        if (!streq(unit->assignment.file, former->file))
+                blocked_end(unit);
+}
+
+static void blocked_report(const AgentUnit *unit, StateRecord *state) {
+        if (!state->waits && blocked_of(unit) && *blocked_of(unit)->text)
+                state->waits = blocked_of(unit)->text;
+}
+
+static unsigned blocked_uses(const AgentUnit *unit) {
+        return blocked_of(unit) && !blocked_of(unit)->is_read ? AGENT_USES_TIME : 0;
+}
+
+const AgentFeature blocked_feature = {
+        .agent_bytes = sizeof(List),
+        .on_assignment = blocked_on_assignment,
+        .planned = blocked_planned,
+        .filter = blocked_filter,
+        .report = blocked_report,
+        .uses = blocked_uses,
+        .close = blocked_free,
+        .free = blocked_free,
+};
