@@ -65,6 +65,8 @@ class Handler(BaseHTTPRequestHandler):
         if self.path == "/drop":
             dropped.append(n_bytes)
             self.close_connection = True
+        elif self.path.endswith("/who"):
+            self.answer(NAME)
         else:
             self.answer(str(len(dropped) if self.path == "/dropped" else n_bytes))
 

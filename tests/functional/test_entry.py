@@ -72,6 +72,7 @@ class Serving(JoinedTest, EntryTest):
     def check_routes(self):
         for url, page in ("shop.test/api", "chat 1"), ("shop.test/api/x", "chat 1"), ("shop.test/apis", "shop 1"):
             self.assertEqual(self.entry.curl("https://" + url).ok(), page, url)
+            self.assertEqual(self.entry.curl(f"https://{url}/who", "-d", "").ok(), page.split()[0], "a POST is routed a second time")
         self.assertEqual(self.entry.curl("https://shop.test/", "-H", "Host: SHOP.test.:443").ok(), "shop 1")
         redirect = self.entry.curl("http://shop.test/a?b", "-H", "Host: shop.test:80", "-w", "%{http_code} %{redirect_url}").ok()
         self.assertEqual(redirect, "308 https://shop.test/a?b")
