@@ -25,6 +25,12 @@ static void check_absent(Findings *findings, const DoctorView *view, const Docto
                         findings, machine->id, check_remedy_unmoved(view),
                         "the machine is not there, and the leader has not yet moved %zu unit%s off it",
                         PLURAL(machine->n_singles - machine->n_misfits));
+        else if (machine->n_singles > 0 && is_removed(view, machine->id))
+                findings_add(
+                        findings, machine->id,
+                        "give each unit another machine that fits, or let this one join again with fleetd join --force",
+                        "the machine was removed, and is still the only one that fits %zu unit%s",
+                        PLURAL(machine->n_singles));
         else if (machine->n_singles == 1)
                 findings_add(
                         findings, machine->id,

@@ -603,6 +603,18 @@ START_TEST(test_a_machine_that_was_just_lost_is_named) {
 }
 END_TEST
 
+START_TEST(test_a_removed_machine_is_not_to_be_brought_back) {
+        Fixture *f = healthy();
+
+        put(f, "/fleet/machine/m1", NULL);
+        put(f, "/fleet/placement/a.service",
+            "{\"generation\":4,\"machine\":\"m1\",\"why\":\"m2: is drained\"}");
+        put_key(f, 1, "m1", 1);
+        expect_part(f, "the machine was removed, and is still the only one that fits 1 unit");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_a_removed_machine_with_global_units_is_not_named) {
         static const char text[] = "[X-Fleet]\nGlobal=true\n";
 
@@ -628,6 +640,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
+                test_a_removed_machine_is_not_to_be_brought_back,
                 test_a_removed_machine_with_global_units_is_not_named,
                 test_healthy,
                 test_finished_job,
