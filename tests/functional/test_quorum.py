@@ -102,6 +102,8 @@ class Procedures(RecoveryTest):
         wait_for(lambda: "so the one here is closed" in m1.journal(), 90, "m1 has heard of the restore")
 
         join = "fleetd", "join", "--store", "--timeout=60s", *store_arguments(m2.fleetctl("--request-timeout=30", "create-token", "--store").ok())
+        wait_for(lambda: "became leader" in m1.exec("journalctl", "-b", "-u", "fleet-etcd").out, 60, "the former store has a quorum")
+        self.assertIn("run 'fleetd follow", m1.exec(*join, "--force", timeout_s=SLOW_S).err)
         advice = re.search(r"was restored .*: run '(fleetd follow \S+)' here", m1.exec(*join, timeout_s=SLOW_S).err)
         m1.exec(*advice[1].split(), timeout_s=SLOW_S).ok()
         self.assertIn("promoted the learner", m1.exec(*join, timeout_s=SLOW_S).ok())

@@ -94,6 +94,9 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
  * stop those units. */
 int learner_check_units(const Setup *setup, const char *host, Diag *diag);
 
+/* Does an etcd run on this machine that knows of a leader? */
+bool learner_has_quorum_here(void);
+
 /* Make this machine, which has joined the cluster, a voting member of the replicated store. */
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
 

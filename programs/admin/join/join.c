@@ -482,13 +482,16 @@ static bool has_keys_of_store(const Setup *setup, const Join *join) {
 }
 
 /* Refuses if the store was restored since this machine was one of its members. Its etcd then belongs
- * to the former store, and a join would wait for that in vain. */
+ * to the former store, and a join would wait for that in vain. --force gets past this only while
+ * that etcd has no quorum, and so is not used. */
 static int check_epoch(const Setup *setup, const Join *join, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
         _cleanup_(join_done) Join probe = { 0 };
 
         if (!join->has_member || join->credentials != CREDENTIALS_VALID ||
-            join->listed == LISTED_YES || setup->options.is_forced ||
+            join->listed == LISTED_YES ||
+            (setup->options.is_forced &&
+             !(setup->options.wants_store && learner_has_quorum_here())) ||
             ask(setup, &probe, (PkiRequest){ 0 }, &(Diag){ 0 }) < 0)
                 return 0;
         (void)cluster_record_load(&known, NULL);

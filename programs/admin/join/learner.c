@@ -270,6 +270,13 @@ static bool answers_here(const AdminMember *self, Diag *diag) {
         return admin_status(url.text, &status, diag) >= 0 && status.id == self->id;
 }
 
+bool learner_has_quorum_here(void) {
+        const EtcdUrl url = etcd_url("127.0.0.1", ETCD_CLIENT_PORT);
+        AdminStatus status;
+
+        return admin_status(url.text, &status, &(Diag){ 0 }) >= 0 && status.leader != 0;
+}
+
 static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
         int r = service_enable(learner->setup, ETCD_UNIT, diag); /* a voter must survive a boot */
         bool answers;
