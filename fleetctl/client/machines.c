@@ -141,18 +141,36 @@ ListScope machines_scope_of(const StrList *words) {
         return (ListScope){ .hosts = words };
 }
 
-char *machines_find_former(Client *client, const char *word) {
+/* The kinds of event that come from a machine's own record, and so have its host name. */
+#define NAMED_KINDS \
+        (HISTORY_KIND(EVENT_MEMBER) | HISTORY_KIND(EVENT_LEAVING) | HISTORY_KIND(EVENT_GONE))
+
+/* Reads the latest event of these kinds that concerns a machine with this name or ID, if any. */
+static int read_latest(Client *client, const char *word, uint32_t kinds, HistoryPage *ret_page,
+                       Diag *diag) {
         const HistoryQuery query = { .machines = &(StrList){ &(char *){ (char *)word }, 1 },
-                                     .kinds = HISTORY_KIND(EVENT_MEMBER) |
-                                              HISTORY_KIND(EVENT_LEAVING) |
-                                              HISTORY_KIND(EVENT_GONE) |
-                                              HISTORY_KIND(EVENT_EVICTED),
+                                     .kinds = kinds,
                                      .limit = 1 };
+
+        return client_history(client, &query, ret_page, diag);
+}
+
+char *machines_find_former(Client *client, const char *word) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
 
-        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0 || page.n_events == 0)
+        if (read_latest(client, word, NAMED_KINDS | HISTORY_KIND(EVENT_EVICTED), &page,
+                        &(Diag){ 0 }) < 0 ||
+            page.n_events == 0)
                 return NULL;
         return (char *)TAKE(page.events[0].machine);
+}
+
+int machines_read_last_name(Client *client, const char *id, char **ret_name, Diag *diag) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        const int r = read_latest(client, id, NAMED_KINDS, &page, diag);
+
+        *ret_name = r == 0 && page.n_events > 0 ? (char *)TAKE(page.events[0].hostname) : NULL;
+        return r;
 }
 
 int machines_note_former(Client *client, const char *word, int error, Diag *diag) {

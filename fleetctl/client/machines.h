@@ -45,6 +45,10 @@ ListScope machines_scope_of(const StrList *words);
 /* The ID of the machine that last had this name or ID in the history, or NULL. The caller frees it. */
 char *machines_find_former(Client *client, const char *word);
 
+/* Get the last host name of the machine with this ID in the history, or NULL. The caller frees it.
+ * Errors as client_history(). */
+int machines_read_last_name(Client *client, const char *id, char **ret_name, Diag *diag);
+
 /* Returns `error`, which is from machines_find_one(). If the word names a machine that is no longer in
  * the cluster, the message is changed to say so. */
 int machines_note_former(Client *client, const char *word, int error, Diag *diag);

@@ -291,6 +291,24 @@ class WithoutTheKey(RecoveryTest):
 
 
 class Members(RecoveryTest):
+    def test_remove_knows_lost_machines_by_their_last_names(self):
+        m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
+        ids = m2.id, m3.id
+        for machine, name in (m2, "spare"), (m3, "m2"):
+            machine.exec("hostname", name).ok()
+            wait_for(lambda name=name: re.search(f"{name} .*was renamed", m1.fleetctl("events", "-n", "5").out), 30, "the history has the name")
+        m2.power_off()
+        m3.power_off()
+        self.cluster.wait_for_machines([m1])
+        for name, machine_id in ("m2", ids[1]), ("spare", ids[0]):
+            self.assertEqual(self.revoked_machines(), {ids[1]} - {machine_id})
+            self.assertIn(f"Machine {name} is removed", m1.fleetctl("remove", name).ok())
+            self.assertIn(machine_id, self.revoked_machines())
+
+    def revoked_machines(self):
+        keys = self.cluster.api("GET", "/fleet/v1/keys").body["keys"]
+        return {key["name"] for key in keys if key.get("revoked")}
+
     def test_members_are_lost_and_removed(self):
         m1, m2, m3, m4 = self.use(JoinedCluster(ClusterTest.install_root, 4, ttl_s=TTL_S))
         self.start_units(m1, m4)
