@@ -10,18 +10,21 @@
 
 #include <stdio.h>
 
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
+#include "lib/base/text.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/quadlet.h"
 
-/* A running unit whose stop is being checked, or is deferred. */
+/* A running unit whose stop has been checked, or is being checked. It lasts until the stop is over:
+ * later features may defer that, too, and must not be made to begin again by another read. */
 typedef struct Blocked {
-        ListNode node;   /* in blocked_units_of() */
+        ListNode node;   /* in blocked_units_of(), while `held` is set */
         AgentUnit *unit; /* back pointer */
         RegistryFollow follow;
         bool is_read;
         UnitFile *file; /* the assigned content; NULL until it is read, or if that is impossible */
+        char *held;     /* owned; the name of the unit that it waits for, or NULL */
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
         AgentObject object;
 } Blocked;
@@ -35,6 +38,7 @@ DEFINE_UNIT_OBJECT(blocked, Blocked, blocked_feature)
 typedef struct Order {
         const char *name; /* borrowed */
         StrList pulled, earlier;
+        bool follows_pulled; /* as a target does by default */
 } Order;
 
 static void order_done(Order *order) {
@@ -44,6 +48,10 @@ static void order_done(Order *order) {
 
 /* podman's generator makes a unit require the Quadlet files that it names, and start after them. */
 static int order_read(Order *order, const UnitFile *file) {
+        order->follows_pulled =
+                streq(strrchr(order->name, '.'), ".target") &&
+                boolean_parse(unit_file_get_last(file, "Unit", "DefaultDependencies") ?: "yes") !=
+                        0;
         return quadlet_named(file, order->name, &order->pulled)
                        ?: strlist_copy(&order->pulled, &order->earlier)
                        ?: unit_read_named(file, DIRECTIVE_PULLS, order->name, &order->pulled)
@@ -55,15 +63,17 @@ static bool comes_first(const Order *order, const AgentUnit *other) {
         _cleanup_(strlist_done) StrList later = { 0 }, pulling = { 0 };
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const HostUnit *host_unit = agent_host_unit(other);
+        bool is_pulled;
 
         if (agent_unit_read(other, &file) == 0) {
                 (void)unit_needs_before(file, other->name, &later);
                 (void)unit_read_installed(file, DIRECTIVE_PULLS, other->name, &pulling);
         }
-        if (!unit_is_among(&order->earlier, other->name) && !unit_is_among(&later, order->name))
-                return false;
-        return unit_is_among(&order->pulled, other->name) || unit_is_among(&pulling, order->name) ||
-               (host_unit && host_unit->has_job);
+        is_pulled = unit_is_among(&order->pulled, other->name) ||
+                    unit_is_among(&pulling, order->name);
+        if (unit_is_among(&order->earlier, other->name) || unit_is_among(&later, order->name))
+                return is_pulled || (host_unit && host_unit->has_job);
+        return is_pulled && order->follows_pulled;
 }
 
 static const AgentUnit *find_held_first(const Agent *agent, const Order *order) {
@@ -75,8 +85,10 @@ static const AgentUnit *find_held_first(const Agent *agent, const Order *order) 
 
 /* Adds the other units of this machine that the start would have to await. */
 static void add_earlier(const Agent *agent, const Order *order, StrList *names) {
-        for (size_t i = 0; i < order->earlier.n_items; i++) {
-                const AgentUnit *other = agent_find_meant(agent, order->earlier.items[i]);
+        const StrList *named = order->follows_pulled ? &order->pulled : &order->earlier;
+
+        for (size_t i = 0; i < named->n_items; i++) {
+                const AgentUnit *other = agent_find_meant(agent, named->items[i]);
 
                 if (other && !agent_unit_is_running(other) && comes_first(order, other))
                         (void)strlist_add_once(names, other->name);
@@ -87,9 +99,15 @@ static void add_earlier(const Agent *agent, const Order *order, StrList *names) 
 static const AgentUnit *find_held(const Blocked *blocked) {
         const Agent *agent = blocked->unit->agent;
         _cleanup_(strlist_done) StrList names = { 0 };
-        const AgentUnit *held = NULL;
+        const AgentUnit *held = NULL, *service = agent_unit_has_type(blocked->unit, ".socket")
+                                                         ? agent_socket_service(blocked->unit)
+                                                         : NULL;
 
-        (void)strlist_add(&names, blocked->unit->name);
+        if (strlist_add(&names, blocked->unit->name) < 0)
+                return NULL;
+        /* A socket's service is stopped for its start (agent/units/socket.c). */
+        if (service && agent_unit_is_running(service))
+                (void)strlist_add(&names, service->name);
         for (size_t i = 0; !held && blocked->file && i < names.n_items; i++) {
                 _cleanup_(order_done) Order order = { names.items[i] };
                 _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -132,7 +150,6 @@ static int blocked_begin(AgentUnit *unit) {
         blocked->unit = unit;
         blocked->is_read = agent_unit_has_content(unit);
         blocked_attach(unit, blocked);
-        list_append(blocked_units_of(unit->agent), &blocked->node);
         if (!blocked->is_read)
                 return registry_follow_start(unit->agent->registry, &blocked->follow, &key, 1,
                                              &fns);
@@ -148,6 +165,7 @@ static void blocked_free(AgentUnit *unit) {
         registry_follow_stop(&blocked->follow);
         list_remove(&blocked->node);
         unit_file_free(blocked->file);
+        free(blocked->held);
         free(blocked);
 }
 
@@ -165,54 +183,81 @@ static bool ends_process_for_start(const AgentUnit *unit, AgentStep step) {
                agent_progress(agent_unit_active(unit)) > 0;
 }
 
-static void explain(Blocked *blocked, const AgentUnit *held) {
-        char text[sizeof(blocked->text)];
+/* `held` is NULL if the unit need not wait. Returns 0 or -ENOMEM. */
+static int note_held(Blocked *blocked, const AgentUnit *held) {
+        char text[sizeof(blocked->text)] = "";
 
-        if (*agent_wait_for_reason(held))
+        if (held && *agent_wait_for_reason(held))
                 (void)snprintf(text, sizeof(text), "%s", agent_wait_for_reason(held));
-        else
+        else if (held)
                 (void)snprintf(text, sizeof(text), "waits for %s, which starts before it",
                                held->name);
-        if (streq(text, blocked->text))
-                return;
+        if (!streq(text, blocked->text))
+                agent_mark_state(blocked->unit);
         memcpy(blocked->text, text, strlen(text) + 1);
-        agent_mark_state(blocked->unit);
+
+        list_remove(&blocked->node);
+        free(TAKE(blocked->held));
+        if (!held)
+                return 0;
+        blocked->held = strdup(held->name);
+        if (!blocked->held)
+                return -ENOMEM;
+        list_append(blocked_units_of(blocked->unit->agent), &blocked->node);
+        return 0;
+}
+
+/* Is the awaited unit about to be unloaded? Until then, a start would pull it in, and leave it running
+ * unseen. */
+static bool is_held_leaving(const Blocked *blocked) {
+        const AgentUnit *held = blocked->held ? agent_find(blocked->unit->agent, blocked->held)
+                                              : NULL;
+        const HostUnit *host_unit = held ? agent_host_unit(held) : NULL;
+
+        return host_unit && *host_unit->hash && !agent_assignment(held) && !held->why &&
+               !agent_unit_is_running(held);
 }
 
 static AgentStep blocked_filter(AgentUnit *unit, AgentStep step) {
-        const AgentUnit *held;
+        Blocked *blocked = blocked_of(unit);
 
         if (!ends_process_for_start(unit, step) ||
-            (!blocked_of(unit) && !agent_wait_for_holds_any(unit->agent)))
+            (!blocked && !agent_wait_for_holds_any(unit->agent)))
                 return step;
-        if (!blocked_of(unit) && blocked_begin(unit) < 0) {
-                blocked_end(unit);
-                agent_retry_later(unit);
-                return AGENT_STEP_DEFER;
+        if (blocked || blocked_begin(unit) == 0) {
+                blocked = blocked_of(unit);
+                if (!blocked->is_read || is_held_leaving(blocked))
+                        return AGENT_STEP_DEFER;
+                if (note_held(blocked, find_held(blocked)) == 0)
+                        return blocked->held ? AGENT_STEP_DEFER : step;
         }
-        if (!blocked_of(unit)->is_read)
-                return AGENT_STEP_DEFER;
-
-        held = find_held(blocked_of(unit));
-        if (held)
-                explain(blocked_of(unit), held);
-        else
-                blocked_end(unit);
-        return held ? AGENT_STEP_DEFER : step;
+        blocked_end(unit);
+        agent_retry_later(unit);
+        return AGENT_STEP_DEFER;
 }
 
-/* The decision on any other unit may end a wait. Those units are down, so they are not blocked. */
+/* Has the units decide again that wait for the one with this name; or with NULL, all that wait. */
+static void wake(const Agent *agent, const char *name) {
+        FOREACH_IN_LIST (Blocked, blocked, blocked_units_of(agent), node)
+                if (!name || streq(name, blocked->held))
+                        agent_mark_work(blocked->unit);
+}
+
 static void blocked_planned(AgentUnit *unit, AgentStep step) {
         if (!ends_process_for_start(unit, step))
                 blocked_end(unit);
-        if (!blocked_of(unit))
-                FOREACH_IN_LIST (Blocked, blocked, blocked_units_of(unit->agent), node)
-                        agent_mark_work(blocked->unit);
+        wake(unit->agent, unit->name);
 }
 
 static void blocked_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         if (!streq(unit->assignment.file, former->file))
                 blocked_end(unit);
+        wake(unit->agent, NULL);
+}
+
+static void blocked_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+        (void)host_unit;
+        wake(unit->agent, NULL);
 }
 
 static void blocked_report(const AgentUnit *unit, StateRecord *state) {
@@ -227,6 +272,7 @@ static unsigned blocked_uses(const AgentUnit *unit) {
 const AgentFeature blocked_feature = {
         .agent_bytes = sizeof(List),
         .on_assignment = blocked_on_assignment,
+        .on_host_unit = blocked_on_host_unit,
         .planned = blocked_planned,
         .filter = blocked_filter,
         .report = blocked_report,

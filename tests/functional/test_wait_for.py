@@ -63,8 +63,9 @@ class BehindAWaitingUnit(UpdateTest):
         before = self.assert_alive([("web", 1)])
         self.begin_proxy("Before=web.service")
         self.cluster.put_unit("middle.service", server(1, unit=["Wants=proxy.service", "After=proxy.service"]))
-        self.fleetctl("load", "middle.service")
-        for lines in ["Requires=proxy.service"], ["Wants=middle.service", "After=middle.service"]:
+        self.cluster.put_unit("all.target", "[Unit]\nWants=proxy.service\n")
+        self.fleetctl("load", "middle.service", "all.target")
+        for lines in ["Requires=proxy.service"], ["Wants=middle.service", "After=middle.service"], ["Wants=all.target", "After=all.target"]:
             self.put_folder({"web.service": server(2, unit=lines)})
             self.assertIn("db.service", self.fleetctl("start", "--replace", f"{FOLDER}/web.service", code=1))
             self.assertEqual(self.processes(), before)
@@ -82,3 +83,25 @@ class BehindAWaitingUnit(UpdateTest):
         self.assertEqual(self.processes(), before)
         self.fleetctl("stop", "proxy")
         wait_for(lambda: self.assert_alive([("web", 1)]) != before)
+
+    def test_other_units_are_updated_meanwhile(self):
+        def files(version):
+            return {"base.service": server(version), "user.service": server(version, unit=["Requires=base.service", "After=base.service"]),
+                    "api.socket": f"[Socket]\nListenStream=80{version}0\n", "api.service": server(1)}
+
+        self.deploy(files(1))
+        self.begin_proxy()
+        self.deploy(files(2))
+        self.assert_alive([("base", 2), ("user", 2)])
+
+    def test_a_socket_keeps_its_service_and_starts_no_destroyed_unit(self):
+        self.deploy({"web.socket": "[Socket]\nListenStream=8000\n", "web.service": server(1, unit=["Wants=proxy.service", "After=proxy.service"])})
+        self.fleetctl("start", "web.service")
+        before = self.assert_alive([("web", 1)])
+        self.begin_proxy()
+        self.fleetctl("restart", "--no-block", "web.socket")
+        self.await_reason("web.socket")
+        self.assertEqual(self.processes(), before)
+        self.fleetctl("destroy", "proxy")
+        wait_for(lambda: self.assert_alive([("web", 1)]) != before)
+        self.assertEqual(self.runs_of("proxy"), [])
