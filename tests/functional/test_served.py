@@ -136,6 +136,33 @@ class Served(unittest.TestCase):
         self.server.power_on()
         self.cluster.wait_for_machines(self.cluster.machines)
 
+    def test_a_restored_lock_does_not_start_a_second_copy(self):
+        """The log is shared by all machines. The other unit never moves, and must not wait after an outage."""
+        home, other = self.others
+        log = self.cluster.lab.state / "shared/copies"
+
+        def exclusive(machine):
+            return ("[Service]\nExecStart=/bin/sh -c 'echo start >>/lab/copies; exec sleep infinity'\nTimeoutStopSec=2\n"
+                    f"ExecStop=/bin/sh -c 'sleep 1.5; echo stop >>/lab/copies'\n[X-Fleet]\nExclusive=true\nMachineID={machine.id}\n")
+
+        self.cluster.start({"stays.service": service(fleet_lines=["Exclusive=true", f"MachineID={home.id}"]), "moves.service": exclusive(home)}).ok()
+        self.server.exec("fleetd", "store", "backup", "--force", "/root/backup").ok()
+        self.cluster.put_unit("moves.service", exclusive(other))
+        self.cluster.fleetctl("start", "--replace", "moves.service").ok()
+
+        self.server.end_daemon()
+        wait_for(lambda: "stays.service" not in home.unit_files(), 20, "it has stopped for lack of the store")
+        home.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+        self.server.begin_daemon()
+        wait_for(lambda: home.is_active("stays.service") and other.is_active("moves.service"), 20, "both run again")
+
+        self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
+        wait_for(lambda: home.is_active("moves.service") and not other.main_pid("moves.service"), 30, "it is back")
+        wait_for(lambda: len(log.read_text().split()) % 2 == 1)
+        self.assertRegex(log.read_text(), r"\A(start\nstop\n)+start\n\Z")
+        for machine in self.others:
+            machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+
     def test_the_store_goes_back_to_a_backup(self):
         self.start_units()
         pids, revision = self.pids(), self.revision()
