@@ -162,7 +162,7 @@ static const char *remedy_for_absent(const DoctorView *view, const DoctorUnit *u
         const DoctorMachine *machine = doctor_machine(view, unit->placement.machine);
 
         if (unit->placement.why)
-                return "bring that machine back, or let the unit fit on another one";
+                return "let the unit fit on another machine, or bring that one back unless it was removed";
         if (machine && machine->is_retained)
                 return "bring that machine back; if it is really down: fleetctl evict";
         return check_remedy_unmoved(view);

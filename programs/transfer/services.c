@@ -156,7 +156,7 @@ pid_t services_thaw_at(const char *id, uint64_t deadline_us) {
 /* Holds. fleet-data, which every start of a unit with data waits for, obeys them. */
 
 static const char stale_text[] =
-        "its data on this machine is stale, since it has moved to another machine; see: fleetctl data list";
+        "has stale data on this machine, since its data has moved to another one; see: fleetctl data list";
 
 /* Writes the job's holds into the directory, or removes them if `text` is NULL. */
 static int set_holds(const Job *job, const char *directory, const char *text, Diag *diag) {
