@@ -17,6 +17,7 @@ enum {
 
 void maintenance_done(Maintenance *maintenance) {
         page_done(&maintenance->machines);
+        strlist_done(&maintenance->recorded);
         strlist_done(&maintenance->chosen);
         strlist_done(&maintenance->named);
 }
@@ -36,10 +37,55 @@ static int choose_by_pattern(Maintenance *maintenance, const char *pattern) {
                        : diag_set(&maintenance->diag, -ENXIO, "no host name matches %s", pattern);
 }
 
+void maintenance_add_recorded(Maintenance *maintenance, Machine *machine) {
+        if (page_find_machine(&maintenance->machines, machine->id))
+                return;
+        xstrlist_add(&maintenance->recorded, machine->id);
+        machines_take(&maintenance->machines, machine, 1);
+}
+
+/* Gives a machine of `recorded` its last name in the history, if it has one there. */
+static int renew_name(Maintenance *maintenance, Machine *machine) {
+        _cleanup_(freep) char *last = NULL;
+        Diag diag = { 0 };
+        const int r = machines_read_last_name(maintenance->operations.client, machine->id, &last,
+                                              &diag);
+
+        if (is_transient(r)) {
+                maintenance->diag = diag;
+                return r;
+        }
+        if (last)
+                must(metadata_set(&machine->facts, "hostname", last));
+        strlist_remove(&maintenance->recorded, machine->id);
+        return 0;
+}
+
+int maintenance_find(Maintenance *maintenance, const char *word, const Machine **ret_machine) {
+        Page *machines = &maintenance->machines;
+        _cleanup_(freep) char *last_named = NULL;
+        int r = machines_find_one(machines, word, LABEL_ID_SHORT, ret_machine, &maintenance->diag);
+
+        if (maintenance->recorded.n_items == 0 ||
+            (r == 0 && !strlist_has(&maintenance->recorded, (*ret_machine)->id)))
+                return r;
+
+        last_named = machines_find_former(maintenance->operations.client, word);
+        r = 0;
+        FOREACH_IN_ARRAY (Machine, machine, machines->machines, machines->n_machines)
+                if (r == 0 &&
+                    (streq_optional(machine->id, last_named) ||
+                     machine_short_hostnames_equal(machine_hostname(machine), word)) &&
+                    strlist_has(&maintenance->recorded, machine->id))
+                        r = renew_name(maintenance, machine);
+        return r
+                       ?: machines_find_one(machines, word, LABEL_ID_SHORT, ret_machine,
+                                            &maintenance->diag);
+}
+
 static int choose_by_name(Maintenance *maintenance, const char *word) {
         const Machine *machine;
-        int r = machines_find_one(&maintenance->machines, word, LABEL_ID_SHORT, &machine,
-                                  &maintenance->diag);
+        const int r = maintenance_find(maintenance, word, &machine);
 
         if (r < 0)
                 return machines_note_former(maintenance->operations.client, word, r,
@@ -69,8 +115,8 @@ static int read_machines(Maintenance *maintenance, const char *route) {
 
         if (r == 0)
                 r = operations_list(&maintenance->operations, route, &more, &maintenance->diag);
-        if (r == 0)
-                machines_take(&maintenance->machines, more.machines, more.n_machines);
+        for (size_t i = 0; r == 0 && i < more.n_machines; i++)
+                maintenance_add_recorded(maintenance, &more.machines[i]);
         return r;
 }
 

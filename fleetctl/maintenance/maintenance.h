@@ -22,6 +22,7 @@ typedef struct Maintenance {
         uint64_t answer_ms; /* how long the leader or another daemon may take to answer a request */
         uint64_t lookup_ms; /* further time for the store in maintenance_begin(); set before that */
         Page machines;      /* all machines that an argument can name */
+        StrList recorded;   /* the IDs in `machines` whose names may be out of date */
         StrList chosen;     /* IDs of the machines that the arguments select */
         StrList named;      /* the IDs in `chosen` that were named, not matched by a pattern */
         Deadline next_probe; /* the next check for a full store */
@@ -44,6 +45,15 @@ void maintenance_warn_of_newer(Maintenance *maintenance);
 
 /* data.c: likewise, warn of units that can move and have data that their files do not declare. */
 void maintenance_warn_of_data(Maintenance *maintenance);
+
+/* Add a machine that only a record names, such as its drain or its key, unless it is listed already.
+ * Takes the contents of `machine` if it does. */
+void maintenance_add_recorded(Maintenance *maintenance, Machine *machine);
+
+/* Find the machine that the word means. A record keeps the host name from when it was written, which
+ * may be another machine's by now, so the history decides. Errors as machines_find_one(), and the
+ * transient ones of client_history(). */
+int maintenance_find(Maintenance *maintenance, const char *word, const Machine **ret_machine);
 
 /* What messages call the machine. */
 MachineName maintenance_name(const Maintenance *maintenance, const char *id);

@@ -294,6 +294,7 @@ class Members(RecoveryTest):
     def test_remove_knows_lost_machines_by_their_last_names(self):
         m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
         ids = m2.id, m3.id
+        m1.fleetctl("drain", "m2").ok()
         for machine, name in (m2, "spare"), (m3, "m2"):
             machine.exec("hostname", name).ok()
             wait_for(lambda name=name: re.search(f"{name} .*was renamed", m1.fleetctl("events", "-n", "5").out), 30, "the history has the name")
@@ -304,6 +305,18 @@ class Members(RecoveryTest):
             self.assertEqual(self.revoked_machines(), {ids[1]} - {machine_id})
             self.assertIn(f"Machine {name} is removed", m1.fleetctl("remove", name).ok())
             self.assertIn(machine_id, self.revoked_machines())
+
+    def test_remove_takes_no_healthy_machine_for_its_lost_namesake(self):
+        m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
+        lost = m2.id
+        wait_for(lambda: "m2" in m1.fleetctl("events", "-n", "20").out, 30, "the history has the name")
+        m2.power_off()
+        self.cluster.wait_for_machines([m1, m3])
+        m3.exec("hostname", "m2").ok()
+        wait_for(lambda: "m2" in m1.fleetctl("list-machines", "--fields=hostname").ok().split(), 30)
+        self.assertIn("several machines are called m2", m1.fleetctl("remove", "m2").err)
+        m1.fleetctl("remove", lost).ok()
+        self.assertEqual(self.revoked_machines(), {lost})
 
     def revoked_machines(self):
         keys = self.cluster.api("GET", "/fleet/v1/keys").body["keys"]

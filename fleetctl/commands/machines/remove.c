@@ -27,10 +27,8 @@ enum { ID_BYTES = 32, LEAVE_MS = 45000, RESTART_MS = 60000, TAKE_OUT_ATTEMPTS = 
 
 typedef struct Remove {
         Maintenance maintenance;
-        Client *client;   /* borrowed */
-        KeyList keys;     /* all keys of the cluster when the command began */
-        const char *word; /* borrowed; how the user has named the machine */
-        char *last_named; /* ID of the last machine that the history has by that word, or NULL */
+        Client *client; /* borrowed */
+        KeyList keys;   /* all keys of the cluster when the command began */
         char *id, *name;
         size_t n_keys, n_valid_keys; /* how many of `keys` belong to this machine */
         Removal removal;
@@ -44,7 +42,6 @@ typedef struct Remove {
 static void remove_done(Remove *self) {
         maintenance_done(&self->maintenance);
         key_list_done(&self->keys);
-        free(self->last_named);
         free(self->id);
         free(self->name);
         removal_done(&self->removal);
@@ -53,57 +50,58 @@ static void remove_done(Remove *self) {
 
 /* ---- finding the machine */
 
-/* A key or a member of the store keeps the host name from its join, which may be another machine's by
- * now. So the history decides on each machine that the word may mean. */
-static int add_known(Remove *self, const char *id, const char *hostname) {
+static void add_known(Remove *self, const char *id, const char *hostname) {
         _cleanup_(machine_done) Machine machine = { .id = xstrdup(id) };
-        _cleanup_(freep) char *last = NULL;
-        Diag diag = { 0 };
-        int r = 0;
 
-        if (streq_optional(id, self->last_named) ||
-            machine_short_hostnames_equal(hostname, self->word))
-                r = machines_read_last_name(self->client, id, &last, &diag);
-        if (is_transient(r)) {
-                self->maintenance.diag = diag;
-                return r;
-        }
-        must(machine_record_facts(&(MachineRecord){ .hostname = last ?: hostname },
-                                  &machine.facts));
-        machines_take(&self->maintenance.machines, &machine, 1);
-        return 0;
+        must(machine_record_facts(&(MachineRecord){ .hostname = hostname }, &machine.facts));
+        maintenance_add_recorded(&self->maintenance, &machine);
 }
 
-/* Adds the members of the replicated store. An older fleetd cannot list them, which is no error. */
-static int add_store_members(Remove *self) {
+/* Adds the members of the replicated store. Errors are ignored: an older fleetd cannot list them. */
+static void add_store_members(Remove *self) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        int r = 0;
 
         (void)client_get_cluster(self->client, &cluster, &(Diag){ 0 });
-        for (size_t i = 0; r == 0 && i < cluster.n_members; i++)
-                r = add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
-        return r;
+        for (size_t i = 0; i < cluster.n_members; i++)
+                add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
 }
 
 /* A machine that is gone may be known only by its key. */
-static int add_key_holders(Remove *self, bool are_revoked) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < self->keys.n_items; i++) {
+static void add_key_holders(Remove *self, bool are_revoked) {
+        for (size_t i = 0; i < self->keys.n_items; i++) {
                 const KeyRecord *key = &self->keys.items[i].key;
 
                 if (key->kind == HOLDER_MACHINE && key->name && (key->revoked_s > 0) == are_revoked)
-                        r = add_known(self, key->name, key->hostname);
+                        add_known(self, key->name, key->hostname);
         }
-        return r;
 }
 
-static int find_among_known(Remove *self) {
-        const char *word = self->word;
+/* Adds the lost members that had this name, too. It then needs an ID to say which machine is meant, as
+ * after a replacement. The history does not know the holder of a key whose join was refused. */
+static int add_namesakes(Remove *self, const char *word) {
+        for (size_t i = 0; i < self->keys.n_items; i++) {
+                const KeyRecord *key = &self->keys.items[i].key;
+                _cleanup_(freep) char *last = NULL;
+                int r;
+
+                if (key->kind != HOLDER_MACHINE || !key->name || key->revoked_s > 0 ||
+                    !machine_short_hostnames_equal(key->hostname, word) ||
+                    page_find_machine(&self->maintenance.machines, key->name))
+                        continue;
+                r = machines_read_last_name(self->client, key->name, &last,
+                                            &self->maintenance.diag);
+                if (is_transient(r))
+                        return r;
+                if (last)
+                        add_known(self, key->name, last);
+        }
+        return 0;
+}
+
+static int find_among_known(Remove *self, const char *word) {
         Diag *diag = &self->maintenance.diag;
         const Machine *machine;
-        const int r = machines_find_one(&self->maintenance.machines, word, LABEL_ID_SHORT, &machine,
-                                        diag);
+        const int r = maintenance_find(&self->maintenance, word, &machine);
 
         if (r == -ENXIO && machine_word_id_bytes(word) != ID_BYTES)
                 return diag_set(
@@ -118,23 +116,26 @@ static int find_among_known(Remove *self) {
 
 /* Finds the machine. Several may share a name, so search in this order: the cluster's machines, the
  * store's members, holders of a valid key (as after a refused join), and holders of a revoked key. */
-static int find(Remove *self) {
+static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
                         ?: machines_add_missing(self->client, &maintenance->machines,
                                                 &maintenance->diag);
 
         if (r == 0)
-                r = find_among_known(self);
+                r = add_namesakes(self, word) ?: find_among_known(self, word);
         if (r == -ENXIO) {
-                free(self->last_named);
-                self->last_named = machines_find_former(self->client, self->word);
-                r = add_store_members(self) ?: find_among_known(self);
+                add_store_members(self);
+                r = find_among_known(self, word);
         }
-        if (r == -ENXIO)
-                r = add_key_holders(self, false) ?: find_among_known(self);
-        if (r == -ENXIO)
-                r = add_key_holders(self, true) ?: find_among_known(self);
+        if (r == -ENXIO) {
+                add_key_holders(self, false);
+                r = find_among_known(self, word);
+        }
+        if (r == -ENXIO) {
+                add_key_holders(self, true);
+                r = find_among_known(self, word);
+        }
         if (r != 0)
                 return r;
 
@@ -506,9 +507,8 @@ static int run(Cli *cli) {
         if (r != EXIT_OK)
                 return r;
         self.client = cli->client;
-        self.word = words.items[0];
         for (const Deadline deadline = deadline_begin(self.maintenance.answer_ms + RESTART_MS);
-             (r = find(&self)) < 0 && deadline_retries(&deadline, r);)
+             (r = find(&self, words.items[0])) < 0 && deadline_retries(&deadline, r);)
                 key_list_done(&self.keys);
         if (r < 0)
                 return maintenance_fail(&self.maintenance, "looking for the machine", NULL, r);
