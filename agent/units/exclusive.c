@@ -27,9 +27,6 @@
  * lock, and a write that takes the lock also compares that of the unit's assignment, so a delayed copy
  * changes nothing. If the outcome of a write is unknown, the lock is read again.
  *
- * A restore of the store's file brings back locks that this machine has released since, while the unit
- * runs on its next machine. Such a lock is used only once that copy must have ended.
- *
  * If this daemon was stopped for a while (SIGSTOP, a suspended machine), it checks the deadline
  * before anything else. A start that was in progress at that time cannot get past the guard, whose
  * time is extended only after each of these units has stopped.
@@ -37,7 +34,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 #include "agent/core/step.h"
 #include "agent/moves/wait.h"
@@ -59,9 +55,6 @@ enum {
         "is Exclusive, and waits until it cannot still run under an earlier lease of this " \
         "machine's ID: for about agent_ttl"
 
-/* Of a link that tells the next fleetd that this machine has taken a lock, and not released it. */
-static const char link_prefix[] = ".lock=";
-
 typedef enum LockWrite {
         LOCK_IDLE,
         LOCK_TAKING, /* taking the lock, or rewriting it */
@@ -78,7 +71,6 @@ typedef struct AgentLock {
         int64_t revision;  /* of our lock in the store, as far as known; 0 = none */
         /* Revision of our last write; any other may come from another machine that had our ID. */
         int64_t own_revision;
-        uint64_t restored_us; /* until then, a restored lock is of no use; 0 = it is not one */
         uint64_t stop_s;      /* stop time in the stored lock */
         uint64_t sent_stop_s; /* stop time in the write in flight */
         int64_t sent_member;  /* Agent.member_revision when it was sent */
@@ -92,7 +84,6 @@ typedef struct AgentLock {
 /* Until when Exclusive units may run here. Times are those of env_now_us(). */
 typedef struct Deadline {
         uint64_t valid_until_us;   /* the lease cannot expire earlier; 0 = unknown */
-        uint64_t ttl_us;           /* of the lease */
         uint64_t stop_us;          /* the deadline: when the Exclusive units here are stopped */
         uint64_t guarded_until_us; /* latest time that this run gave the guard */
         uint64_t alone_us;         /* until then, another machine may have used our ID */
@@ -215,8 +206,6 @@ static const char *lock_text(const AgentUnit *unit) {
                 return agent_why_no_exclusive(unit->agent);
         if (lock_of(unit) && lock_of(unit)->is_others)
                 return lock_of(unit)->text;
-        if (lock_of(unit) && now_us(unit->agent) < lock_of(unit)->restored_us)
-                return "is Exclusive, and may have moved since the restored store's backup: it waits for agent_ttl and its stop time";
         if (!agent_is_alone(unit->agent) ||
             (lock_of(unit) && now_us(unit->agent) < lock_free_us(lock_of(unit))))
                 return earlier_lease_text(unit);
@@ -426,7 +415,6 @@ void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us) {
         /* A late renewal does not save units that should already have stopped. */
         deadline_check(agent);
         deadline->valid_until_us = until_us;
-        deadline->ttl_us = ttl_us;
         deadline->stop_us = until_us > margin_us ? until_us - margin_us : 0;
         if (!agent_may_run_exclusive(agent)) {
                 deadline_check(agent);
@@ -555,10 +543,7 @@ static void lock_written(AgentLock *lock, LockWrite what, int64_t revision) {
 
         registry_follow_stop(&lock->follow);
         lock->is_others = false;
-        lock->restored_us = 0;
-        agent_link_write(unit, link_prefix, what == LOCK_TAKING ? "locked" : NULL);
         if (what == LOCK_GIVING) {
-                agent_note_release(unit->agent, revision);
                 lock->revision = 0;
                 log_unit(LOG_DEBUG, unit->name, "%s: others may run it now", unit->name);
                 return;
@@ -599,10 +584,9 @@ static void lock_write(AgentLock *lock, LockWrite what) {
         LockRecord record = { .machine = agent->machine,
                               .name = agent_own_name(unit, &name),
                               .stop_s = unit->assignment.exclusive_s };
-        const uint64_t free_us = MAX(lock_free_us(lock), lock->restored_us);
 
-        if (now_us(agent) < free_us) {
-                timer_set_at(agent->loop, &lock->retry, free_us);
+        if (now_us(agent) < lock_free_us(lock)) {
+                timer_set_at(agent->loop, &lock->retry, lock_free_us(lock));
                 return;
         }
         agent_begin_swap(unit, &lock->write, RECORD_LOCK, lock->revision, what == LOCK_TAKING);
@@ -647,28 +631,12 @@ static AgentLock *lock_get(AgentUnit *unit) {
         return lock;
 }
 
-/* May the stored lock be one that this machine has released? A missing link alone does not say so,
- * since a boot removes all links. */
-static bool may_be_restored(const AgentLock *lock) {
-        char target[NOTE_LINK_BYTES];
-
-        return lock->revision != 0 && lock->revision != lock->own_revision &&
-               !is_there(lock->unit) && !agent_link_read(lock->unit, link_prefix, target) &&
-               agent_has_released_since(lock->unit->agent, lock->revision);
-}
-
 static void unit_take(AgentUnit *unit) {
         AgentLock *lock = lock_get(unit);
 
-        if (!lock || !agent_may_run_exclusive(unit->agent) || unit->bar != AGENT_BAR_NONE ||
-            lock->is_others || !lock_can_write(lock))
-                return;
-        if (lock->restored_us == 0 && may_be_restored(lock)) {
-                lock->restored_us = now_us(unit->agent) + deadline_of(unit->agent)->ttl_us +
-                                    lock->stop_s * US_PER_S;
-                agent_mark_state(unit);
-        }
-        lock_write(lock, LOCK_TAKING);
+        if (lock && agent_may_run_exclusive(unit->agent) && unit->bar == AGENT_BAR_NONE &&
+            !lock->is_others && lock_can_write(lock))
+                lock_write(lock, LOCK_TAKING);
 }
 
 static void unit_give(AgentUnit *unit) {
@@ -678,12 +646,10 @@ static void unit_give(AgentUnit *unit) {
         /* While we are not a member, the lock may belong to another machine with our ID. */
         if (!lock_can_write(lock) || unit->agent->lease == 0)
                 return;
-        if (lock->revision != 0) {
+        if (lock->revision == 0)
+                lock_free(unit);
+        else
                 lock_write(lock, LOCK_GIVING);
-                return;
-        }
-        agent_link_write(unit, link_prefix, NULL);
-        lock_free(unit);
 }
 
 /* Takes, rewrites or releases the unit's lock, as its assignment and the host require. */

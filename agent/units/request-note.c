@@ -11,9 +11,7 @@
  * or another unit has started. So would this one when a move is taken back.
  *
  * A second link, whose name begins with a dot, has the generation of the last restart that has stopped
- * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one.
- *
- * One more link, for the whole machine, has the revision at which it last released a lock. */
+ * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one. */
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -25,9 +23,8 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
-#include "lib/base/text.h"
 
-static const char restart_prefix[] = ".", release_name[] = ".released";
+static const char restart_prefix[] = ".";
 
 static const char *const marks[] = {
         [NOTE_PLAIN] = "",
@@ -42,57 +39,30 @@ RequestNote agent_note(const AgentUnit *unit) {
         return *note_of(unit);
 }
 
-static bool link_path(const Agent *agent, const char *prefix, const char *name,
-                      char ret_path[PATH_MAX]) {
-        const char *folder = agent->requests_path;
+static bool link_path(const AgentUnit *unit, const char *prefix, char ret_path[PATH_MAX]) {
+        const char *folder = unit->agent->requests_path;
 
-        return folder && path_format(ret_path, "%s/%s%s", folder, prefix, name) == 0;
+        return folder && path_format(ret_path, "%s/%s%s", folder, prefix, unit->name) == 0;
 }
 
-static bool link_read(const Agent *agent, const char *prefix, const char *name,
-                      char ret_target[NOTE_LINK_BYTES]) {
+bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]) {
         char path[PATH_MAX];
 
         memset(ret_target, 0, NOTE_LINK_BYTES);
-        return link_path(agent, prefix, name, path) &&
-               readlink(path, ret_target, NOTE_LINK_BYTES - 1) > 0;
+        return link_path(unit, prefix, path) && readlink(path, ret_target, NOTE_LINK_BYTES - 1) > 0;
 }
 
-static void link_write(const Agent *agent, const char *prefix, const char *name,
-                       const char *target) {
+void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target) {
         char path[PATH_MAX];
 
-        if (!link_path(agent, prefix, name, path))
+        if (!link_path(unit, prefix, path))
                 return;
         (void)unlink(path);
         if (!target)
                 return;
-        (void)mkdir(agent->requests_path, 0700);
+        (void)mkdir(unit->agent->requests_path, 0700);
         if (symlink(target, path) < 0)
-                log_line(LOG_DEBUG, "Cannot create %s", path);
-}
-
-bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]) {
-        return link_read(unit->agent, prefix, unit->name, ret_target);
-}
-
-void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target) {
-        link_write(unit->agent, prefix, unit->name, target);
-}
-
-void agent_note_release(const Agent *agent, int64_t revision) {
-        char target[NOTE_LINK_BYTES];
-
-        (void)snprintf(target, sizeof(target), "%" PRId64,
-                       registry_base(agent->registry) + revision);
-        link_write(agent, "", release_name, target);
-}
-
-bool agent_has_released_since(const Agent *agent, int64_t revision) {
-        char target[NOTE_LINK_BYTES];
-
-        return link_read(agent, "", release_name, target) &&
-               (int64_t)number_parse(target) > registry_base(agent->registry) + revision;
+                log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
 }
 
 bool agent_note_has_loaded(const AgentUnit *unit, const ScheduleRecord *assignment) {
@@ -131,7 +101,7 @@ static void note_set_written_s(const AgentUnit *unit, uint64_t written_s) {
         const struct timespec times[] = { { .tv_nsec = UTIME_OMIT }, { (time_t)written_s } };
         char path[PATH_MAX];
 
-        if (link_path(unit->agent, "", unit->name, path))
+        if (link_path(unit, "", path))
                 (void)utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW);
 }
 
@@ -187,9 +157,7 @@ uint64_t agent_note_written_s(const AgentUnit *unit) {
         char path[PATH_MAX];
         struct stat st;
 
-        return link_path(unit->agent, "", unit->name, path) && lstat(path, &st) == 0
-                       ? (uint64_t)st.st_mtime
-                       : 0;
+        return link_path(unit, "", path) && lstat(path, &st) == 0 ? (uint64_t)st.st_mtime : 0;
 }
 
 static void note_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {

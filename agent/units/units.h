@@ -88,12 +88,6 @@ enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };
 bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]);
 void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target);
 
-/* Note that this machine has released a lock at this revision. The note lasts until the next boot. */
-void agent_note_release(const Agent *agent, int64_t revision);
-
-/* Has it released any lock after this revision? */
-bool agent_has_released_since(const Agent *agent, int64_t revision);
-
 /* What else a RequestNote says about its request. */
 typedef enum NoteMark {
         NOTE_PLAIN,

@@ -47,9 +47,8 @@ static Sim *scene_init(Scene *scene) {
 }
 
 static void scene_done(Scene *scene) {
-        static const char *const units[] = { "a.service",       ".a.service",      "=a.service",
-                                             ".once+a.service", ".lock=a.service", ".released",
-                                             "b.service" };
+        static const char *const units[] = { "a.service", ".a.service", "=a.service",
+                                             ".once+a.service", "b.service" };
         char path[200];
 
         for (size_t i = 0; i < MACHINES; i++) {
