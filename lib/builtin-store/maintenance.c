@@ -90,9 +90,9 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 
 /* ---- restoring */
 
-int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
-                         void (*on_wait)(const char *path), SqliteRestored *ret_restored,
-                         Diag *diag) {
+int builtin_file_restore(const char *module, const char *path, const char *from,
+                         const SqliteKept *kept, void (*on_wait)(const char *path),
+                         SqliteRestored *ret_restored, Diag *diag) {
         SqliteSummary summary;
         Diag first = { 0 };
         const SqliteEngine *engine;
@@ -111,11 +111,11 @@ int builtin_file_restore(const char *module, const char *path, const char *from,
                         "%s is not sound, nothing was changed: %s. For an automatic backup, or one of 'fleetctl backup', use 'fleetd restore'",
                         from, first.message);
 
-        r = engine->restore(path, from, seen, false, ret_restored, diag);
+        r = engine->restore(path, from, kept, false, ret_restored, diag);
         if (r != -EBUSY || !on_wait)
                 return r;
         on_wait(path);
-        return engine->restore(path, from, seen, true, ret_restored, diag);
+        return engine->restore(path, from, kept, true, ret_restored, diag);
 }
 
 void sqlite_restored_done(SqliteRestored *restored) {

@@ -24,11 +24,11 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 /* Replace the file with the copy `from`, which is left unchanged; the old file is kept aside. If a
  * daemon uses the file, returns -EBUSY, unless `on_wait` is set: that is called once the copy has been
  * checked, and then this blocks until the file is closed. Revisions never go back: new ones are higher
- * than those of both files, and than `seen`, a revision that the store is known to have reached (or 0).
+ * than those of both files, and than `kept->seen`.
  * Earlier history is dropped, so every watcher has to list again. */
-int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
-                         void (*on_wait)(const char *path), SqliteRestored *ret_restored,
-                         Diag *diag);
+int builtin_file_restore(const char *module, const char *path, const char *from,
+                         const SqliteKept *kept, void (*on_wait)(const char *path),
+                         SqliteRestored *ret_restored, Diag *diag);
 
 /* Free the contents. */
 void sqlite_restored_done(SqliteRestored *restored);

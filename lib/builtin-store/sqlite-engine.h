@@ -49,6 +49,14 @@ typedef struct SqliteSummary {
 /* Called for each fault found in a file, with a description for a person. */
 typedef void (*SqliteFindingFn)(const char *what, void *userdata);
 
+/* What a restore takes over from the store that it replaces. */
+typedef struct SqliteKept {
+        int64_t seen; /* a revision that the store is known to have reached, or 0 */
+        /* Borrowed; up to the first NULL. The keys with these prefixes, unless they have a lease, are
+         * copied over those of the backup; but only from a readable file with a later revision. */
+        const char *prefixes[2];
+} SqliteKept;
+
 /* The result of restoring a file. */
 typedef struct SqliteRestored {
         char *aside;           /* owned: where the replaced file was kept; NULL = there was none */
@@ -140,6 +148,6 @@ typedef struct SqliteEngine {
         int (*check)(const char *path, SqliteFindingFn fn, void *userdata,
                      SqliteSummary *ret_summary, Diag *diag);
         int (*copy)(const char *path, const char *to, Diag *diag);
-        int (*restore)(const char *path, const char *from, int64_t seen, bool waits,
+        int (*restore)(const char *path, const char *from, const SqliteKept *kept, bool waits,
                        SqliteRestored *ret_restored, Diag *diag);
 } SqliteEngine;

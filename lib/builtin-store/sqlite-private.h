@@ -141,7 +141,7 @@ DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
                       SqliteSummary *ret_summary, Diag *diag);
 int sqlite_file_copy(const char *path, const char *to, Diag *diag);
-int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
+int sqlite_file_restore(const char *path, const char *from, const SqliteKept *kept, bool waits,
                         SqliteRestored *ret_restored, Diag *diag);
 
 /* sqlite-open.c: does the file with this suffix exist? */

@@ -117,6 +117,30 @@ static int restore_raise(SqliteFile *file, int64_t seen, SqliteRestored *restore
         return r;
 }
 
+/* Copies keys of the old file with their revisions, except where the copy has used these. Errors are
+ * ignored, since damage of the old file must not prevent its replacement. */
+static void restore_keep(SqliteFile *file, const char *old, const char *prefix) {
+        char *sql = sqlite3_mprintf(
+                "ATTACH %Q AS old;"
+                "BEGIN;"
+                "INSERT OR IGNORE INTO main.change (id, key, value, created, lease, version)"
+                " SELECT id, c.key, value, c.created, 0, c.version"
+                " FROM old.live AS l JOIN old.change AS c ON id = l.change"
+                " WHERE l.lease = 0 AND substr(l.key, 1, %d) = CAST(%Q AS BLOB);"
+                "REPLACE INTO main.live (key, change, created, lease, version)"
+                " SELECT c.key, id, c.created, 0, c.version"
+                " FROM old.live AS l JOIN main.change AS c ON id = l.change AND c.key = l.key"
+                " WHERE l.lease = 0 AND substr(l.key, 1, %d) = CAST(%Q AS BLOB);"
+                "DELETE FROM main.change WHERE id NOT IN (SELECT change FROM main.live);"
+                "COMMIT",
+                old, (int)strlen(prefix), prefix, (int)strlen(prefix), prefix);
+
+        if (sql && sqlite_exec(file, sql, &(Diag){ 0 }) < 0)
+                (void)sqlite_exec(file, "ROLLBACK", &(Diag){ 0 });
+        (void)sqlite_exec(file, "DETACH old", &(Diag){ 0 });
+        sqlite3_free(sql);
+}
+
 static int remove_file(const char *path, const char *suffix, Diag *diag) {
         _cleanup_(freep) char *name = text_format("%s%s", path, suffix);
 
@@ -128,9 +152,10 @@ static int remove_file(const char *path, const char *suffix, Diag *diag) {
 }
 
 /* Creates the restored file. It is on the disk when this returns. */
-static int restore_make(const char *fresh, const char *from, int64_t seen, SqliteRestored *restored,
-                        Diag *diag) {
+static int restore_make(const char *fresh, const char *from, const SqliteKept *kept,
+                        SqliteRestored *restored, Diag *diag) {
         _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
+        const int64_t old_revision = restored->revision;
         int r = remove_file(fresh, "", diag);
 
         if (r == 0)
@@ -141,7 +166,16 @@ static int restore_make(const char *fresh, const char *from, int64_t seen, Sqlit
                 r = sqlite_attach(&file, fresh, diag);
         if (r == 0)
                 r = sqlite_exec(file, "PRAGMA synchronous = FULL", diag);
-        return r < 0 ? r : restore_raise(file, seen, restored, diag);
+        if (r != 0)
+                return r;
+
+        r = restore_raise(file, kept->seen, restored, diag);
+        if (r < 0 || !restored->aside || restored->is_guess ||
+            old_revision < restored->from_revision)
+                return r;
+        for (size_t i = 0; i < ELEMENTSOF(kept->prefixes) && kept->prefixes[i]; i++)
+                restore_keep(file, restored->aside, kept->prefixes[i]);
+        return 0;
 }
 
 /* Puts the file in place, after removing any leftover log: SQLite must not apply the log of another
@@ -157,7 +191,7 @@ static int restore_place(const SqliteFile *held, const char *fresh, Diag *diag) 
         return r < 0 ? sqlite_system_error(-r, "put in place", held->path, diag) : 0;
 }
 
-int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
+int sqlite_file_restore(const char *path, const char *from, const SqliteKept *kept, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         _cleanup_(freep) char *fresh = text_format("%s.new", path);
         _cleanup_(sqlite_file_closep) SqliteFile *held = NULL;
@@ -172,7 +206,7 @@ int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool w
         if (r < 0)
                 return r;
 
-        r = restore_make(fresh, from, seen, &restored, diag);
+        r = restore_make(fresh, from, kept, &restored, diag);
         if (r == 0)
                 r = restore_place(held, fresh, diag);
         if (r < 0) {

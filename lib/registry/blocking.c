@@ -3,6 +3,7 @@
 #include "lib/registry/blocking.h"
 
 #include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 #include "lib/registry/private.h"
 
 enum {
@@ -271,6 +272,12 @@ int blocking_init(BlockingStore *store, const char *prefix) {
         store->first = store->end = store->closed = buf_make(REGISTRY_KEY_MAX_BYTES);
         r = r ?: record_word_range(store->registry, "", &store->first, &store->end);
         return r ?: record_key_encode(store->registry, &closed, &store->closed);
+}
+
+char *blocking_kind_prefix(const char *prefix, RecordKind kind) {
+        const bool has_slash = *prefix && prefix[strlen(prefix) - 1] == '/';
+
+        return text_format("%s%s%s", prefix, has_slash ? "" : "/", record_format(kind)->word);
 }
 
 /* Closing and opening */

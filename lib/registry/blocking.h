@@ -85,3 +85,7 @@ int blocking_reopen(BlockingStore *store, Diag *diag);
 /* Returns a comparison that holds while the record `closed` has the revision `closed_at` (0 = the store
  * is still open). It borrows from `store`. */
 StoreCompare blocking_still_closed(const BlockingStore *store);
+
+/* What the keys of this kind begin with in a store that is not open. The caller frees it. Returns NULL
+ * if out of memory. */
+char *blocking_kind_prefix(const char *prefix, RecordKind kind);

@@ -132,11 +132,23 @@ static void print_waiting(const char *path) {
                       path);
 }
 
+/* Locks say where Exclusive units run now, so they do not go back with the other records. Returns the
+ * beginning of such keys, which the caller frees; NULL after an error. */
+static char *lock_prefix(RecordKind kind) {
+        _cleanup_(config_done) Config config = { 0 };
+
+        if (config_load(&config, NULL, environ, NULL, &(Diag){ 0 }) < 0)
+                return NULL;
+        return blocking_kind_prefix(config.etcd_key_prefix, kind);
+}
+
 /* `from` is NULL for an empty store. */
 static int restore_file(const char *path, const char *from, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *copy = text_format("%s.preparing", path);
+        _cleanup_(freep) char *locks = from ? lock_prefix(RECORD_LOCK) : NULL;
+        _cleanup_(freep) char *own_locks = from ? lock_prefix(RECORD_OWN_LOCK) : NULL;
         const bool is_own = state_is_path(STATE_STORE, path);
         Witness witness = { 0 };
         int r = 0;
@@ -157,8 +169,10 @@ static int restore_file(const char *path, const char *from, bool waits,
                 from = copy;
         }
         if (r == 0)
-                r = builtin_file_restore(NULL, path, from, witness.file ? witness.revision : 0,
-                                         waits ? print_waiting : NULL, ret_restored, diag);
+                r = builtin_file_restore(
+                        NULL, path, from,
+                        &(SqliteKept){ witness.file ? witness.revision : 0, { locks, own_locks } },
+                        waits ? print_waiting : NULL, ret_restored, diag);
         (void)unlink(copy);
         return r < 0 || !is_own ? r : adopt_file(diag);
 }

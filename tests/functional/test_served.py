@@ -137,7 +137,7 @@ class Served(unittest.TestCase):
         self.cluster.wait_for_machines(self.cluster.machines)
 
     def test_a_restored_lock_does_not_start_a_second_copy(self):
-        """The log is shared by all machines. The other unit never moves, and must not wait after an outage."""
+        """The log is shared by all machines. The other unit never moves."""
         home, other = self.others
         log = self.cluster.lab.state / "shared/copies"
 
@@ -150,18 +150,40 @@ class Served(unittest.TestCase):
         self.cluster.put_unit("moves.service", exclusive(other))
         self.cluster.fleetctl("start", "--replace", "moves.service").ok()
 
-        self.server.end_daemon()
-        wait_for(lambda: "stays.service" not in home.unit_files(), 20, "it has stopped for lack of the store")
-        home.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
-        self.server.begin_daemon()
-        wait_for(lambda: home.is_active("stays.service") and other.is_active("moves.service"), 20, "both run again")
-
+        pid = home.main_pid("stays.service")
         self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
         wait_for(lambda: home.is_active("moves.service") and not other.main_pid("moves.service"), 30, "it is back")
         wait_for(lambda: len(log.read_text().split()) % 2 == 1)
         self.assertRegex(log.read_text(), r"\A(start\nstop\n)+start\n\Z")
+        self.assertEqual(home.main_pid("stays.service"), pid)
         for machine in self.others:
             machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+
+    def test_a_unit_that_the_backup_lacks_keeps_its_lock(self):
+        first, second = self.others
+        stop = "/bin/sh -c 'until test -e /run/may-stop; do sleep 0.1; done'"
+
+        def exclusive(machine):
+            return {"late.service": f"[Service]\nExecStart=/bin/sleep infinity\nExecStop={stop}\n[X-Fleet]\nExclusive=true\nMachineID={machine.id}\n"}
+
+        for machine in self.others:
+            self.addCleanup((machine.root / "run/may-stop").unlink, missing_ok=True)
+        (second.root / "run/may-stop").touch()
+        self.server.exec("fleetd", "store", "backup", "--force", "/root/backup").ok()
+        self.cluster.start(exclusive(first)).ok()
+        self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
+        self.server.exec("fleetd", "store", "check").ok()
+        for machine in self.others:
+            machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+
+        self.cluster.put_unit("late.service", exclusive(second)["late.service"])
+        wait_for(lambda: self.cluster.fleetctl("start", "--no-block", "late.service").ok())
+        try:
+            wait_for(lambda: "which may still run it" in self.cluster.fleetctl("why", "-n", "0", "late").out, 10, "it waits for the lock")
+            self.assertEqual((bool(first.main_pid("late.service")), second.main_pid("late.service")), (True, 0))
+        finally:
+            (first.root / "run/may-stop").touch()
+        wait_for(lambda: second.is_active("late.service"), 20)
 
     def test_the_store_goes_back_to_a_backup(self):
         self.start_units()

@@ -254,9 +254,9 @@ START_TEST(test_version_1) {
         ck_assert_int_eq(summary.n_changes, 5);
 
         /* A copy of a version 1 file can also replace a newer one. */
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                0);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         0);
         sqlite_restored_done(&restored);
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "l", "once more", 0), 0);
@@ -413,9 +413,9 @@ START_TEST(test_unsound_copies) {
                 builtin_file_backup(SQLITE_MODULE, file.path, backup, false, &summary, &diag), 0);
         execute(file.path, "DELETE FROM lease");
         execute(backup, "DELETE FROM live");
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                -EUCLEAN);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         -EUCLEAN);
         ck_assert_ptr_nonnull(strstr(diag.message, "nothing was changed: the key k is missing"));
         ck_assert_int_eq(unlink(backup), 0);
         ck_assert_int_eq(
@@ -454,9 +454,9 @@ START_TEST(test_restore) {
         ck_assert_int_eq(opened.revision, 17);
         opened_end(&opened);
 
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                0);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         0);
         ck_assert_int_eq(restored.from_revision, 7);
         ck_assert_int_eq(restored.revision, 18);
         ck_assert(!restored.is_guess);
@@ -503,9 +503,9 @@ START_TEST(test_restore_without_old) {
         ck_assert_int_eq(write(fd, "a log of something else", 20), 20);
         (void)close(fd);
 
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                0);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         0);
         ck_assert(restored.is_guess);
         ck_assert_int_eq(restored.revision, 7 + 1000000000);
         ck_assert_ptr_null(restored.aside);
@@ -535,9 +535,10 @@ static pid_t restore_when_told(int told) {
         if (pid > 0)
                 return pid;
 
-        r = read(told, &byte, 1) == 1 ? builtin_file_restore(SQLITE_MODULE, file.path, backup, 0,
-                                                             on_wait, &restored, &diag)
-                                      : -EPIPE;
+        r = read(told, &byte, 1) == 1
+                    ? builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                           on_wait, &restored, &diag)
+                    : -EPIPE;
         _exit(r == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
@@ -554,9 +555,9 @@ START_TEST(test_restore_in_use) {
         pid = restore_when_told(told[0]);
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "later", "v", 0), 0);
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                -EBUSY);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         -EBUSY);
         ck_assert_ptr_nonnull(strstr(diag.message, "is in use by another process, with PID"));
 
         ck_assert_int_eq(write(told[1], "!", 1), 1);
@@ -587,14 +588,14 @@ START_TEST(test_restore_beside_another_program) {
         ck_assert_int_eq(sqlite3_open(file.path, &db), SQLITE_OK);
         ck_assert_int_eq(sqlite3_exec(db, "BEGIN; SELECT * FROM live", NULL, NULL, NULL),
                          SQLITE_OK);
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                -EAGAIN);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         -EAGAIN);
         ck_assert_ptr_nonnull(strstr(diag.message, "another process has locked"));
         (void)sqlite3_close(db);
-        ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, NULL, &restored, &diag),
-                0);
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &(SqliteKept){ 0 },
+                                              NULL, &restored, &diag),
+                         0);
         sqlite_restored_done(&restored);
 }
 END_TEST
