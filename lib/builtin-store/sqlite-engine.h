@@ -49,12 +49,13 @@ typedef struct SqliteSummary {
 /* Called for each fault found in a file, with a description for a person. */
 typedef void (*SqliteFindingFn)(const char *what, void *userdata);
 
-/* What a restore takes over from the store that it replaces. */
+/* What a restore takes over from the store that it replaces. Keys are taken only from a readable file
+ * with a later revision than the copy, and only if no prefix is NULL. The prefixes are borrowed. */
 typedef struct SqliteKept {
-        int64_t seen; /* a revision that the store is known to have reached, or 0 */
-        /* Borrowed; up to the first NULL. The keys with these prefixes, unless they have a lease, are
-         * copied over those of the backup; but only from a readable file with a later revision. */
-        const char *prefixes[2];
+        int64_t seen;             /* a revision that the store is known to have reached, or 0 */
+        const char *replacing[2]; /* prefixes of keys that replace all those of the copy */
+        const char *
+                adding; /* prefix of keys that are added, with their leases, if the copy lacks them */
 } SqliteKept;
 
 /* The result of restoring a file. */

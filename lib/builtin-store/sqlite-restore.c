@@ -117,26 +117,39 @@ static int restore_raise(SqliteFile *file, int64_t seen, SqliteRestored *restore
         return r;
 }
 
-/* Copies keys of the old file with their revisions, except where the copy has used these. Errors are
- * ignored, since damage of the old file must not prevent its replacement. */
-static void restore_keep(SqliteFile *file, const char *old, const char *prefix) {
+/* Copies the keys with their revisions. A copy from another store may have used these too, so the
+ * changes get numbers in the upper half of their revision, which no transaction reaches. */
+static int keep_keys(SqliteFile *file, const char *prefix, bool replaces) {
+        const int n = (int)strlen(prefix), half = 1 << (CHANGE_BITS - 1);
         char *sql = sqlite3_mprintf(
-                "ATTACH %Q AS old;"
-                "BEGIN;"
-                "INSERT OR IGNORE INTO main.change (id, key, value, created, lease, version)"
-                " SELECT id, c.key, value, c.created, 0, c.version"
-                " FROM old.live AS l JOIN old.change AS c ON id = l.change"
-                " WHERE l.lease = 0 AND substr(l.key, 1, %d) = CAST(%Q AS BLOB);"
-                "REPLACE INTO main.live (key, change, created, lease, version)"
-                " SELECT c.key, id, c.created, 0, c.version"
-                " FROM old.live AS l JOIN main.change AS c ON id = l.change AND c.key = l.key"
-                " WHERE l.lease = 0 AND substr(l.key, 1, %d) = CAST(%Q AS BLOB);"
+                "DELETE FROM main.live WHERE %d AND substr(key, 1, %d) = CAST(%Q AS BLOB);"
                 "DELETE FROM main.change WHERE id NOT IN (SELECT change FROM main.live);"
-                "COMMIT",
-                old, (int)strlen(prefix), prefix, (int)strlen(prefix), prefix);
+                "CREATE TEMP TABLE kept AS SELECT * FROM old.live"
+                " WHERE substr(key, 1, %d) = CAST(%Q AS BLOB)"
+                " AND key NOT IN (SELECT key FROM main.live);"
+                "INSERT INTO main.change (id, key, value, created, lease, version)"
+                " SELECT id | %d, key, value, created, lease, version FROM old.change"
+                " WHERE id IN (SELECT change FROM kept);"
+                "INSERT INTO main.live SELECT key, change | %d, created, lease, version FROM kept;"
+                "INSERT OR IGNORE INTO main.lease SELECT * FROM old.lease"
+                " WHERE id IN (SELECT lease FROM kept);"
+                "DROP TABLE kept",
+                replaces, n, prefix, n, prefix, half, half);
+        const int r = sql ? sqlite_exec(file, sql, &(Diag){ 0 }) : -ENOMEM;
 
-        if (sql && sqlite_exec(file, sql, &(Diag){ 0 }) < 0)
-                (void)sqlite_exec(file, "ROLLBACK", &(Diag){ 0 });
+        sqlite3_free(sql);
+        return r;
+}
+
+/* Takes all or nothing. Errors are ignored: a damaged old file must still be replaceable. */
+static void restore_keep(SqliteFile *file, const char *old, const SqliteKept *kept) {
+        char *sql = sqlite3_mprintf("PRAGMA temp_store = MEMORY; ATTACH %Q AS old; BEGIN", old);
+        int r = sql ? sqlite_exec(file, sql, &(Diag){ 0 }) : -ENOMEM;
+
+        r = r ?: keep_keys(file, kept->replacing[0], true);
+        r = r ?: keep_keys(file, kept->replacing[1], true);
+        r = r ?: keep_keys(file, kept->adding, false);
+        (void)sqlite_exec(file, r == 0 ? "COMMIT" : "ROLLBACK", &(Diag){ 0 });
         (void)sqlite_exec(file, "DETACH old", &(Diag){ 0 });
         sqlite3_free(sql);
 }
@@ -173,8 +186,8 @@ static int restore_make(const char *fresh, const char *from, const SqliteKept *k
         if (r < 0 || !restored->aside || restored->is_guess ||
             old_revision < restored->from_revision)
                 return r;
-        for (size_t i = 0; i < ELEMENTSOF(kept->prefixes) && kept->prefixes[i]; i++)
-                restore_keep(file, restored->aside, kept->prefixes[i]);
+        if (kept->replacing[0] && kept->replacing[1] && kept->adding)
+                restore_keep(file, restored->aside, kept);
         return 0;
 }
 

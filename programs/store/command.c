@@ -132,9 +132,8 @@ static void print_waiting(const char *path) {
                       path);
 }
 
-/* Locks say where Exclusive units run now, so they do not go back with the other records. Returns the
- * beginning of such keys, which the caller frees; NULL after an error. */
-static char *lock_prefix(RecordKind kind) {
+/* What the keys of this kind begin with. The caller frees it. Returns NULL after an error. */
+static char *key_prefix(RecordKind kind) {
         _cleanup_(config_done) Config config = { 0 };
 
         if (config_load(&config, NULL, environ, NULL, &(Diag){ 0 }) < 0)
@@ -142,13 +141,15 @@ static char *lock_prefix(RecordKind kind) {
         return blocking_kind_prefix(config.etcd_key_prefix, kind);
 }
 
-/* `from` is NULL for an empty store. */
+/* `from` is NULL for an empty store. Locks say where Exclusive units run now, so they do not go back.
+ * Nor does a member vanish: the leader would remove its locks before its lease could have expired. */
 static int restore_file(const char *path, const char *from, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *copy = text_format("%s.preparing", path);
-        _cleanup_(freep) char *locks = from ? lock_prefix(RECORD_LOCK) : NULL;
-        _cleanup_(freep) char *own_locks = from ? lock_prefix(RECORD_OWN_LOCK) : NULL;
+        _cleanup_(freep) char *locks = from ? key_prefix(RECORD_LOCK) : NULL;
+        _cleanup_(freep) char *own_locks = from ? key_prefix(RECORD_OWN_LOCK) : NULL;
+        _cleanup_(freep) char *machines = from ? key_prefix(RECORD_MACHINE) : NULL;
         const bool is_own = state_is_path(STATE_STORE, path);
         Witness witness = { 0 };
         int r = 0;
@@ -169,10 +170,11 @@ static int restore_file(const char *path, const char *from, bool waits,
                 from = copy;
         }
         if (r == 0)
-                r = builtin_file_restore(
-                        NULL, path, from,
-                        &(SqliteKept){ witness.file ? witness.revision : 0, { locks, own_locks } },
-                        waits ? print_waiting : NULL, ret_restored, diag);
+                r = builtin_file_restore(NULL, path, from,
+                                         &(SqliteKept){ witness.file ? witness.revision : 0,
+                                                        { locks, own_locks },
+                                                        machines },
+                                         waits ? print_waiting : NULL, ret_restored, diag);
         (void)unlink(copy);
         return r < 0 || !is_own ? r : adopt_file(diag);
 }

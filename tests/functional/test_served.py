@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A few machines without etcd: the first serves its built-in store to the others."""
 
+import re
 import time
 import unittest
 
@@ -152,6 +153,8 @@ class Served(unittest.TestCase):
 
         pid = home.main_pid("stays.service")
         self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
+        held = wait_for(lambda: self.etcdctl("get", "/fleet/held/", "--prefix", "--keys-only").ok())
+        self.assertLessEqual(held.count("/moves.service"), 1, held)
         wait_for(lambda: home.is_active("moves.service") and not other.main_pid("moves.service"), 30, "it is back")
         wait_for(lambda: len(log.read_text().split()) % 2 == 1)
         self.assertRegex(log.read_text(), r"\A(start\nstop\n)+start\n\Z")
@@ -169,10 +172,17 @@ class Served(unittest.TestCase):
         for machine in self.others:
             self.addCleanup((machine.root / "run/may-stop").unlink, missing_ok=True)
         (second.root / "run/may-stop").touch()
+        first.exec("systemctl", "stop", "fleet.socket", "fleet.service", timeout_s=30).ok()
+        wait_for(lambda: first.id not in self.cluster.machine_ids(), what="it has left")
         self.server.exec("fleetd", "store", "backup", "--force", "/root/backup").ok()
+        first.begin_daemon()
+        self.cluster.wait_for_machines(self.cluster.machines)
         self.cluster.start(exclusive(first)).ok()
+        member = self.etcdctl("get", f"/fleet/machine/{first.id}", "-w", "fields").ok().partition('"Key"')[2]
         self.server.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
         self.server.exec("fleetd", "store", "check").ok()
+        lease = re.search(r'"Lease" : \d+', member)[0]
+        self.assertIn(lease, wait_for(lambda: self.etcdctl("get", f"/fleet/machine/{first.id}", "-w", "fields").ok()), "its lease must end before its lock")
         for machine in self.others:
             machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
 
