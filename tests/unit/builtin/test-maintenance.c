@@ -437,6 +437,30 @@ static void make_backup(void) {
                 builtin_file_backup(SQLITE_MODULE, file.path, backup, false, &summary, &diag), 0);
 }
 
+/* As if from another store, the copy has other keys at the revisions of those that are kept. */
+START_TEST(test_restore_keeps_keys_of_the_old_file) {
+        _cleanup_(sqlite_restored_done) SqliteRestored restored = { 0 };
+        const SqliteKept kept = { .replacing = { "l", "m" }, .adding = "n" };
+        SqliteSummary summary;
+        Findings findings;
+        Diag diag = { 0 };
+
+        make_backup();
+        execute(backup,
+                "UPDATE live SET key = CAST('o' || key AS BLOB) WHERE key IN (x'6c', x'6e');"
+                "UPDATE live SET key = CAST('mx' AS BLOB) WHERE key = x'6d';"
+                "UPDATE change SET key = (SELECT key FROM live WHERE change = id)"
+                " WHERE id IN (SELECT change FROM live);"
+                "UPDATE live SET lease = 0; UPDATE change SET lease = 0; DELETE FROM lease");
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &kept, NULL,
+                                              &restored, &diag),
+                         0);
+        ck_assert_int_eq(look(file.path, &findings, &summary, &diag), 1);
+        ck_assert_int_eq(summary.n_keys, 6); /* k, ol and on; l, m and n; but not mx */
+        ck_assert_int_eq(summary.n_leased, 1);
+}
+END_TEST
+
 /* A restore brings back the contents and leases under new revisions. Existing watches have to start
  * over, and the replaced file is kept complete. */
 START_TEST(test_restore) {
@@ -618,6 +642,7 @@ int main(void) {
         tcase_add_test(cases, test_backup_over_something);
         tcase_add_test(cases, test_unsound_copies);
         tcase_add_test(cases, test_restore);
+        tcase_add_test(cases, test_restore_keeps_keys_of_the_old_file);
         tcase_add_loop_test(cases, test_restore_without_old, 0, 2);
         tcase_add_test(cases, test_restore_in_use);
         tcase_add_test(cases, test_restore_beside_another_program);
