@@ -54,8 +54,8 @@ typedef void (*SqliteFindingFn)(const char *what, void *userdata);
 typedef struct SqliteKept {
         int64_t seen;             /* a revision that the store is known to have reached, or 0 */
         const char *replacing[2]; /* prefixes of keys that replace all those of the copy */
-        const char *
-                adding; /* prefix of keys that are added, with their leases, if the copy lacks them */
+        /* Prefix of keys that are added, with their leases, if the copy lacks them. */
+        const char *adding;
 } SqliteKept;
 
 /* The result of restoring a file. */
