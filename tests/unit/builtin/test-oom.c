@@ -144,7 +144,9 @@ static int check_file(const char *copy) {
 
 static int restore_file(const char *copy) {
         SqliteRestored restored;
-        int r = engine->restore(file.path, copy, 0, false, &restored, NULL);
+        int r = engine->restore(file.path, copy,
+                                &(SqliteKept){ .replacing = { "k", "l" }, .adding = "m" }, false,
+                                &restored, NULL);
 
         if (r == 0)
                 sqlite_restored_done(&restored);
