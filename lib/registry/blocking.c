@@ -275,9 +275,8 @@ int blocking_init(BlockingStore *store, const char *prefix) {
 }
 
 char *blocking_kind_prefix(const char *prefix, RecordKind kind) {
-        const bool has_slash = *prefix && prefix[strlen(prefix) - 1] == '/';
-
-        return text_format("%s%s%s", prefix, has_slash ? "" : "/", record_format(kind)->word);
+        return text_format("%s%s%s", prefix, prefix_missing_slash(prefix),
+                           record_format(kind)->word);
 }
 
 /* Closing and opening */

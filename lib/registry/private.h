@@ -147,3 +147,6 @@ void record_done(Record *record);
 
 /* Map a STORE_E_* to a REGISTRY_E_*. 0 and negative errnos are returned unchanged. */
 int registry_outcome(int store_status);
+
+/* What to append to a configured key prefix so that it ends in a slash: "/" or "". */
+const char *prefix_missing_slash(const char *prefix);

@@ -35,16 +35,19 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
         registry->was_connected = true;
 }
 
+const char *prefix_missing_slash(const char *prefix) {
+        return *prefix && prefix[strlen(prefix) - 1] == '/' ? "" : "/";
+}
+
 int registry_new(Registry **ret_registry, Store *store, Loop *loop, const char *prefix) {
         _cleanup_(freep) Registry *registry = calloc(1, sizeof(*registry));
         Buf text = buf_make(REGISTRY_PREFIX_MAX_BYTES);
-        size_t n_bytes = strlen(prefix);
         int r;
 
         if (!registry)
                 return -ENOMEM;
 
-        r = buf_printf(&text, "%s%s", prefix, n_bytes > 0 && prefix[n_bytes - 1] == '/' ? "" : "/");
+        r = buf_printf(&text, "%s%s", prefix, prefix_missing_slash(prefix));
         if (r < 0)
                 return r;
 
