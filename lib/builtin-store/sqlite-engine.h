@@ -64,6 +64,7 @@ typedef struct SqliteRestored {
         int64_t revision;      /* the revision from which the restored store continues */
         int64_t from_revision; /* the copy's own revision */
         bool is_guess;         /* the replaced file's revision could not be read, or is too low */
+        bool has_failed_to_keep; /* the keys of SqliteKept could not be taken from a later file */
 } SqliteRestored;
 
 /* Which changes to read. */

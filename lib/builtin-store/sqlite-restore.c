@@ -141,17 +141,20 @@ static int keep_keys(SqliteFile *file, const char *prefix, bool replaces) {
         return r;
 }
 
-/* Takes all or nothing. Errors are ignored: a damaged old file must still be replaceable. */
-static void restore_keep(SqliteFile *file, const char *old, const SqliteKept *kept) {
+/* Takes all or nothing, and returns which. Nothing is no error: a damaged file must be replaceable. */
+static bool restore_keep(SqliteFile *file, const char *old, const SqliteKept *kept) {
         char *sql = sqlite3_mprintf("PRAGMA temp_store = MEMORY; ATTACH %Q AS old; BEGIN", old);
         int r = sql ? sqlite_exec(file, sql, &(Diag){ 0 }) : -ENOMEM;
 
         r = r ?: keep_keys(file, kept->replacing[0], true);
         r = r ?: keep_keys(file, kept->replacing[1], true);
         r = r ?: keep_keys(file, kept->adding, false);
-        (void)sqlite_exec(file, r == 0 ? "COMMIT" : "ROLLBACK", &(Diag){ 0 });
+        r = r ?: sqlite_exec(file, "COMMIT", &(Diag){ 0 });
+        if (r < 0)
+                (void)sqlite_exec(file, "ROLLBACK", &(Diag){ 0 });
         (void)sqlite_exec(file, "DETACH old", &(Diag){ 0 });
         sqlite3_free(sql);
+        return r == 0;
 }
 
 static int remove_file(const char *path, const char *suffix, Diag *diag) {
@@ -186,8 +189,8 @@ static int restore_make(const char *fresh, const char *from, const SqliteKept *k
         if (r < 0 || !restored->aside || restored->is_guess ||
             old_revision < restored->from_revision)
                 return r;
-        if (kept->replacing[0] && kept->replacing[1] && kept->adding)
-                restore_keep(file, restored->aside, kept);
+        restored->has_failed_to_keep = !kept->replacing[0] || !kept->replacing[1] ||
+                                       !kept->adding || !restore_keep(file, restored->aside, kept);
         return 0;
 }
 

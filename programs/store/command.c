@@ -117,6 +117,9 @@ static void print_restored(const char *path, const char *from, const SqliteResto
         if (restored->is_guess)
                 (void)printf(
                         "(The old file's revision could not be read; numbering continues well above it.)\n");
+        if (restored->is_guess || restored->has_failed_to_keep)
+                (void)printf(
+                        "The old file's locks could not be read. Make sure that Exclusive units which have moved since the backup\nhave stopped, or they may run twice.\n");
         if (restored->aside)
                 (void)printf("What was there is kept as %s\n", restored->aside);
         (void)printf(

@@ -458,6 +458,20 @@ START_TEST(test_restore_keeps_keys_of_the_old_file) {
         ck_assert_int_eq(look(file.path, &findings, &summary, &diag), 1);
         ck_assert_int_eq(summary.n_keys, 6); /* k, ol and on; l, m and n; but not mx */
         ck_assert_int_eq(summary.n_leased, 1);
+        ck_assert(!restored.has_failed_to_keep);
+}
+END_TEST
+
+START_TEST(test_restore_says_that_it_could_not_keep_keys) {
+        _cleanup_(sqlite_restored_done) SqliteRestored restored = { 0 };
+        const SqliteKept kept = { .replacing = { "l", "m" }, .adding = "n" };
+
+        make_backup();
+        execute(file.path, "DROP TABLE lease");
+        ck_assert_int_eq(builtin_file_restore(SQLITE_MODULE, file.path, backup, &kept, NULL,
+                                              &restored, NULL),
+                         0);
+        ck_assert(restored.has_failed_to_keep);
 }
 END_TEST
 
@@ -643,6 +657,7 @@ int main(void) {
         tcase_add_test(cases, test_unsound_copies);
         tcase_add_test(cases, test_restore);
         tcase_add_test(cases, test_restore_keeps_keys_of_the_old_file);
+        tcase_add_test(cases, test_restore_says_that_it_could_not_keep_keys);
         tcase_add_loop_test(cases, test_restore_without_old, 0, 2);
         tcase_add_test(cases, test_restore_in_use);
         tcase_add_test(cases, test_restore_beside_another_program);
