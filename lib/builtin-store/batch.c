@@ -424,9 +424,9 @@ static void batch_note_failure(SqliteBatch *batch, int r) {
 
         if (r == -EAGAIN || r == -ENOMEM) {
                 builtin_retry(builtin);
-        } else if (r == -ENOSPC) {
+        } else if (r == -ENOSPC || r == -ESTALE) {
                 builtin_note_trouble(builtin, batch->diag.message);
-                builtin->is_full = true;
+                builtin->is_full = r == -ENOSPC;
                 builtin_wake(builtin);
         } else {
                 builtin_lose(builtin, r, &batch->diag);

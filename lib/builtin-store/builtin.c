@@ -98,6 +98,9 @@ static int sqlite_keep_leases(Builtin *builtin, bool is_closing, Diag *diag) {
                 return 0;
 
         r = builtin->engine->begin(builtin->file, true, diag);
+        if (r < 0)
+                return r;
+
         for (size_t i = 0; r == 0 && i < builtin->leases.n_leases; i++) {
                 const StoreLease *lease = builtin->leases.all[i];
                 uint64_t left_us = lease->deadline_us > now_us ? lease->deadline_us - now_us : 0;
@@ -175,6 +178,8 @@ BuiltinPosition builtin_position(const Builtin *builtin) {
 bool builtin_is_gone(const Builtin *builtin) {
         struct stat st;
 
+        if (builtin->file && builtin->engine->is_moved(builtin->file))
+                return true;
         return stat(builtin->path, &st) < 0 ? errno == ENOENT : st.st_size == 0;
 }
 

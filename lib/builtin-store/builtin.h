@@ -59,7 +59,8 @@ int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool
 /* The identity and revision of the store's file; zeroed while the file is not open. */
 BuiltinPosition builtin_position(const Builtin *builtin);
 
-/* Was the store's file removed or emptied? SQLite keeps working with a file that it has open. */
+/* Was the store's file removed, emptied, or replaced while it is open? The store can still read a file
+ * that it has open, but accepts no writes. */
 bool builtin_is_gone(const Builtin *builtin);
 
 /* Drop the history below `revision`, or below the current revision if that is lower. This is done

@@ -5,7 +5,7 @@ builtin = static_library('builtin', 'batch.c', 'builtin.c', 'call.c', 'client.c'
   include_directories: root)
 
 sqlite_sources = files('command.c', 'rules.c', 'sqlite-check.c', 'sqlite-command.c', 'sqlite-engine.c', 'sqlite-open.c',
-  'sqlite-restore.c', 'sqlite-statement.c')
+  'sqlite-restore.c', 'sqlite-stamp.c', 'sqlite-statement.c')
 
 # A module of its own, opened by builtin.c: a daemon on etcd has no libsqlite3 in memory.
 sqlite_module = shared_module('fleet-sqlite', sqlite_sources,

@@ -21,7 +21,13 @@ static int engine_identify(SqliteFile *file, int64_t drawn, int64_t *ret_identit
                 return r < 0 ? r : 0;
 
         *ret_identity = drawn;
-        return sqlite_run_with(file, STATEMENT_SET_IDENTITY, drawn, 0, diag);
+        r = sqlite_run_with(file, STATEMENT_SET_IDENTITY, drawn, 0, diag);
+        sqlite_file_stamp(file);
+        return r;
+}
+
+static bool engine_is_moved(const SqliteFile *file) {
+        return sqlite_file_change(file) == SQLITE_CHANGE_MOVED;
 }
 
 static void engine_size(SqliteFile *file, int64_t *ret_bytes, int64_t *ret_used_bytes) {
@@ -39,13 +45,23 @@ static void engine_size(SqliteFile *file, int64_t *ret_bytes, int64_t *ret_used_
 /* ---- transactions */
 
 static int engine_begin(SqliteFile *file, bool is_writing, Diag *diag) {
+        const int r = sqlite_file_verify(file, is_writing, diag);
+
+        if (r < 0)
+                return r;
+
+        file->is_writing = is_writing;
         file->saved_revision = file->revision;
         file->saved_compacted = file->compacted;
         return sqlite_run(file, is_writing ? STATEMENT_BEGIN_WRITE : STATEMENT_BEGIN_READ, diag);
 }
 
 static int engine_commit(SqliteFile *file, Diag *diag) {
-        return sqlite_run(file, STATEMENT_COMMIT, diag);
+        const int r = sqlite_run(file, STATEMENT_COMMIT, diag);
+
+        if (file->is_writing)
+                sqlite_file_stamp(file);
+        return r;
 }
 
 static void engine_rollback(SqliteFile *file) {
@@ -55,6 +71,8 @@ static void engine_rollback(SqliteFile *file) {
         /* After some errors, SQLite has already rolled the transaction back. */
         if (!sqlite3_get_autocommit(file->db))
                 (void)sqlite_run(file, STATEMENT_ROLLBACK, NULL);
+        if (file->is_writing)
+                sqlite_file_stamp(file);
 }
 
 /* ---- leases */
@@ -177,6 +195,7 @@ __attribute__((visibility("default"))) const SqliteEngine fleet_sqlite_engine = 
         .revision = engine_revision,
         .compacted = engine_compacted,
         .identify = engine_identify,
+        .is_moved = engine_is_moved,
         .size = engine_size,
         .begin = engine_begin,
         .commit = engine_commit,

@@ -10,12 +10,13 @@
  *
  *   -EAGAIN   another process is using the file: retry soon
  *   -ENOSPC   the disk is full: nothing was written; reading still works
+ *   -ESTALE   the file was removed or replaced: nothing was written; reading still works
  *   -EROFS    the file cannot be written (read-only, no permission)
  *   -EUCLEAN  the file is corrupt
  *   -EIO      the disk failed, or any other error
  *   -ENOMEM   without a message
  *
- * After a negative errno the caller has to roll back the transaction. */
+ * After a negative errno the caller has to roll back the transaction, if it has begun. */
 
 #include "lib/base/diag.h"
 #include "lib/base/system/module.h"
@@ -99,12 +100,16 @@ typedef struct SqliteEngine {
         /* Return the number that identifies the file. If the file has none yet, store `drawn` as it. */
         int (*identify)(SqliteFile *file, int64_t drawn, int64_t *ret_identity, Diag *diag);
 
+        /* Does the path lead to another file by now, or to none? */
+        bool (*is_moved)(const SqliteFile *file);
+
         /* Return the size of the file and how much of it is in use, in bytes. Cannot fail. */
         void (*size)(SqliteFile *file, int64_t *ret_bytes, int64_t *ret_used_bytes);
 
         /* Begin a transaction of the file, for reading only or also for writing, and end it. Once
          * commit returns 0, everything is on the disk. Outside a transaction, each reading call is
-         * a transaction of its own. */
+         * a transaction of its own. If another program has written the file, `begin` first checks it
+         * as `open` does. */
         int (*begin)(SqliteFile *file, bool is_writing, Diag *diag);
         int (*commit)(SqliteFile *file, Diag *diag);
         void (*rollback)(SqliteFile *file);

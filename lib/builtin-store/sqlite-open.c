@@ -264,7 +264,7 @@ static int sqlite_make_file(const char *path, Diag *diag) {
         return sqlite_create(path, diag);
 }
 
-/* Until the file is known to be sound, closing it must not checkpoint the log into it. */
+/* Until the file is known to be sound, and stamped, closing it must not checkpoint the log into it. */
 static int sqlite_connect(SqliteFile *file, Diag *diag) {
         sqlite_configure_once();
         if (sqlite3_open_v2(file->path, &file->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_EXRESCODE,
@@ -302,6 +302,15 @@ static void sqlite_sync_log(SqliteFile *file) {
 }
 
 static void sqlite_disconnect(SqliteFile *file) {
+        /* A checkpoint would mix two stores, or hide the damage of a log from its checksums. */
+        if (file->stamp.inode != 0) {
+                const SqliteChange change = sqlite_file_change(file);
+
+                (void)sqlite3_db_config(
+                        file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE,
+                        change != SQLITE_CHANGE_NONE && change != SQLITE_CHANGE_LOG_MOVED, NULL);
+        }
+        file->stamp = file->log_stamp = (SqliteStamp){ 0 };
         for (size_t i = 0; i < _STATEMENT_MAX; i++)
                 (void)sqlite3_finalize(TAKE(file->statements[i]));
         (void)sqlite3_close(TAKE(file->db));
@@ -363,16 +372,9 @@ int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *
         return r;
 }
 
-int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag) {
-        _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
-        int r = sqlite_file_hold(&file, path, false, diag);
+static int sqlite_start(SqliteFile *file, Diag *diag) {
+        int r = sqlite_connect(file, diag);
 
-        if (r == 0)
-                r = sqlite_make_file(path, diag);
-        if (r < 0)
-                return r;
-
-        r = sqlite_connect(file, diag);
         if (r == 0)
                 r = sqlite_examine(file, diag);
         if (r == -EUCLEAN) {
@@ -383,7 +385,38 @@ int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag) {
                 return r;
 
         sqlite_sync_log(file);
-        (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
-        *ret_file = TAKE(file);
+        sqlite_file_stamp(file);
         return 0;
+}
+
+int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag) {
+        _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
+        int r = sqlite_file_hold(&file, path, false, diag);
+
+        if (r == 0)
+                r = sqlite_make_file(path, diag);
+        if (r == 0)
+                r = sqlite_start(file, diag);
+        if (r == 0)
+                *ret_file = TAKE(file);
+        return r;
+}
+
+int sqlite_file_reopen(SqliteFile *file, Diag *diag) {
+        const int64_t revision = file->revision;
+        Diag why = { 0 };
+        int r;
+
+        sqlite_disconnect(file);
+        r = sqlite_start(file, &why);
+        if (r == 0 && file->revision == revision)
+                return 0;
+
+        if (r == 0)
+                diag_set(&why, 0, "another program has changed %s from revision %lld to %lld",
+                         file->path, (long long)revision, (long long)file->revision);
+        /* The watches must not go back. */
+        file->revision = revision;
+        sqlite_disconnect(file);
+        return diag_set(diag, -EIO, "%s", diag_cause(&why, r));
 }

@@ -20,6 +20,8 @@
  */
 
 #include <sqlite3.h>
+#include <sys/types.h>
+#include <time.h>
 
 #include "lib/builtin-store/sqlite-engine.h"
 
@@ -73,6 +75,23 @@ typedef enum Statement {
         _STATEMENT_MAX,
 } Statement;
 
+/* Which file a path leads to, and when that was written. Zeroed if there is none. */
+typedef struct SqliteStamp {
+        dev_t device;
+        ino_t inode;
+        off_t n_bytes;
+        struct timespec written;
+} SqliteStamp;
+
+/* What another program has done to the files since they were stamped. */
+typedef enum SqliteChange {
+        SQLITE_CHANGE_NONE,
+        SQLITE_CHANGE_MOVED, /* the path leads to another file, or to none */
+        SQLITE_CHANGE_EMPTIED,
+        SQLITE_CHANGE_WRITTEN,   /* the file or its log */
+        SQLITE_CHANGE_LOG_MOVED, /* and the file is unchanged */
+} SqliteChange;
+
 struct SqliteFile {
         sqlite3 *db; /* owned */
         char *path;  /* owned */
@@ -82,6 +101,8 @@ struct SqliteFile {
         int64_t compacted;
         int64_t saved_revision; /* `revision` before the transaction in progress */
         int64_t saved_compacted;
+        bool is_writing;              /* the transaction in progress */
+        SqliteStamp stamp, log_stamp; /* after the last write; zeroed unless open for a store */
         sqlite3_stmt *statements[_STATEMENT_MAX]; /* owned; prepared when first used */
 };
 
@@ -136,6 +157,17 @@ int sqlite_file_command(SqliteFile *file, const StoreCommand *command, StoreAnsw
 int sqlite_file_lease_keys(SqliteFile *file, int64_t id, SqliteRows *ret_rows, Diag *diag);
 int sqlite_file_lease_end(SqliteFile *file, int64_t id, Diag *diag);
 DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
+
+/* sqlite-stamp.c: note the state of the open files after a write, and compare them with that. */
+void sqlite_file_stamp(SqliteFile *file);
+SqliteChange sqlite_file_change(const SqliteFile *file);
+
+/* Before a transaction: deal with any such change. Returns 0, or an error as the engine's `begin`. */
+int sqlite_file_verify(SqliteFile *file, bool is_writing, Diag *diag);
+
+/* sqlite-open.c: read the files anew, with the checks of a start. Returns 0 if they are sound and have
+ * the same revision. Otherwise returns -EIO with a message, and the file can only be closed. */
+int sqlite_file_reopen(SqliteFile *file, Diag *diag);
 
 /* sqlite-check.c, sqlite-restore.c: for a file that another process may have open. */
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,

@@ -149,6 +149,27 @@ class Builtin(unittest.TestCase):
         self.assertEqual(self.machine.fleetctl("doctor").rc, 1)
         self.assertEqual(self.machine.main_pid("last.service"), pid)
 
+    def test_no_change_is_acknowledged_once_the_file_is_overwritten_or_removed(self):
+        for harm in f"echo nonsense | tee {STORE} {STORE}-wal", f"rm {STORE}*":
+            with self.subTest(harm):
+                self.fresh()
+                self.run_fleet()
+                self.up()
+                self.start_units()
+                pids = self.pids()
+                self.machine.exec("sh", "-ec", f"rm -f /root/copy.db; fleetd store backup /root/copy.db; {harm}").ok()
+                self.assertEqual(self.machine.fleetctl("doctor").rc, 1)
+                self.assertEqual(self.machine.api("DELETE", "/fleet/v1/units/unit0.service").status, 503)
+                self.assertEqual(self.pids(), pids)
+                if harm.startswith("rm"):
+                    self.assertIn(f"{len(UNITS)} units", self.machine.fleetctl("backup", "/root/last.backup").ok())
+
+                self.machine.exec("fleetd", "store", "restore", "/root/copy.db").ok()
+                self.rerun_fleet()
+                self.up()
+                self.cluster.wait_active(*UNITS)
+                self.assertEqual(self.pids(), pids)
+
     def test_what_was_chosen_is_kept_to(self):
         self.machine.exec("systemd-run", "--unit=listener", "python3", "-c", LISTENER).ok()
         self.addCleanup(self.machine.exec, "systemctl", "stop", "listener.service")

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/builtin-store/builtin.h"
@@ -367,6 +368,148 @@ START_TEST(test_mode_and_module) {
 }
 END_TEST
 
+/* ---- changes to the files of an open store */
+
+static char *path_with(const char *suffix) {
+        static char path[128];
+
+        (void)snprintf(path, sizeof(path), "%s%s", file.path, suffix);
+        return path;
+}
+
+static bool has_clock_passed_log(const Opened *opened) {
+        struct timespec now;
+        struct stat st;
+
+        (void)opened;
+        ck_assert_int_eq(stat(path_with("-wal"), &st), 0);
+        ck_assert_int_eq(clock_gettime(CLOCK_REALTIME_COARSE, &now), 0);
+        return now.tv_sec > st.st_mtim.tv_sec ||
+               (now.tv_sec == st.st_mtim.tv_sec && now.tv_nsec > st.st_mtim.tv_nsec);
+}
+
+/* Opens a store with RECORDS_MAX records in the file, and one more in its log. */
+static void opened_begin_used(Opened *opened) {
+        make_records(RECORDS_MAX);
+        opened_begin(opened);
+        ck_assert_int_eq(put(opened, "logged", store_bytes("v")), 0);
+        wait_for(opened, has_clock_passed_log);
+}
+
+/* Counts the records that a start after a power cut would find: in a copy, without a clean close. */
+static int count_on_disk(void) {
+        static Content content;
+        sqlite3_stmt *s;
+        sqlite3 *db;
+        int n;
+
+        content_read(&content, file.path);
+        content_write(&content, path_with(".copy"));
+        content_read(&content, path_with("-wal"));
+        content_write(&content, path_with(".copy-wal"));
+        ck_assert_int_eq(sqlite3_open(path_with(".copy"), &db), SQLITE_OK);
+        ck_assert_int_eq(sqlite3_prepare_v2(db, "SELECT count(*) FROM live", -1, &s, NULL),
+                         SQLITE_OK);
+        ck_assert_int_eq(sqlite3_step(s), SQLITE_ROW);
+        n = sqlite3_column_int(s, 0);
+        (void)sqlite3_finalize(s);
+        (void)sqlite3_close(db);
+        return n;
+}
+
+static const struct {
+        const char *suffix;
+        off_t from; /* -1 = empty the file */
+        const char *trouble;
+} overwritten[] = {
+        { "", 0, "is corrupt" },
+        { "", 40960, "is corrupt" }, /* a page that the write does not need */
+        { "", -1, "has emptied" },
+        { "-wal", 0, "from revision 3 to 2" },
+        { "-wal", 100, "from revision 3 to 2" },
+        { "-wal", -1, "from revision 3 to 2" },
+};
+
+/* A write is not acknowledged if the next start could not read it. */
+START_TEST(test_overwritten_while_open) {
+        const off_t from = overwritten[_i].from;
+        char junk[4096];
+        Opened opened;
+        int fd;
+
+        opened_begin_used(&opened);
+        memset(junk, 0x5a, sizeof(junk));
+        fd = open(path_with(overwritten[_i].suffix),
+                  O_WRONLY | O_CLOEXEC | (from < 0 ? O_TRUNC : 0));
+        ck_assert_int_ge(fd, 0);
+        ck_assert(from < 0 || pwrite(fd, junk, sizeof(junk), from) == sizeof(junk));
+        (void)close(fd);
+
+        ck_assert_int_eq(put(&opened, "next", store_bytes("v")), STORE_E_UNREACHABLE);
+        wait_for(&opened, is_in_trouble);
+        ck_assert_msg(strstr(opened.trouble, overwritten[_i].trouble), "%s", opened.trouble);
+        ck_assert(!is_up(&opened));
+        opened_end(&opened);
+}
+END_TEST
+
+/* A file that was removed (0) or replaced (1) can still be read. Writes resume when it is back. */
+START_TEST(test_moved_while_open) {
+        static Content content;
+        Opened opened;
+
+        opened_begin_used(&opened);
+        content_read(&content, file.path);
+        ck_assert_int_eq(rename(file.path, path_with(".away")), 0);
+        if (_i == 1)
+                content_write(&content, file.path);
+
+        ck_assert(builtin_is_gone(opened.builtin));
+        ck_assert_int_eq(put(&opened, "refused", store_bytes("v")), STORE_E_UNREACHABLE);
+        ck_assert_ptr_nonnull(strstr(opened.trouble, "removed or replaced"));
+        ck_assert_uint_eq(count(&opened), RECORDS_MAX + 1);
+
+        ck_assert_int_eq(rename(path_with(".away"), file.path), 0);
+        ck_assert(!builtin_is_gone(opened.builtin));
+        ck_assert_int_eq(put(&opened, "next", store_bytes("v")), 0);
+        ck_assert_int_eq(count_on_disk(), RECORDS_MAX + 2);
+        opened_end(&opened);
+}
+END_TEST
+
+static void remove_log(void) {
+        ck_assert_int_eq(unlink(path_with("-wal")), 0);
+}
+
+static void remove_log_and_index(void) {
+        remove_log();
+        ck_assert_int_eq(unlink(path_with("-shm")), 0);
+}
+
+static void touch_file(void) {
+        ck_assert_int_eq(utimensat(AT_FDCWD, file.path, NULL, 0), 0);
+}
+
+static void checkpoint(void) {
+        execute("SELECT * FROM setting; PRAGMA wal_checkpoint(TRUNCATE)");
+}
+
+static void (*const harmless[])(void) = { remove_log, remove_log_and_index, touch_file,
+                                          checkpoint };
+
+/* If the records are still whole, none is lost and no client notices. */
+START_TEST(test_whole_after_change) {
+        Opened opened;
+
+        opened_begin_used(&opened);
+        harmless[_i]();
+        ck_assert_int_eq(put(&opened, "next", store_bytes("v")), 0);
+        ck_assert_str_eq(opened.trouble, "");
+        ck_assert_int_eq(count_on_disk(), RECORDS_MAX + 2);
+        opened_end(&opened);
+}
+END_TEST
+
 /* ---- disks */
 
 static bool mount_small(const char *options) {
@@ -454,6 +597,9 @@ int main(void) {
         tcase_add_loop_test(cases, test_foreign_file, 0, ELEMENTSOF(foreign));
         tcase_add_test(cases, test_second_daemon);
         tcase_add_test(cases, test_other_writer);
+        tcase_add_loop_test(cases, test_overwritten_while_open, 0, ELEMENTSOF(overwritten));
+        tcase_add_loop_test(cases, test_moved_while_open, 0, 2);
+        tcase_add_loop_test(cases, test_whole_after_change, 0, ELEMENTSOF(harmless));
         tcase_add_test(cases, test_disk_full);
         tcase_add_test(cases, test_disk_read_only);
         suite_add_tcase(suite, cases);
