@@ -24,6 +24,7 @@ typedef struct Blocked {
         RegistryFollow follow;
         bool is_read;
         UnitFile *file; /* the assigned content; NULL until it is read, or if that is impossible */
+        int error;      /* -ENOMEM if that is why, otherwise 0 */
         char *held;     /* owned; the name of the unit that it waits for, or NULL */
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
         AgentObject object;
@@ -58,17 +59,25 @@ static int order_read(Order *order, const UnitFile *file) {
                        ?: unit_needs_after(file, order->name, &order->earlier);
 }
 
-/* Would `other`, which is down, have a start job that comes first? Its own file may say so, too. */
-static bool comes_first(const Order *order, const AgentUnit *other) {
+/* A file that cannot be read names no units. A lack of memory must not look like that. */
+static int only_no_memory(int r) {
+        return r == -ENOMEM ? r : 0;
+}
+
+/* Would `other`, which is down, have a start job that comes first? Its own file may say so, too.
+ * Returns 1, 0 or -ENOMEM. */
+static int comes_first(const Order *order, const AgentUnit *other) {
         _cleanup_(strlist_done) StrList later = { 0 }, pulling = { 0 };
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const HostUnit *host_unit = agent_host_unit(other);
+        int r = agent_unit_read(other, &file);
         bool is_pulled;
 
-        if (agent_unit_read(other, &file) == 0) {
-                (void)unit_needs_before(file, other->name, &later);
-                (void)unit_read_installed(file, DIRECTIVE_PULLS, other->name, &pulling);
-        }
+        if (r == 0)
+                r = only_no_memory(unit_needs_before(file, other->name, &later))
+                            ?: unit_read_installed(file, DIRECTIVE_PULLS, other->name, &pulling);
+        if (r == -ENOMEM)
+                return r;
         is_pulled = unit_is_among(&order->pulled, other->name) ||
                     unit_is_among(&pulling, order->name);
         if (unit_is_among(&order->earlier, other->name) || unit_is_among(&later, order->name))
@@ -76,49 +85,58 @@ static bool comes_first(const Order *order, const AgentUnit *other) {
         return is_pulled && order->follows_pulled;
 }
 
-static const AgentUnit *find_held_first(const Agent *agent, const Order *order) {
-        FOREACH_IN_MAP (const AgentUnit, other, &agent->units, node)
-                if (agent_wait_for_reason(other) && comes_first(order, other))
-                        return other;
-        return NULL;
+/* Returns 1 and the unit, 0, or -ENOMEM. */
+static int find_held_first(const Agent *agent, const Order *order, const AgentUnit **ret_held) {
+        FOREACH_IN_MAP (const AgentUnit, other, &agent->units, node) {
+                const int r = agent_wait_for_reason(other) ? comes_first(order, other) : 0;
+
+                if (r == 1)
+                        *ret_held = other;
+                if (r != 0)
+                        return r;
+        }
+        return 0;
 }
 
-/* Adds the other units of this machine that the start would have to await. */
-static void add_earlier(const Agent *agent, const Order *order, StrList *names) {
+/* Adds the other units of this machine that the start would have to await. Returns 0 or -ENOMEM. */
+static int add_earlier(const Agent *agent, const Order *order, StrList *names) {
         const StrList *named = order->follows_pulled ? &order->pulled : &order->earlier;
 
         for (size_t i = 0; i < named->n_items; i++) {
                 const AgentUnit *other = agent_find_meant(agent, named->items[i]);
+                int r = other && !agent_unit_is_running(other) ? comes_first(order, other) : 0;
 
-                if (other && !agent_unit_is_running(other) && comes_first(order, other))
-                        (void)strlist_add_once(names, other->name);
+                if (r == 1)
+                        r = strlist_add_once(names, other->name);
+                if (r < 0)
+                        return r;
         }
+        return 0;
 }
 
-/* Returns the held unit that the start would wait for, directly or not. After an error, finds none. */
-static const AgentUnit *find_held(const Blocked *blocked) {
+/* Finds the held unit that the start would wait for, directly or not, or NULL. Returns 0 or -ENOMEM. */
+static int find_held(const Blocked *blocked, const AgentUnit **ret_held) {
         const Agent *agent = blocked->unit->agent;
         _cleanup_(strlist_done) StrList names = { 0 };
-        const AgentUnit *held = NULL, *service = agent_unit_has_type(blocked->unit, ".socket")
-                                                         ? agent_socket_service(blocked->unit)
-                                                         : NULL;
+        const AgentUnit *service = agent_unit_has_type(blocked->unit, ".socket")
+                                           ? agent_socket_service(blocked->unit)
+                                           : NULL;
+        int r = blocked->error ?: strlist_add(&names, blocked->unit->name);
 
-        if (strlist_add(&names, blocked->unit->name) < 0)
-                return NULL;
+        *ret_held = NULL;
         /* A socket's service is stopped for its start (agent/units/socket.c). */
-        if (service && agent_unit_is_running(service))
-                (void)strlist_add(&names, service->name);
-        for (size_t i = 0; !held && blocked->file && i < names.n_items; i++) {
+        if (r == 0 && service && agent_unit_is_running(service))
+                r = strlist_add(&names, service->name);
+        for (size_t i = 0; r == 0 && !*ret_held && blocked->file && i < names.n_items; i++) {
                 _cleanup_(order_done) Order order = { names.items[i] };
                 _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
-                if ((i > 0 && agent_unit_read(agent_find(agent, order.name), &file) < 0) ||
-                    order_read(&order, file ?: blocked->file) < 0)
-                        continue;
-                held = find_held_first(agent, &order);
-                add_earlier(agent, &order, &names);
+                r = i > 0 ? agent_unit_read(agent_find(agent, order.name), &file) : 0;
+                r = r ?: order_read(&order, file ?: blocked->file);
+                r = r ?: find_held_first(agent, &order, ret_held);
+                r = only_no_memory(r ?: add_earlier(agent, &order, &names));
         }
-        return held;
+        return r;
 }
 
 /* The assigned content */
@@ -127,7 +145,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Blocked *blocked = container_of(follow, Blocked, follow);
 
         if (!record->is_bad && !blocked->file)
-                (void)unit_file_parse(record->text, record->n_text_bytes, &blocked->file, NULL);
+                blocked->error = only_no_memory(
+                        unit_file_parse(record->text, record->n_text_bytes, &blocked->file, NULL));
 }
 
 static void on_synced(RegistryFollow *follow) {
@@ -153,8 +172,7 @@ static int blocked_begin(AgentUnit *unit) {
         if (!blocked->is_read)
                 return registry_follow_start(unit->agent->registry, &blocked->follow, &key, 1,
                                              &fns);
-        (void)agent_unit_read(unit, &blocked->file);
-        return 0;
+        return only_no_memory(agent_unit_read(unit, &blocked->file));
 }
 
 static void blocked_free(AgentUnit *unit) {
@@ -220,6 +238,7 @@ static bool is_held_leaving(const Blocked *blocked) {
 
 static AgentStep blocked_filter(AgentUnit *unit, AgentStep step) {
         Blocked *blocked = blocked_of(unit);
+        const AgentUnit *held;
 
         if (!ends_process_for_start(unit, step) ||
             (!blocked && !agent_wait_for_holds_any(unit->agent)))
@@ -228,7 +247,7 @@ static AgentStep blocked_filter(AgentUnit *unit, AgentStep step) {
                 blocked = blocked_of(unit);
                 if (!blocked->is_read || is_held_leaving(blocked))
                         return AGENT_STEP_DEFER;
-                if (note_held(blocked, find_held(blocked)) == 0)
+                if (find_held(blocked, &held) == 0 && note_held(blocked, held) == 0)
                         return blocked->held ? AGENT_STEP_DEFER : step;
         }
         blocked_end(unit);

@@ -424,6 +424,35 @@ START_TEST(test_unreported_stop_outlives_the_daemon) {
 }
 END_TEST
 
+/* Each allocation fails once during an update whose start would hang behind a unit that waits. */
+START_TEST(test_process_behind_a_waiting_unit_survives_oom) {
+        bool has_failed = true;
+        size_t n = 0;
+
+        for (; has_failed; n++) {
+                Sim sim;
+
+                set_up(&sim);
+                set_row_with(&sim, "api.service", "[X-Fleet]\nWaitFor=db.service\n",
+                             JOB_STATE_LAUNCHED, 1, "\"waitFor\":true,");
+                set_row(&sim, "link.service", "[Unit]\nWants=api.service\nAfter=api.service\n",
+                        JOB_STATE_LOADED, 1);
+                set_row(&sim, "web.service", "", JOB_STATE_LAUNCHED, 1);
+                put_row(&sim, "web.service", "[Unit]\nWants=link.service\nAfter=link.service\n",
+                        JOB_STATE_LAUNCHED, 2, "");
+                fault_arm(n);
+                rig_run_ms(&sim.rig, STEP_MS);
+                has_failed = fault_disarm();
+                rig_run_ms(&sim.rig, 60000);
+                ck_assert_msg(is_active(&sim, "web.service") && n_starts(&sim, "web.service") == 1,
+                              "it was stopped when allocation %zu failed", n);
+                expect_state(&sim, "web.service", "waits for db.service");
+                sim_done(&sim);
+        }
+        ck_assert_uint_gt(n, 10);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_waits_for_a_move,
@@ -444,6 +473,7 @@ int main(void) {
                 test_return_waits_for_the_lock,
                 test_returns_with_a_restored_assignment,
                 test_unreported_stop_outlives_the_daemon,
+                test_process_behind_a_waiting_unit_survives_oom,
         };
 
         return tests_run("agent needs", tests, ELEMENTSOF(tests));
