@@ -248,6 +248,22 @@ class Remove(CommandTest):
         self.assertIn("Waiting for its lease to expire", printed.stdout, printed.stderr)
         self.assertIn("agent_ttl is longer", printed.stderr)
 
+    @short_timeout(0.3)
+    def test_a_namesake_is_not_removed_while_the_store_pauses(self, timeout_s):
+        self.given(builtIn=True)
+        self.cluster.machines.append({"id": "8" * 32, "facts": {"hostname": "m9"}})
+        self.cluster.history = lambda _query: [{"event": "member", "atMs": 1000, "hostname": "m9", "machineID": self.ID, "revision": 3}]
+        requests = self.cluster.requests
+
+        class UntilTheSecondLookup(dict):
+            def get(self, request, _=None):
+                return ["503"] if request[1].endswith("/history") and sum("/keys" in path for _, path, _ in requests) < 2 else None
+
+        self.cluster.trouble = UntilTheSecondLookup()
+        said, changes = self.remove(f"--request-timeout={timeout_s}", "m9", code=1)
+        self.assertRegex(said, "88888888.*99999999|99999999.*88888888")
+        self.assertEqual(changes, [])
+
     def test_refusals_change_nothing(self):
         for removal, flags, why in (({"store": True}, ["--force"], "last machine with the store"), ({"authority": True}, [], "authorities"),
                                     ({"data": ["db.service"], "dataCount": 1}, [], "db.service"), ({"server": True}, [], "fleetctl talks to")):
