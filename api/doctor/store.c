@@ -64,7 +64,7 @@ static void check_status(Findings *findings, const DoctorView *view) {
         else if (status->is_full) /* the built-in store has no version of its own */
                 findings_add(
                         findings, endpoint,
-                        "make room on the disk that holds it, see journalctl -u fleet; fleet resumes by itself",
+                        "see journalctl -u fleet on its machine. If the disk is full, make room; fleet resumes by itself",
                         "the store accepts no more writes: %s. Units keep running, but nothing is scheduled and no state is reported",
                         status->troubles);
         if (status->is_corrupt)

@@ -177,6 +177,7 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         /* Read it again: `fleetd store restore` may have removed it while this daemon waited. */
         read_witness(state);
         state->facts.has_builtin = true;
+        state->facts.is_still_open = false;
         state->facts.has_backups = position.identity == 0 && has_backups();
         state->facts.has_joined_other = position.identity == 0 && state_has(STATE_JOIN_SETTINGS) &&
                                         !state_has(STATE_AUTHORITY);
@@ -341,6 +342,7 @@ static void poll_files(DiskState *state, bool is_urgent) {
 
         if (daemon->sqlite && store_is_connected(daemon->store)) {
                 state->facts.has_builtin = builtin_is_gone(daemon->sqlite);
+                state->facts.is_still_open = true;
                 state->facts.file = 0;
         }
         if (state->has_joined &&

@@ -294,11 +294,28 @@ static int batch_carry_out(SqliteBatch *batch) {
         return r < 0 ? r : 0;
 }
 
+/* Runs for renewals, too, since an idle cluster has no other requests. */
+static int batch_verify(SqliteBatch *batch) {
+        Builtin *builtin = batch->builtin;
+        const int r = builtin->engine->verify(builtin->file, &batch->diag);
+
+        if (r == 0 && builtin->is_unverified)
+                builtin_note_trouble(builtin, NULL);
+        builtin->is_unverified = r < 0;
+        if (batch->writes || (r != -ESTALE && r != -ENOSPC && r != -EAGAIN && r != -ENOMEM))
+                return r;
+        if (r != -ENOMEM)
+                builtin_note_trouble(builtin, batch->diag.message);
+        return 0;
+}
+
 /* Returns 0, or a negative errno, in which case nothing was written unless `is_unknown` is set. */
 static int batch_run(SqliteBatch *batch) {
         Builtin *builtin = batch->builtin;
-        int r;
+        int r = batch_verify(batch);
 
+        if (r < 0)
+                return r;
         if (!batch->reads && !batch->writes)
                 return batch_carry_out(batch);
 

@@ -97,7 +97,8 @@ static int sqlite_keep_leases(Builtin *builtin, bool is_closing, Diag *diag) {
         if (builtin->leases.n_leases == 0)
                 return 0;
 
-        r = builtin->engine->begin(builtin->file, true, diag);
+        r = builtin->engine->verify(builtin->file, diag)
+                    ?: builtin->engine->begin(builtin->file, true, diag);
         if (r < 0)
                 return r;
 

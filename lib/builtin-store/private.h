@@ -40,8 +40,9 @@ struct Builtin {
         int64_t mark; /* the revision when the timer `history` was set; it compacts up to here */
         bool has_due; /* leases have expired */
         bool is_full; /* the last write failed because the disk was full */
-        uint64_t busy_us;  /* since when another process has blocked writing; 0 = not blocked */
-        char trouble[512]; /* the problem that was reported last; empty = none */
+        bool is_unverified; /* the engine's `verify` has failed last */
+        uint64_t busy_us;   /* since when another process has blocked writing; 0 = not blocked */
+        char trouble[512];  /* the problem that was reported last; empty = none */
 };
 
 /* A client. */

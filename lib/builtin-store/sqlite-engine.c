@@ -45,11 +45,6 @@ static void engine_size(SqliteFile *file, int64_t *ret_bytes, int64_t *ret_used_
 /* ---- transactions */
 
 static int engine_begin(SqliteFile *file, bool is_writing, Diag *diag) {
-        const int r = sqlite_file_verify(file, is_writing, diag);
-
-        if (r < 0)
-                return r;
-
         file->is_writing = is_writing;
         file->saved_revision = file->revision;
         file->saved_compacted = file->compacted;
@@ -195,6 +190,7 @@ __attribute__((visibility("default"))) const SqliteEngine fleet_sqlite_engine = 
         .revision = engine_revision,
         .compacted = engine_compacted,
         .identify = engine_identify,
+        .verify = sqlite_file_verify,
         .is_moved = engine_is_moved,
         .size = engine_size,
         .begin = engine_begin,

@@ -100,6 +100,11 @@ typedef struct SqliteEngine {
         /* Return the number that identifies the file. If the file has none yet, store `drawn` as it. */
         int (*identify)(SqliteFile *file, int64_t drawn, int64_t *ret_identity, Diag *diag);
 
+        /* Deal with what other programs have done to the files; call this before a transaction. A file
+         * that they have written is checked as by `open`. The commits of a removed log are saved.
+         * After -ESTALE, -ENOSPC, -EAGAIN or -ENOMEM, the file may still be read but not written. */
+        int (*verify)(SqliteFile *file, Diag *diag);
+
         /* Does the path lead to another file by now, or to none? */
         bool (*is_moved)(const SqliteFile *file);
 
@@ -108,8 +113,7 @@ typedef struct SqliteEngine {
 
         /* Begin a transaction of the file, for reading only or also for writing, and end it. Once
          * commit returns 0, everything is on the disk. Outside a transaction, each reading call is
-         * a transaction of its own. If another program has written the file, `begin` first checks it
-         * as `open` does. */
+         * a transaction of its own. */
         int (*begin)(SqliteFile *file, bool is_writing, Diag *diag);
         int (*commit)(SqliteFile *file, Diag *diag);
         void (*rollback)(SqliteFile *file);

@@ -310,7 +310,8 @@ static void sqlite_disconnect(SqliteFile *file) {
                         file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE,
                         change != SQLITE_CHANGE_NONE && change != SQLITE_CHANGE_LOG_MOVED, NULL);
         }
-        file->stamp = file->log_stamp = (SqliteStamp){ 0 };
+        file->stamp = file->log_stamp = file->index_stamp = (SqliteStamp){ 0 };
+        free(TAKE(file->index_path));
         for (size_t i = 0; i < _STATEMENT_MAX; i++)
                 (void)sqlite3_finalize(TAKE(file->statements[i]));
         (void)sqlite3_close(TAKE(file->db));
@@ -384,6 +385,9 @@ static int sqlite_start(SqliteFile *file, Diag *diag) {
         if (r < 0)
                 return r;
 
+        file->index_path = text_format("%s-shm", sqlite3_db_filename(file->db, "main"));
+        if (!file->index_path)
+                return -ENOMEM;
         sqlite_sync_log(file);
         sqlite_file_stamp(file);
         return 0;

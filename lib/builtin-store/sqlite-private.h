@@ -89,7 +89,7 @@ typedef enum SqliteChange {
         SQLITE_CHANGE_MOVED, /* the path leads to another file, or to none */
         SQLITE_CHANGE_EMPTIED,
         SQLITE_CHANGE_WRITTEN,   /* the file or its log */
-        SQLITE_CHANGE_LOG_MOVED, /* and the file is unchanged */
+        SQLITE_CHANGE_LOG_MOVED, /* or its index; and the file is unchanged */
 } SqliteChange;
 
 struct SqliteFile {
@@ -101,8 +101,11 @@ struct SqliteFile {
         int64_t compacted;
         int64_t saved_revision; /* `revision` before the transaction in progress */
         int64_t saved_compacted;
-        bool is_writing;              /* the transaction in progress */
-        SqliteStamp stamp, log_stamp; /* after the last write; zeroed unless open for a store */
+        bool is_writing; /* the transaction in progress */
+
+        /* Only while the file is open for a store. */
+        char *index_path; /* owned; of FILE-shm, the log's index */
+        SqliteStamp stamp, log_stamp, index_stamp;
         sqlite3_stmt *statements[_STATEMENT_MAX]; /* owned; prepared when first used */
 };
 
@@ -162,8 +165,8 @@ DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
 void sqlite_file_stamp(SqliteFile *file);
 SqliteChange sqlite_file_change(const SqliteFile *file);
 
-/* Before a transaction: deal with any such change. Returns 0, or an error as the engine's `begin`. */
-int sqlite_file_verify(SqliteFile *file, bool is_writing, Diag *diag);
+/* The engine's `verify`. */
+int sqlite_file_verify(SqliteFile *file, Diag *diag);
 
 /* sqlite-open.c: read the files anew, with the checks of a start. Returns 0 if they are sound and have
  * the same revision. Otherwise returns -EIO with a message, and the file can only be closed. */

@@ -4,9 +4,10 @@
  *
  * SQLite trusts its descriptors and its cache, so it would go on committing to files from which the
  * next start reads nothing. The files are therefore stamped after each write, and compared before each
- * transaction. A changed stamp is no proof of damage: the checks of a start decide that. */
+ * batch. A changed stamp is no proof of damage: the checks of a start decide that. */
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/builtin-store/sqlite-private.h"
 
@@ -16,10 +17,6 @@ static SqliteStamp stamp_take(const char *path) {
         if (stat(path, &st) < 0)
                 return (SqliteStamp){ 0 };
         return (SqliteStamp){ st.st_dev, st.st_ino, st.st_size, st.st_mtim };
-}
-
-static SqliteStamp stamp_take_log(const SqliteFile *file) {
-        return stamp_take(sqlite3_filename_wal(sqlite3_db_filename(file->db, "main")));
 }
 
 static bool is_same_file(SqliteStamp a, SqliteStamp b) {
@@ -32,18 +29,27 @@ static bool is_same_content(SqliteStamp a, SqliteStamp b) {
                a.written.tv_nsec == b.written.tv_nsec;
 }
 
-void sqlite_file_stamp(SqliteFile *file) {
-        const SqliteStamp stamp = stamp_take(file->path), log = stamp_take_log(file);
+static const char *log_path(const SqliteFile *file) {
+        return sqlite3_filename_wal(sqlite3_db_filename(file->db, "main"));
+}
 
-        /* A file that was replaced during the transaction is still not the one that is open. */
-        if (file->stamp.inode == 0 || is_same_file(stamp, file->stamp))
-                file->stamp = stamp;
-        if (file->log_stamp.inode == 0 || is_same_file(log, file->log_stamp))
-                file->log_stamp = log;
+/* A file that was replaced in the meantime is still not the one that is open. */
+static void stamp_renew(SqliteStamp *stamp, const char *path) {
+        const SqliteStamp now = stamp_take(path);
+
+        if (stamp->inode == 0 || is_same_file(now, *stamp))
+                *stamp = now;
+}
+
+void sqlite_file_stamp(SqliteFile *file) {
+        stamp_renew(&file->stamp, file->path);
+        stamp_renew(&file->log_stamp, log_path(file));
+        if (file->index_stamp.inode == 0)
+                file->index_stamp = stamp_take(file->index_path);
 }
 
 SqliteChange sqlite_file_change(const SqliteFile *file) {
-        const SqliteStamp stamp = stamp_take(file->path), log = stamp_take_log(file);
+        const SqliteStamp stamp = stamp_take(file->path), log = stamp_take(log_path(file));
 
         if (!is_same_file(stamp, file->stamp))
                 return SQLITE_CHANGE_MOVED;
@@ -53,35 +59,46 @@ SqliteChange sqlite_file_change(const SqliteFile *file) {
                 return SQLITE_CHANGE_WRITTEN;
         if (!is_same_file(log, file->log_stamp))
                 return SQLITE_CHANGE_LOG_MOVED;
-        return is_same_content(log, file->log_stamp) ? SQLITE_CHANGE_NONE : SQLITE_CHANGE_WRITTEN;
+        if (!is_same_content(log, file->log_stamp))
+                return SQLITE_CHANGE_WRITTEN;
+        /* Other readers would build an index of their own, and miss all later commits. */
+        return is_same_file(stamp_take(file->index_path), file->index_stamp)
+                       ? SQLITE_CHANGE_NONE
+                       : SQLITE_CHANGE_LOG_MOVED;
 }
 
-/* The log is still open, so its commits can be saved in the file. Until then, reading works. */
-static int save_log(SqliteFile *file, bool is_writing, Diag *diag) {
-        if (sqlite3_wal_checkpoint_v2(file->db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) ==
-            SQLITE_OK)
-                return sqlite_file_reopen(file, diag);
-        return is_writing ? sqlite_file_error(file, diag) : 0;
+/* The log is still open, so its commits can be saved in the file. If that fails, reading works. */
+static int save_log(SqliteFile *file, Diag *diag) {
+        const int code = sqlite3_wal_checkpoint_v2(file->db, "main", SQLITE_CHECKPOINT_TRUNCATE,
+                                                   NULL, NULL);
+
+        /* A checkpoint that has failed may have written, too. */
+        sqlite_file_stamp(file);
+        if (code != SQLITE_OK)
+                return sqlite_file_error(file, diag);
+
+        /* What has taken their place does not belong to the file as it is now. */
+        (void)unlink(log_path(file));
+        (void)unlink(file->index_path);
+        return sqlite_file_reopen(file, diag);
 }
 
-int sqlite_file_verify(SqliteFile *file, bool is_writing, Diag *diag) {
+int sqlite_file_verify(SqliteFile *file, Diag *diag) {
         switch (sqlite_file_change(file)) {
         case SQLITE_CHANGE_NONE:
                 break;
         case SQLITE_CHANGE_MOVED:
                 /* It may be the last copy of the records, so it stays open for a backup. */
-                if (is_writing)
-                        return diag_set(
-                                diag, -ESTALE,
-                                "the store has lost its records on disk: %s was removed or replaced, so no change is accepted. Before fleetd restarts, run 'fleetctl backup FILE', and then 'fleetd restore FILE'",
-                                file->path);
-                break;
+                return diag_set(
+                        diag, -ESTALE,
+                        "the store has lost its records on disk: %s was removed or replaced, so no change is accepted. Before fleetd restarts, run 'fleetctl backup FILE', and then 'fleetd restore --force FILE'",
+                        file->path);
         case SQLITE_CHANGE_EMPTIED:
                 return diag_set(diag, -EUCLEAN, "another program has emptied %s", file->path);
         case SQLITE_CHANGE_WRITTEN:
                 return sqlite_file_reopen(file, diag);
         case SQLITE_CHANGE_LOG_MOVED:
-                return save_log(file, is_writing, diag);
+                return save_log(file, diag);
         }
         return 0;
 }

@@ -86,8 +86,8 @@ static StateVerdict judge_rest(const StateFacts *facts) {
 StateJudgement state_judge(const StateFacts *facts) {
         StateJudgement judgement = { .file = STATE_SECRETS_KEY,
                                      .has_authority = facts->has_authority,
-                                     .lacks_config = facts->has_builtin &&
-                                                     facts->has_joined_other };
+                                     .lacks_config = facts->has_builtin && facts->has_joined_other,
+                                     .is_still_open = facts->has_builtin && facts->is_still_open };
 
         judgement.verdict = judge_keys(facts, &judgement.file);
         if (judgement.verdict == VERDICT_SOUND)
@@ -151,6 +151,11 @@ static const struct Explanation lost_config = {
         "bring that file back and restart fleet; or run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints"
 };
 
+static const struct Explanation still_open = {
+        "the store has lost its records on disk: its file was removed or replaced, but fleetd still has it open",
+        "before fleetd restarts, run 'fleetctl backup FILE' here, and then 'fleetd restore --force FILE'"
+};
+
 #define NEW_ID "give it an ID of its own: " MACHINE_NEW_ID_COMMAND
 
 static const struct Explanation same_id = {
@@ -172,6 +177,8 @@ static const struct Explanation copied_store = {
 };
 
 static const struct Explanation *find_explanation(StateJudgement judgement) {
+        if (judgement.verdict == VERDICT_STORE_LOST && judgement.is_still_open)
+                return &still_open;
         if (judgement.verdict == VERDICT_STORE_LOST && judgement.lacks_config)
                 return &lost_config;
         if (state_is_same_id(judgement))

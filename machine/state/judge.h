@@ -64,6 +64,7 @@ typedef struct StateFacts {
 
         /* The built-in store on this machine. */
         bool has_builtin;
+        bool is_still_open; /* its file is gone, but the daemon can still read it */
         bool has_backups;
         bool has_joined_other; /* the machine has joined another store, which its configuration does
                                   not name */
@@ -90,7 +91,8 @@ typedef struct StateJudgement {
         StateVerdict verdict;
         StateFile file; /* the damaged file, or the one that shows a clone, if there is one */
         bool has_authority;
-        bool lacks_config; /* with VERDICT_STORE_LOST: fleet.conf no longer names the store */
+        bool lacks_config;  /* with VERDICT_STORE_LOST: fleet.conf no longer names the store */
+        bool is_still_open; /* with VERDICT_STORE_LOST: as in StateFacts */
 } StateJudgement;
 
 enum { STATE_WHY_BYTES = 256 /* for state_explain() */ };

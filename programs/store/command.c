@@ -55,6 +55,25 @@ static int adopt_file(Diag *diag) {
         return state_write(STATE_BACKUP_DUE, "", diag) ?: state_remove(STATE_WITNESS, diag);
 }
 
+/* The last revision that this machine's store has acknowledged, or 0. Read it before the file, which is
+ * never behind it unless changes are missing: as in an old copy, or without the file's log. */
+static int64_t acknowledged_revision(const char *path) {
+        Witness witness = { 0 };
+
+        if (state_is_path(STATE_STORE, path))
+                (void)witness_read(&witness);
+        return witness.file != 0 ? witness.revision : 0;
+}
+
+/* Returns 0, or -ENODATA with a message. */
+static int check_complete(const SqliteSummary *summary, int64_t acknowledged, Diag *diag) {
+        if (summary->revision >= acknowledged)
+                return 0;
+        return diag_set(diag, -ENODATA,
+                        "it ends at revision %" PRId64 ", but fleetd has acknowledged %" PRId64,
+                        summary->revision, acknowledged);
+}
+
 /* ---- check: the integrity of the built-in store's file */
 
 static void print_sound(const char *path, const SqliteSummary *summary) {
@@ -78,11 +97,17 @@ static void on_finding(const char *what, void *userdata) {
 
 static int run_check(const StoreArguments *arguments, Diag *diag) {
         const char *path = arguments->path, *headline = path;
+        const int64_t acknowledged = acknowledged_revision(path);
         SqliteSummary summary;
         int r = builtin_file_check(NULL, path, on_finding, &headline, &summary, diag);
 
         if (r < 0)
                 return r;
+        if (r == 1 && check_complete(&summary, acknowledged, diag) < 0) {
+                on_finding(diag->message, &headline);
+                (void)printf("What to do: run `fleetctl doctor`, before you restart fleet.\n");
+                return EXIT_UNSOUND;
+        }
         if (r == 1)
                 print_sound(path, &summary);
         else
@@ -95,6 +120,7 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
 
 static int run_backup(const StoreArguments *arguments, Diag *diag) {
         const char *path = arguments->path, *to = arguments->operand;
+        const int64_t acknowledged = acknowledged_revision(path);
         SqliteSummary summary;
         int r = builtin_file_backup(NULL, path, to, arguments->forces, &summary, diag);
 
@@ -102,6 +128,12 @@ static int run_backup(const StoreArguments *arguments, Diag *diag) {
                 return diag_set(diag, r, "%s already exists; --force replaces it", to);
         if (r < 0)
                 return r;
+        r = check_complete(&summary, acknowledged, diag);
+        if (r < 0)
+                return diag_wrap(
+                        diag, r,
+                        "%s was written, but lacks changes; run `fleetctl doctor`, and try again",
+                        to);
 
         (void)printf("Copied %s, as of revision %" PRId64 ", to %s: %" PRId64 " keys, %s, sound\n",
                      path, summary.revision, to, summary.n_keys, format_size(summary.n_bytes).text);

@@ -170,6 +170,24 @@ class Builtin(unittest.TestCase):
                 self.cluster.wait_active(*UNITS)
                 self.assertEqual(self.pids(), pids)
 
+    def test_an_idle_store_saves_a_log_that_was_removed(self):
+        self.machine.exec("sh", "-c", "mkdir -p /etc/fleet; echo agent_ttl=4s >/etc/fleet/fleet.conf").ok()
+        self.run_fleet()
+        self.up()
+        self.start_units()
+        pids, daemon = self.pids(), self.machine.daemon_pid()
+        self.machine.exec("sh", "-ec", f"kill -STOP {daemon}; rm {STORE}-wal {STORE}-shm").ok()
+        check, backup = self.machine.exec("fleetd", "store", "check"), self.machine.exec("fleetd", "store", "backup", "/root/stale.db")
+        self.machine.exec("kill", "-CONT", daemon).ok()
+        self.assertEqual((check.rc, backup.rc), (3, 1))
+        self.assertIn("lacks changes", backup.err)
+
+        wait_for(lambda: self.machine.exec("fleetd", "store", "check").rc == 0, 20, "the file is whole again")
+        self.machine.exec("kill", "-KILL", daemon).ok()
+        self.up()
+        self.cluster.wait_active(*UNITS)
+        self.assertEqual(self.pids(), pids)
+
     def test_what_was_chosen_is_kept_to(self):
         self.machine.exec("systemd-run", "--unit=listener", "python3", "-c", LISTENER).ok()
         self.addCleanup(self.machine.exec, "systemctl", "stop", "listener.service")

@@ -159,6 +159,8 @@ class Afresh(RecoveryTest):
         self.back_up(m1, m2)
         m1.exec("sh", "-c", f"rm {STATE}/store.db {STATE}/store.db-*").ok()
         self.await_finding(m1, "has lost its records")
+        wait_for(lambda: "'fleetctl backup FILE'" in m1.show("fleet.service", "StatusText"), 20, "the status says how to save the records")
+        self.assertIn("still answers", fleetd(m1, "restore").err)
         m1.exec("systemctl", "restart", "fleet").ok()
         self.assertIn("init --force", fleetd(m1, "store", "restore", "--empty").err)
         self.follow_manual("Beginning afresh")

@@ -480,7 +480,7 @@ static void conclude(const Setup *setup, const Edit *plan, const char *address, 
 static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
 
-        if (!setup->options.is_forced && former_answers_here(setup) &&
+        if (!setup->options.is_forced && !service_has_lost_store() && former_answers_here(setup) &&
             cluster_get(&stored, &(Diag){ 0 }) == 0 &&
             stored.epoch < plan_number(&restore->plan, "epoch"))
                 return diag_set(

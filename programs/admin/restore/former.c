@@ -153,8 +153,7 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
 bool former_answers_here(const Setup *setup) {
         _cleanup_(page_done) Page page = { 0 };
 
-        return !service_has_lost_store() &&
-               service_get("units", &page_schema, &page, &(Diag){ 0 }) == 0 &&
+        return service_get("units", &page_schema, &page, &(Diag){ 0 }) == 0 &&
                (page.n_units > 0 || !configure_uses_builtin(setup));
 }
 

@@ -486,6 +486,10 @@ static void remove_log_and_index(void) {
         ck_assert_int_eq(unlink(path_with("-shm")), 0);
 }
 
+static void remove_index(void) {
+        ck_assert_int_eq(unlink(path_with("-shm")), 0);
+}
+
 static void touch_file(void) {
         ck_assert_int_eq(utimensat(AT_FDCWD, file.path, NULL, 0), 0);
 }
@@ -494,8 +498,8 @@ static void checkpoint(void) {
         execute("SELECT * FROM setting; PRAGMA wal_checkpoint(TRUNCATE)");
 }
 
-static void (*const harmless[])(void) = { remove_log, remove_log_and_index, touch_file,
-                                          checkpoint };
+static void (*const harmless[])(void) = { remove_log, remove_log_and_index, remove_index,
+                                          touch_file, checkpoint };
 
 /* If the records are still whole, none is lost and no client notices. */
 START_TEST(test_whole_after_change) {
@@ -505,7 +509,24 @@ START_TEST(test_whole_after_change) {
         harmless[_i]();
         ck_assert_int_eq(put(&opened, "next", store_bytes("v")), 0);
         ck_assert_str_eq(opened.trouble, "");
+        ck_assert_int_eq(access(path_with("-shm"), F_OK), 0);
         ck_assert_int_eq(count_on_disk(), RECORDS_MAX + 2);
+        opened_end(&opened);
+}
+END_TEST
+
+/* As `rsync` from an earlier copy does, when only the log differs. */
+START_TEST(test_log_replaced_by_an_earlier_one) {
+        static Content log;
+        Opened opened;
+
+        opened_begin_used(&opened);
+        content_read(&log, path_with("-wal"));
+        ck_assert_int_eq(put(&opened, "later", store_bytes("v")), 0);
+        remove_log();
+        content_write(&log, path_with("-wal"));
+        ck_assert_int_eq(put(&opened, "next", store_bytes("v")), 0);
+        ck_assert_int_eq(count_on_disk(), RECORDS_MAX + 3);
         opened_end(&opened);
 }
 END_TEST
@@ -557,6 +578,35 @@ START_TEST(test_disk_full) {
 }
 END_TEST
 
+/* Somebody removes the log to make room, which it does not while it is open. */
+START_TEST(test_log_removed_on_a_full_disk) {
+        static Content filler = { .n_bytes = 600 * 1024 };
+        const StoreBytes value = { .data = filler.bytes, .n_bytes = 20000 };
+        char key[16] = "k";
+        Opened opened;
+        size_t n = 0;
+
+        if (!mount_small("size=1m"))
+                return;
+        content_write(&filler, path_with(".filler"));
+        opened_begin(&opened);
+        while (put(&opened, key, value) == 0)
+                (void)snprintf(key, sizeof(key), "k%zu", ++n);
+        wait_for(&opened, has_clock_passed_log);
+        remove_log();
+
+        ck_assert_uint_eq(count(&opened), n);
+        ck_assert_int_eq(put(&opened, "refused", value), STORE_E_NO_SPACE);
+        ck_assert_uint_eq(count(&opened), n);
+
+        ck_assert_int_eq(unlink(path_with(".filler")), 0);
+        ck_assert_int_eq(put(&opened, "last", store_bytes("v")), 0);
+        ck_assert_int_eq(count_on_disk(), (int)n + 1);
+        opened_end(&opened);
+        unmount_small();
+}
+END_TEST
+
 /* A read-only disk is reported, and used once it becomes writable. */
 START_TEST(test_disk_read_only) {
         Opened opened;
@@ -600,7 +650,9 @@ int main(void) {
         tcase_add_loop_test(cases, test_overwritten_while_open, 0, ELEMENTSOF(overwritten));
         tcase_add_loop_test(cases, test_moved_while_open, 0, 2);
         tcase_add_loop_test(cases, test_whole_after_change, 0, ELEMENTSOF(harmless));
+        tcase_add_test(cases, test_log_replaced_by_an_earlier_one);
         tcase_add_test(cases, test_disk_full);
+        tcase_add_test(cases, test_log_removed_on_a_full_disk);
         tcase_add_test(cases, test_disk_read_only);
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
