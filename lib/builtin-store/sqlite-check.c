@@ -203,6 +203,21 @@ static int check_all(Check *check, SqliteSummary *summary) {
         return r == -EUCLEAN ? 0 : check_query(check, counting, on_counts, summary);
 }
 
+static void keep_first(const char *what, void *userdata) {
+        Diag *first = userdata;
+
+        if (!first->message[0])
+                diag_set(first, 0, "%s", what);
+}
+
+int sqlite_check_whole(SqliteFile *file, Diag *diag) {
+        Diag first = { 0 };
+        Check check = { file, keep_first, &first, .diag = diag };
+        const int r = check_all(&check, &(SqliteSummary){ 0 });
+
+        return r == 0 && check.n_findings > 0 ? diag_set(diag, -EUCLEAN, "%s", first.message) : r;
+}
+
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
                       SqliteSummary *ret_summary, Diag *diag) {
         Check check = { .fn = fn, .userdata = userdata, .diag = diag };

@@ -200,10 +200,27 @@ static int sqlite_recognize(SqliteFile *file, Diag *diag) {
         return 1;
 }
 
+/* The log, if it has any content. */
+static sqlite3_file *sqlite_used_log(SqliteFile *file) {
+        sqlite3_file *log = NULL;
+        sqlite3_int64 n_bytes = 0;
+
+        (void)sqlite3_file_control(file->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+        if (log && log->pMethods)
+                (void)log->pMethods->xFileSize(log, &n_bytes);
+        return n_bytes > 0 ? log : NULL;
+}
+
+/* SQLite applies a log to any file. With an older copy, the pages may be sound and the revision the
+ * latest, while records have gone back. Only the slower checks between the tables find that. */
 static int sqlite_check(SqliteFile *file, Diag *diag) {
         Diag found;
-        int r = sqlite_text(file, "PRAGMA quick_check(1)", &found, diag);
+        int r;
 
+        if (sqlite_used_log(file))
+                return sqlite_check_whole(file, diag);
+
+        r = sqlite_text(file, "PRAGMA quick_check(1)", &found, diag);
         if (r == 0 && found.message[0] && !streq(found.message, "ok"))
                 return diag_set(diag, -EUCLEAN, "%s", found.message);
         return r;
@@ -292,12 +309,9 @@ static int sqlite_examine(SqliteFile *file, Diag *diag) {
  * that transaction, although a power cut could still undo it. A failure is left to the next commit:
  * the store must open even on a full disk. */
 static void sqlite_sync_log(SqliteFile *file) {
-        sqlite3_file *log = NULL;
-        sqlite3_int64 n_bytes = 0;
+        sqlite3_file *log = sqlite_used_log(file);
 
-        (void)sqlite3_file_control(file->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
-        if (log && log->pMethods && log->pMethods->xFileSize(log, &n_bytes) == SQLITE_OK &&
-            n_bytes > 0)
+        if (log)
                 (void)log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
 }
 

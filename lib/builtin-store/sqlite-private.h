@@ -172,6 +172,9 @@ int sqlite_file_verify(SqliteFile *file, Diag *diag);
  * the same revision. Otherwise returns -EIO with a message, and the file can only be closed. */
 int sqlite_file_reopen(SqliteFile *file, Diag *diag);
 
+/* sqlite-check.c: run all checks on the open file. Returns -EUCLEAN with the first finding, if any. */
+int sqlite_check_whole(SqliteFile *file, Diag *diag);
+
 /* sqlite-check.c, sqlite-restore.c: for a file that another process may have open. */
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
                       SqliteSummary *ret_summary, Diag *diag);

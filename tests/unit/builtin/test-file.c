@@ -515,6 +515,42 @@ START_TEST(test_whole_after_change) {
 }
 END_TEST
 
+/* The log has the latest revision, but not the page that was changed between the copy and the log. */
+START_TEST(test_older_file_beside_the_log) {
+        static Content older;
+        Opened opened;
+
+        opened_begin_used(&opened);
+        /* These keys put the two that are changed on different pages. */
+        for (int i = 0; i < 20; i++) {
+                char key[512];
+
+                (void)snprintf(key, sizeof(key), "l%0500d", i);
+                ck_assert_int_eq(put(&opened, key, store_bytes("v")), 0);
+        }
+        opened_end(&opened);
+        content_read(&older, file.path);
+        opened_begin(&opened);
+        ck_assert_int_eq(put(&opened, "k0000", store_bytes("new")), 0);
+        opened_end(&opened);
+        opened_begin(&opened);
+        ck_assert_int_eq(put(&opened, "logged", store_bytes("new")), 0);
+        wait_for(&opened, has_clock_passed_log);
+
+        content_write(&older, file.path);
+        if (_i == 1) {
+                opened_end(&opened);
+                opened_begin(&opened);
+        } else {
+                ck_assert_int_eq(put(&opened, "next", store_bytes("v")), STORE_E_UNREACHABLE);
+        }
+        wait_for(&opened, is_in_trouble);
+        ck_assert_msg(strstr(opened.trouble, "k0000 is not as its last change"), "%s",
+                      opened.trouble);
+        opened_end(&opened);
+}
+END_TEST
+
 /* As `rsync` from an earlier copy does, when only the log differs. */
 START_TEST(test_log_replaced_by_an_earlier_one) {
         static Content log;
@@ -650,6 +686,7 @@ int main(void) {
         tcase_add_loop_test(cases, test_overwritten_while_open, 0, ELEMENTSOF(overwritten));
         tcase_add_loop_test(cases, test_moved_while_open, 0, 2);
         tcase_add_loop_test(cases, test_whole_after_change, 0, ELEMENTSOF(harmless));
+        tcase_add_loop_test(cases, test_older_file_beside_the_log, 0, 2);
         tcase_add_test(cases, test_log_replaced_by_an_earlier_one);
         tcase_add_test(cases, test_disk_full);
         tcase_add_test(cases, test_log_removed_on_a_full_disk);
