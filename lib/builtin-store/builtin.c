@@ -97,11 +97,7 @@ static int sqlite_keep_leases(Builtin *builtin, bool is_closing, Diag *diag) {
         if (builtin->leases.n_leases == 0)
                 return 0;
 
-        r = builtin->engine->verify(builtin->file, diag)
-                    ?: builtin->engine->begin(builtin->file, true, diag);
-        if (r < 0)
-                return r;
-
+        r = builtin->engine->begin(builtin->file, true, diag);
         for (size_t i = 0; r == 0 && i < builtin->leases.n_leases; i++) {
                 const StoreLease *lease = builtin->leases.all[i];
                 uint64_t left_us = lease->deadline_us > now_us ? lease->deadline_us - now_us : 0;
@@ -311,7 +307,8 @@ Builtin *builtin_free(Builtin *builtin) {
         assert(list_is_empty(&builtin->clients));
         if (builtin->file) {
                 /* If saving fails, the leases get their full TTL at the next start. */
-                (void)sqlite_keep_leases(builtin, true, NULL);
+                if (builtin->engine->verify(builtin->file, NULL) == 0)
+                        (void)sqlite_keep_leases(builtin, true, NULL);
                 builtin->engine->close(builtin->file);
         }
         sqlite_drop_leases(builtin);

@@ -15,11 +15,16 @@
 int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn, void *userdata,
                        SqliteSummary *ret_summary, Diag *diag);
 
+/* Returns -ENODATA if the file with this summary has not reached the revision `acknowledged`. */
+int builtin_check_complete(const char *path, const SqliteSummary *summary, int64_t acknowledged,
+                           Diag *diag);
+
 /* Copy a consistent snapshot of the file, with its history, to `to`. The copy is a single file, without
- * a write-ahead log. The daemon may keep using the file meanwhile. The copy is checked and then renamed
- * into place. If `to` exists, returns -EEXIST, unless `replaces` is set. */
-int builtin_file_backup(const char *module, const char *path, const char *to, bool replaces,
-                        SqliteSummary *ret_summary, Diag *diag);
+ * a write-ahead log. The daemon may keep using the file meanwhile. The copy is checked, also by
+ * builtin_check_complete(), and then renamed into place. If `to` exists, returns -EEXIST, unless
+ * `replaces` is set. */
+int builtin_file_backup(const char *module, const char *path, int64_t acknowledged, const char *to,
+                        bool replaces, SqliteSummary *ret_summary, Diag *diag);
 
 /* Replace the file with the copy `from`, which is left unchanged; the old file is kept aside. If a
  * daemon uses the file, returns -EBUSY, unless `on_wait` is set: that is called once the copy has been

@@ -16,7 +16,7 @@
  *   -EIO      the disk failed, or any other error
  *   -ENOMEM   without a message
  *
- * After a negative errno the caller has to roll back the transaction, if it has begun. */
+ * After a negative errno the caller has to roll back the transaction. */
 
 #include "lib/base/diag.h"
 #include "lib/base/system/module.h"

@@ -316,14 +316,9 @@ static void sqlite_sync_log(SqliteFile *file) {
 }
 
 static void sqlite_disconnect(SqliteFile *file) {
-        /* A checkpoint would mix two stores, or hide the damage of a log from its checksums. */
-        if (file->stamp.inode != 0) {
-                const SqliteChange change = sqlite_file_change(file);
-
-                (void)sqlite3_db_config(
-                        file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE,
-                        change != SQLITE_CHANGE_NONE && change != SQLITE_CHANGE_LOG_MOVED, NULL);
-        }
+        /* After a foreign change, a checkpoint could mix two stores, or hide the damage of a log. */
+        if (file->stamp.inode != 0 && sqlite_file_change(file) == SQLITE_CHANGE_NONE)
+                (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
         file->stamp = file->log_stamp = file->index_stamp = (SqliteStamp){ 0 };
         free(TAKE(file->index_path));
         for (size_t i = 0; i < _STATEMENT_MAX; i++)

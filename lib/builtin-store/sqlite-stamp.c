@@ -67,15 +67,37 @@ SqliteChange sqlite_file_change(const SqliteFile *file) {
                        : SQLITE_CHANGE_LOG_MOVED;
 }
 
+/* Gives the file the size that it has with its log. A checkpoint that runs out of space leaves a file
+ * that is corrupt without the log. */
+static int reserve_space(SqliteFile *file, Diag *diag) {
+        int chunk_bytes = 512, code; /* SQLite ignores the hint unless it has a chunk size */
+        int64_t n_bytes = 0;
+        const int r = sqlite_ask(file, STATEMENT_PAGES, 0, &n_bytes, diag);
+
+        if (r < 0)
+                return r;
+        (void)sqlite3_file_control(file->db, "main", SQLITE_FCNTL_CHUNK_SIZE, &chunk_bytes);
+        code = sqlite3_file_control(file->db, "main", SQLITE_FCNTL_SIZE_HINT,
+                                    &(sqlite3_int64){ n_bytes });
+        (void)sqlite3_file_control(file->db, "main", SQLITE_FCNTL_CHUNK_SIZE, &(int){ 0 });
+        return code == SQLITE_OK ? 0 : diag_set(diag, -ENOSPC, "the disk is full");
+}
+
 /* The log is still open, so its commits can be saved in the file. If that fails, reading works. */
 static int save_log(SqliteFile *file, Diag *diag) {
-        const int code = sqlite3_wal_checkpoint_v2(file->db, "main", SQLITE_CHECKPOINT_TRUNCATE,
-                                                   NULL, NULL);
+        Diag why = { 0 };
+        int r = reserve_space(file, &why);
 
-        /* A checkpoint that has failed may have written, too. */
+        if (r == 0 && sqlite3_wal_checkpoint_v2(file->db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL,
+                                                NULL) != SQLITE_OK)
+                r = sqlite_file_error(file, &why);
+        /* An attempt that has failed may have written, too. */
         sqlite_file_stamp(file);
-        if (code != SQLITE_OK)
-                return sqlite_file_error(file, diag);
+        if (r < 0)
+                return diag_set(
+                        diag, r,
+                        "the log of %s was removed, and its changes cannot be saved yet: %s. They are lost if fleetd restarts before then; 'fleetctl backup FILE' still has them",
+                        file->path, diag_cause(&why, r));
 
         /* What has taken their place does not belong to the file as it is now. */
         (void)unlink(log_path(file));

@@ -65,15 +65,6 @@ static int64_t acknowledged_revision(const char *path) {
         return witness.file != 0 ? witness.revision : 0;
 }
 
-/* Returns 0, or -ENODATA with a message. */
-static int check_complete(const SqliteSummary *summary, int64_t acknowledged, Diag *diag) {
-        if (summary->revision >= acknowledged)
-                return 0;
-        return diag_set(diag, -ENODATA,
-                        "it ends at revision %" PRId64 ", but fleetd has acknowledged %" PRId64,
-                        summary->revision, acknowledged);
-}
-
 /* ---- check: the integrity of the built-in store's file */
 
 static void print_sound(const char *path, const SqliteSummary *summary) {
@@ -103,7 +94,7 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
 
         if (r < 0)
                 return r;
-        if (r == 1 && check_complete(&summary, acknowledged, diag) < 0) {
+        if (r == 1 && builtin_check_complete(path, &summary, acknowledged, diag) < 0) {
                 on_finding(diag->message, &headline);
                 (void)printf("What to do: run `fleetctl doctor`, before you restart fleet.\n");
                 return EXIT_UNSOUND;
@@ -120,20 +111,16 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
 
 static int run_backup(const StoreArguments *arguments, Diag *diag) {
         const char *path = arguments->path, *to = arguments->operand;
-        const int64_t acknowledged = acknowledged_revision(path);
         SqliteSummary summary;
-        int r = builtin_file_backup(NULL, path, to, arguments->forces, &summary, diag);
+        int r = builtin_file_backup(NULL, path, acknowledged_revision(path), to, arguments->forces,
+                                    &summary, diag);
 
         if (r == -EEXIST)
                 return diag_set(diag, r, "%s already exists; --force replaces it", to);
+        if (r == -ENODATA)
+                return diag_wrap(diag, r, "%s was not written; run `fleetctl doctor`", to);
         if (r < 0)
                 return r;
-        r = check_complete(&summary, acknowledged, diag);
-        if (r < 0)
-                return diag_wrap(
-                        diag, r,
-                        "%s was written, but lacks changes; run `fleetctl doctor`, and try again",
-                        to);
 
         (void)printf("Copied %s, as of revision %" PRId64 ", to %s: %" PRId64 " keys, %s, sound\n",
                      path, summary.revision, to, summary.n_keys, format_size(summary.n_bytes).text);

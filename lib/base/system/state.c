@@ -180,7 +180,7 @@ static int move_files(const char *path, StatePath *aside) {
 
 int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
         /* The file itself is renamed last, so a retry after a crash picks the same name. */
-        static const char suffixes[][9] = { "-wal", "-shm", ".corrupt", "" };
+        static const char suffixes[][13] = { "-wal", "-shm", ".corrupt-wal", ".corrupt", "" };
         const StatePath path = state_path(file);
         struct stat st = { 0 };
         const bool exists = rmdir(path.text) < 0 /* an empty folder is simply removed */ &&

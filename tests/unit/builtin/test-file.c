@@ -517,7 +517,7 @@ END_TEST
 
 /* The log has the latest revision, but not the page that was changed between the copy and the log. */
 START_TEST(test_older_file_beside_the_log) {
-        static Content older;
+        static Content older, log;
         Opened opened;
 
         opened_begin_used(&opened);
@@ -537,11 +537,14 @@ START_TEST(test_older_file_beside_the_log) {
         ck_assert_int_eq(put(&opened, "logged", store_bytes("new")), 0);
         wait_for(&opened, has_clock_passed_log);
 
-        content_write(&older, file.path);
-        if (_i == 1) {
+        if (_i == 1) { /* as after a crash */
+                content_read(&log, path_with("-wal"));
                 opened_end(&opened);
+                content_write(&log, path_with("-wal"));
+                content_write(&older, file.path);
                 opened_begin(&opened);
         } else {
+                content_write(&older, file.path);
                 ck_assert_int_eq(put(&opened, "next", store_bytes("v")), STORE_E_UNREACHABLE);
         }
         wait_for(&opened, is_in_trouble);
@@ -634,8 +637,16 @@ START_TEST(test_log_removed_on_a_full_disk) {
         ck_assert_uint_eq(count(&opened), n);
         ck_assert_int_eq(put(&opened, "refused", value), STORE_E_NO_SPACE);
         ck_assert_uint_eq(count(&opened), n);
+        ck_assert_ptr_nonnull(strstr(opened.trouble, "lost if fleetd restarts"));
 
+        /* A restart loses the log, but leaves a sound file. */
+        if (_i == 1)
+                opened_end(&opened);
         ck_assert_int_eq(unlink(path_with(".filler")), 0);
+        if (_i == 1) {
+                opened_begin(&opened);
+                n = 0;
+        }
         ck_assert_int_eq(put(&opened, "last", store_bytes("v")), 0);
         ck_assert_int_eq(count_on_disk(), (int)n + 1);
         opened_end(&opened);
@@ -689,7 +700,7 @@ int main(void) {
         tcase_add_loop_test(cases, test_older_file_beside_the_log, 0, 2);
         tcase_add_test(cases, test_log_replaced_by_an_earlier_one);
         tcase_add_test(cases, test_disk_full);
-        tcase_add_test(cases, test_log_removed_on_a_full_disk);
+        tcase_add_loop_test(cases, test_log_removed_on_a_full_disk, 0, 2);
         tcase_add_test(cases, test_disk_read_only);
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
