@@ -61,14 +61,13 @@ static int copy_and_check(const SqliteEngine *engine, const char *path, const ch
                                  first.message);
 }
 
-int builtin_check_complete(const char *path, const SqliteSummary *summary, int64_t acknowledged,
-                           Diag *diag) {
-        if (summary->revision >= acknowledged)
+int builtin_check_complete(const char *path, int64_t revision, int64_t acknowledged, Diag *diag) {
+        if (revision >= acknowledged)
                 return 0;
         return diag_set(diag, -ENODATA,
                         "%s lacks changes: it ends at revision %" PRId64
                         ", but fleetd has acknowledged %" PRId64,
-                        path, summary->revision, acknowledged);
+                        path, revision, acknowledged);
 }
 
 int builtin_file_backup(const char *module, const char *path, int64_t acknowledged, const char *to,
@@ -92,7 +91,7 @@ int builtin_file_backup(const char *module, const char *path, int64_t acknowledg
                 return diag_set(diag, -errno, "cannot write %s: %s", to, strerror(errno));
         (void)close(fd);
         r = copy_and_check(engine, path, fresh, ret_summary, diag)
-                    ?: builtin_check_complete(path, ret_summary, acknowledged, diag);
+                    ?: builtin_check_complete(path, ret_summary->revision, acknowledged, diag);
         if (r == 0 && (r = durable_rename(fresh, to, replaces)) < 0)
                 r = diag_set(diag, r, "cannot write %s: %s", to, strerror(-r));
         if (r < 0)

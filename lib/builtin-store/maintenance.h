@@ -15,9 +15,8 @@
 int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn, void *userdata,
                        SqliteSummary *ret_summary, Diag *diag);
 
-/* Returns -ENODATA if the file with this summary has not reached the revision `acknowledged`. */
-int builtin_check_complete(const char *path, const SqliteSummary *summary, int64_t acknowledged,
-                           Diag *diag);
+/* Returns -ENODATA if `revision`, that of the file, is below `acknowledged`. */
+int builtin_check_complete(const char *path, int64_t revision, int64_t acknowledged, Diag *diag);
 
 /* Copy a consistent snapshot of the file, with its history, to `to`. The copy is a single file, without
  * a write-ahead log. The daemon may keep using the file meanwhile. The copy is checked, also by

@@ -94,7 +94,7 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
 
         if (r < 0)
                 return r;
-        if (r == 1 && builtin_check_complete(path, &summary, acknowledged, diag) < 0) {
+        if (r == 1 && builtin_check_complete(path, summary.revision, acknowledged, diag) < 0) {
                 on_finding(diag->message, &headline);
                 (void)printf("What to do: run `fleetctl doctor`, before you restart fleet.\n");
                 return EXIT_UNSOUND;
@@ -281,6 +281,10 @@ static int run_copy(const StoreArguments *arguments, Diag *diag) {
         r = r ?: config_load(&to_config, to_path, environ, NULL, diag);
         how = (StorePlaceOptions){ arguments->from, config.etcd_key_prefix, &config };
         r = r ?: store_place_open(&from, &how, diag);
+        if (r == 0 && from.sqlite)
+                r = builtin_check_complete(from.blocking.name,
+                                           builtin_position(from.sqlite).revision,
+                                           acknowledged_revision(from.blocking.name), diag);
         how = (StorePlaceOptions){ arguments->to, config.etcd_key_prefix, &to_config,
                                    .loop = from.own_loop, .creates = true };
         r = r ?: store_place_open(&to, &how, diag);

@@ -148,6 +148,8 @@ class Builtin(unittest.TestCase):
         self.said("cannot be used: the store has lost its records")
         self.assertEqual(self.machine.fleetctl("doctor").rc, 1)
         self.assertEqual(self.machine.main_pid("last.service"), pid)
+        self.machine.exec("systemctl", "stop", "fleet.socket", "fleet.service", timeout_s=60).ok()
+        self.assertIn("lacks changes", self.machine.exec("fleetd", "store", "copy", "--from=builtin", "--to=/root/moved.db").err)
 
     def test_no_change_is_acknowledged_once_the_file_is_overwritten_or_removed(self):
         for harm in f"echo nonsense | tee {STORE} {STORE}-wal", f"rm {STORE}*":
