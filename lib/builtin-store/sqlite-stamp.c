@@ -83,21 +83,32 @@ static int reserve_space(SqliteFile *file, Diag *diag) {
         return code == SQLITE_OK ? 0 : diag_set(diag, -ENOSPC, "the disk is full");
 }
 
+/* Fails while another process has the file open. A reader would stop the checkpoint halfway; and if it
+ * closed last, it would delete the next log. */
+static int lock_out_others(SqliteFile *file, Diag *diag) {
+        const int r = sqlite_exec(file, "PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE; COMMIT",
+                                  diag);
+
+        return r == -EAGAIN ? diag_set(diag, r, "another process has the file open") : r;
+}
+
 /* The log is still open, so its commits can be saved in the file. If that fails, reading works. */
 static int save_log(SqliteFile *file, Diag *diag) {
         Diag why = { 0 };
-        int r = reserve_space(file, &why);
+        int r = lock_out_others(file, &why) ?: reserve_space(file, &why);
 
         if (r == 0 && sqlite3_wal_checkpoint_v2(file->db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL,
                                                 NULL) != SQLITE_OK)
                 r = sqlite_file_error(file, &why);
         /* An attempt that has failed may have written, too. */
         sqlite_file_stamp(file);
-        if (r < 0)
+        if (r < 0) {
+                (void)sqlite_exec(file, "PRAGMA locking_mode = NORMAL", NULL);
                 return diag_set(
                         diag, r,
-                        "the log of %s was removed, and its changes cannot be saved yet: %s. They are lost if fleetd restarts before then; 'fleetctl backup FILE' still has them",
+                        "the log of %s, or its index, was removed, and its changes cannot be saved yet: %s. They may be lost if fleetd restarts before then; 'fleetctl backup FILE' still has them",
                         file->path, diag_cause(&why, r));
+        }
 
         /* What has taken their place does not belong to the file as it is now. */
         (void)unlink(log_path(file));

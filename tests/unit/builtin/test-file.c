@@ -515,6 +515,34 @@ START_TEST(test_whole_after_change) {
 }
 END_TEST
 
+/* The log is not replaced under another connection, be that idle (0) or in a transaction (1). */
+START_TEST(test_log_removed_under_a_reader) {
+        static Content before;
+        Opened opened;
+        sqlite3 *db;
+
+        opened_begin_used(&opened);
+        ck_assert_int_eq(sqlite3_open(file.path, &db), SQLITE_OK);
+        ck_assert_int_eq(
+                sqlite3_exec(db, _i == 0 ? "SELECT * FROM setting" : "BEGIN; SELECT * FROM setting",
+                             NULL, NULL, NULL),
+                SQLITE_OK);
+        ck_assert_int_eq(put(&opened, "later", store_bytes("v")), 0);
+        content_read(&before, file.path);
+        remove_log_and_index();
+
+        ck_assert_uint_eq(count(&opened), RECORDS_MAX + 2);
+        ck_assert_ptr_nonnull(strstr(opened.trouble, "another process has the file open"));
+        ck_assert(content_is(&before, file.path));
+        ck_assert_int_ne(access(path_with("-wal"), F_OK), 0);
+
+        (void)sqlite3_close(db);
+        ck_assert_int_eq(put(&opened, "next", store_bytes("v")), 0);
+        ck_assert_int_eq(count_on_disk(), RECORDS_MAX + 3);
+        opened_end(&opened);
+}
+END_TEST
+
 /* The log has the latest revision, but not the page that was changed between the copy and the log. */
 START_TEST(test_older_file_beside_the_log) {
         static Content older, log;
@@ -698,6 +726,7 @@ int main(void) {
         tcase_add_loop_test(cases, test_moved_while_open, 0, 2);
         tcase_add_loop_test(cases, test_whole_after_change, 0, ELEMENTSOF(harmless));
         tcase_add_loop_test(cases, test_older_file_beside_the_log, 0, 2);
+        tcase_add_loop_test(cases, test_log_removed_under_a_reader, 0, 2);
         tcase_add_test(cases, test_log_replaced_by_an_earlier_one);
         tcase_add_test(cases, test_disk_full);
         tcase_add_loop_test(cases, test_log_removed_on_a_full_disk, 0, 2);
