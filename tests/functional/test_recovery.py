@@ -159,8 +159,6 @@ class Afresh(RecoveryTest):
         self.back_up(m1, m2)
         m1.exec("sh", "-c", f"rm {STATE}/store.db {STATE}/store.db-*").ok()
         self.await_finding(m1, "has lost its records")
-        wait_for(lambda: "'fleetctl backup FILE'" in m1.show("fleet.service", "StatusText"), 20, "the status says how to save the records")
-        self.assertIn("still answers", fleetd(m1, "restore").err)
         m1.exec("systemctl", "restart", "fleet").ok()
         self.assertIn("init --force", fleetd(m1, "store", "restore", "--empty").err)
         self.follow_manual("Beginning afresh")
@@ -196,6 +194,22 @@ class ByHand(RecoveryTest):
         fleetd(m1, "store", "restore", "--empty").ok()
         self.await_content(m1)
         self.assertEqual(self.cluster.units(m1), {})
+
+
+class DeletedFile(RecoveryTest):
+    def test_only_a_backup_with_all_changes_is_restored_without_force(self):
+        (m1,) = self.use(JoinedCluster(ClusterTest.install_root, 1, ttl_s=TTL_S))
+        self.back_up(m1)
+        self.start_units(m1)
+        processes = self.processes(m1)
+        m1.exec("sh", "-c", f"rm {STATE}/store.db").ok()
+        wait_for(lambda: "'fleetctl backup FILE'" in m1.show("fleet.service", "StatusText"), 20, "the status says how to save the records")
+        self.assertIn("still answers", fleetd(m1, "restore").err)
+        fleetd(m1, "backup").ok()
+        fleetd(m1, "restore").ok()
+        self.await_content(m1)
+        self.assertEqual(self.processes(m1), processes)
+        self.assertEqual(len(self.cluster.units(m1)), 1)
 
 
 class TwoLost(RecoveryTest):

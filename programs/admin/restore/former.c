@@ -8,6 +8,7 @@
 #include "lib/pki/sign.h"
 #include "lib/store-server/serve.h"
 #include "machine/address.h"
+#include "machine/state/witness.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/peers.h"
@@ -157,6 +158,14 @@ bool former_answers_here(const Setup *setup) {
                (page.n_units > 0 || !configure_uses_builtin(setup));
 }
 
+/* Has fleetd lost the file that it still reads, and does the backup have all its changes? */
+static bool is_saved_in_time(const Contents *contents) {
+        Witness witness;
+
+        return service_has_lost_store() && witness_read(&witness) == 0 && witness.file != 0 &&
+               contents->head.revision >= (uint64_t)(witness.base + witness.revision);
+}
+
 const char *former_find_original(const Setup *setup, const Contents *contents) {
         _cleanup_(peers_done) Peers peers = { 0 };
         const char *address = NULL;
@@ -205,7 +214,8 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                         latest->host, latest->host);
         if (latest && latest->epoch > former->epoch)
                 former->epoch = latest->epoch;
-        if (is_forced || !(store->store || former_answers_here(setup)))
+        if (is_forced ||
+            !(store->store || (!is_saved_in_time(contents) && former_answers_here(setup))))
                 return 0;
         return diag_set(
                 diag, -EALREADY,
