@@ -103,7 +103,7 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
                 print_sound(path, &summary);
         else
                 (void)printf(
-                        "What to do: keep a copy of it with its -wal, and go back to a backup with\n`fleetd store restore FILE`. No unit is stopped by waiting.\n");
+                        "What to do: run `fleetctl doctor`, since fleetd may still have the records. Otherwise keep a copy of the file\nwith its -wal, and go back to a backup with `fleetd store restore FILE`. No unit is stopped by waiting.\n");
         return r == 1 ? EXIT_SUCCESS : EXIT_UNSOUND;
 }
 

@@ -184,6 +184,21 @@ class ByHand(RecoveryTest):
         m1.exec("systemctl", "restart", "fleet").ok()
         wait_for(lambda: not any(self.processes(m1)), 30)
 
+    def test_the_daemon_that_has_lost_its_store_serves_none_during_a_restore(self):
+        (m1,) = self.use(Cluster(ClusterTest.install_root, 1, n_etcd=0, configured=False))
+        # The daemon tries the file every second, and so twice while it is being stopped.
+        m1.exec("sh", "-ec", """mkdir -p /etc/systemd/system/fleet.service.d
+            printf '[Service]\\nExecStop=/bin/sleep 2\\n' >/etc/systemd/system/fleet.service.d/slow.conf
+            systemctl daemon-reload; systemctl start fleet""").ok()
+        wait_for(lambda: m1.fleetctl("backup", "/root/empty.backup").ok())
+        self.start_units(m1)
+        processes = self.processes(m1)
+        m1.exec("sh", "-c", f"systemctl kill -s STOP fleet; rm {STATE}/store.db*; systemctl kill -s KILL fleet").ok()
+        self.await_finding(m1, "has lost its records")
+        fleetd(m1, "restore", "/root/empty.backup").ok()
+        self.await_finding(m1, "on-m1.service")
+        self.assertEqual(self.processes(m1), processes)
+
     def test_a_lost_store_is_given_up(self):
         (m1,) = self.use(Cluster(ClusterTest.install_root, 1, n_etcd=0, configured=False))
         m1.exec("systemctl", "start", "fleet").ok()

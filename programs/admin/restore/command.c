@@ -431,25 +431,33 @@ static void edit_config(Setup *setup, const Edit *plan) {
         configure_copy_shared(&setup->edit, plan->text, NULL);
 }
 
+/* Is it left to the next start of fleetd to put the file in place, and to remove the witness? A running
+ * one keeps trying to open its lost store. It would serve what it finds without knowing of the restore,
+ * and stop the units that are newer. */
+static bool must_stage(const Setup *setup) {
+        return state_has(STATE_STORE) || state_has(STATE_STORE_STAGED) ||
+               (configure_uses_builtin(setup) && service_is_active("fleet.service"));
+}
+
 /* Puts the restored store in place first, so that fleet.conf never selects an older built-in store. */
 static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
         _cleanup_(freep) char *json = NULL;
+        const bool is_staged = must_stage(setup);
         const StatePath from = state_path(STATE_STORE_BUILDING),
-                        to = state_path(state_has(STATE_STORE) || state_has(STATE_STORE_STAGED)
-                                                ? STATE_STORE_STAGED
-                                                : STATE_STORE);
+                        to = state_path(is_staged ? STATE_STORE_STAGED : STATE_STORE);
         int r = cluster_record_encode(&(ClusterRecord){ .epoch = plan_number(plan, "epoch") },
                                       &json);
 
         /* Move away any write-ahead log of a lost store file: SQLite would apply it to the new file. */
-        if (r == 0 && !state_has(STATE_STORE))
+        if (r == 0 && !is_staged)
                 r = state_set_aside(STATE_STORE, &(StatePath){ 0 }, diag);
         if (r == 0 && state_has(STATE_STORE_BUILDING) &&
             (r = durable_rename(from.text, to.text, true)) < 0)
                 r = diag_set(diag, -EIO, "cannot rename %s: %s", from.text, strerror(-r));
         r = r ?: state_write(STATE_BACKUP_DUE, "", diag);
         r = r ?: state_write(STATE_CLUSTER, json, diag);
-        r = r ?: state_remove(STATE_WITNESS, diag);
+        if (r == 0 && !is_staged)
+                r = state_remove(STATE_WITNESS, diag);
         r = r ?: etcd_retire(setup, diag);
         r = r ?: service_note_restart(diag);
         edit_config(setup, plan);
