@@ -189,6 +189,14 @@ typedef struct Announcement {
         const char *failure; /* why this run has failed, or NULL */
 } Announcement;
 
+/* Looks again, after the record was read: `fleetd backup` may have announced a later one meanwhile. */
+static uint64_t newest_time(const Run *run) {
+        char path[PATH_MAX];
+        BackupHead head;
+
+        return backup_folder_newest(path, &head, NULL) == 0 ? head.at_s : run->head.at_s;
+}
+
 static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
         const Announcement *announcement = userdata;
         const Run *run = announcement->run;
@@ -203,7 +211,7 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
         strlist_done(&backup->copies);
         backup->copies = copies;
         copies = (StrList){ 0 };
-        backup->at_s = run->head.at_s;
+        backup->at_s = newest_time(run);
         free_text(backup->machine);
         r = text_copy(run->machine, &backup->machine);
         if (!announcement->failure)
