@@ -56,6 +56,8 @@ class Restore(JoinedTest):
         command = second.exec("fleetd", "restore", timeout_s=180).ok().split("run:")[1].split()[:3]
         self.assertEqual(command[:2], ["fleetd", "follow"])
         self.assertIn("Unchanged", second.exec("fleetd", "restore").ok())
+        listed, certified = ((second.root / "var/lib/fleet/pki" / name).stat().st_ctime_ns for name in ("authorities", "machine.pem"))
+        self.assertLessEqual(listed, certified, "a newer list counts as damaged if a second has ended between the two")
         third.exec(*command, timeout_s=180).ok()
         self.assertIn("Unchanged", third.exec(*command).ok())
 

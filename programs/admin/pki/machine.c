@@ -114,10 +114,12 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
                                     strlen(grant->keyring), diag);
         r = r ?: install_authority(STATE_MACHINES_CA, grant->machines_ca, diag);
         r = r ?: install_authority(STATE_PEOPLE_CA, grant->people_ca, diag);
+        /* Before the certificate: a list that is newer counts as written by somebody else. */
+        r = r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
                 if (files[i].text)
                         r = state_write(files[i].file, files[i].text, diag);
-        return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
+        return r;
 }
 
 /* Takes the authorities from the members of the replicated store. A member leaves itself out: it signs

@@ -59,8 +59,8 @@ static int verify(const Texts *texts, StateFile certificate, StateFile authority
                                       env_system_wall_s());
 }
 
-/* Is the list of authorities from another cluster? fleet writes the list just after the certificate. A
- * list that was changed later must at least name the authority that the machine has joined. */
+/* Is the list of authorities from another cluster? fleet writes the list just before the certificate.
+ * A list that was changed later must at least name the authority that the machine has joined. */
 static bool is_list_foreign(const Texts *texts) {
         _cleanup_(freep) char *joined = edit_get(texts->of[STATE_JOIN_SETTINGS], "host");
         _cleanup_(strlist_done) StrList list = { 0 };
