@@ -168,7 +168,7 @@ SqliteChange sqlite_file_change(const SqliteFile *file);
 /* The engine's `verify`. */
 int sqlite_file_verify(SqliteFile *file, Diag *diag);
 
-/* sqlite-open.c: read the files anew, with the checks of a start. Returns 0 if they are sound and have
+/* sqlite-open.c: read the files again, with the checks of a start. Returns 0 if they are sound and have
  * the same revision. Otherwise returns -EIO with a message, and the file can only be closed. */
 int sqlite_file_reopen(SqliteFile *file, Diag *diag);
 
