@@ -114,6 +114,7 @@ void daemon_note_builtin(BuiltinPosition position, void *userdata) {
         if (position.identity == 0 || witness->file != position.identity)
                 return;
         witness->revision = position.revision;
+        witness_publish(daemon->runtime->lock_fd, witness);
         /* A new witness of a store that a command has set aside would refuse the next store. */
         if (witness_advance(witness) < 0 && is_complete && !builtin_is_gone(daemon->sqlite))
                 (void)witness_write(witness, NULL);

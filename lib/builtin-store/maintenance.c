@@ -3,7 +3,6 @@
 #include "lib/builtin-store/maintenance.h"
 
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,20 +39,13 @@ static int refuse_same(const char *path, const char *to, Diag *diag) {
         return 0;
 }
 
-static void on_finding(const char *what, void *userdata) {
-        Diag *first = userdata;
-
-        if (!first->message[0])
-                diag_set(first, 0, "%s", what);
-}
-
 static int copy_and_check(const SqliteEngine *engine, const char *path, const char *fresh,
                           SqliteSummary *ret_summary, Diag *diag) {
         Diag first = { 0 };
         int r = engine->copy(path, fresh, diag);
 
         if (r == 0)
-                r = engine->check(fresh, on_finding, &first, ret_summary, diag);
+                r = engine->check(fresh, sqlite_keep_first, &first, ret_summary, diag);
         if (r < 0)
                 return r;
         return r == 1 ? 0
@@ -61,17 +53,8 @@ static int copy_and_check(const SqliteEngine *engine, const char *path, const ch
                                  first.message);
 }
 
-int builtin_check_complete(const char *path, int64_t revision, int64_t acknowledged, Diag *diag) {
-        if (revision >= acknowledged)
-                return 0;
-        return diag_set(diag, -ENODATA,
-                        "%s lacks changes: it ends at revision %" PRId64
-                        ", but fleetd has acknowledged %" PRId64,
-                        path, revision, acknowledged);
-}
-
-int builtin_file_backup(const char *module, const char *path, int64_t acknowledged, const char *to,
-                        bool replaces, SqliteSummary *ret_summary, Diag *diag) {
+int builtin_file_backup(const char *module, const char *path, const BuiltinJudge *judge,
+                        const char *to, bool replaces, SqliteSummary *ret_summary, Diag *diag) {
         _cleanup_(freep) char *fresh = NULL;
         const SqliteEngine *engine;
         int fd, r;
@@ -90,8 +73,10 @@ int builtin_file_backup(const char *module, const char *path, int64_t acknowledg
         if (fd < 0)
                 return diag_set(diag, -errno, "cannot write %s: %s", to, strerror(errno));
         (void)close(fd);
-        r = copy_and_check(engine, path, fresh, ret_summary, diag)
-                    ?: builtin_check_complete(path, ret_summary->revision, acknowledged, diag);
+        r = copy_and_check(engine, path, fresh, ret_summary, diag);
+        if (r == 0 && judge)
+                r = judge->check((BuiltinPosition){ ret_summary->identity, ret_summary->revision },
+                                 judge->userdata, diag);
         if (r == 0 && (r = durable_rename(fresh, to, replaces)) < 0)
                 r = diag_set(diag, r, "cannot write %s: %s", to, strerror(-r));
         if (r < 0)
@@ -113,7 +98,7 @@ int builtin_file_restore(const char *module, const char *path, const char *from,
         if (r == 0)
                 r = refuse_same(path, from, diag);
         if (r == 0)
-                r = engine->check(from, on_finding, &first, &summary, diag);
+                r = engine->check(from, sqlite_keep_first, &first, &summary, diag);
         if (r < 0)
                 return r;
         if (r == 0)

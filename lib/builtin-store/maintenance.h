@@ -8,6 +8,7 @@
  * (-ENOMEM without one). */
 
 #include "lib/base/diag.h"
+#include "lib/builtin-store/builtin.h"
 #include "lib/builtin-store/sqlite-engine.h"
 
 /* Check whether the file is sound and report every fault found. This changes nothing and does not
@@ -15,15 +16,18 @@
 int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn, void *userdata,
                        SqliteSummary *ret_summary, Diag *diag);
 
-/* Returns -ENODATA if `revision`, that of the file, is below `acknowledged`. */
-int builtin_check_complete(const char *path, int64_t revision, int64_t acknowledged, Diag *diag);
+/* Decides whether a file is complete, as the same members of BuiltinOptions do. */
+typedef struct BuiltinJudge {
+        int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
+        void *userdata;
+} BuiltinJudge;
 
 /* Copy a consistent snapshot of the file, with its history, to `to`. The copy is a single file, without
  * a write-ahead log. The daemon may keep using the file meanwhile. The copy is checked, also by
- * builtin_check_complete(), and then renamed into place. If `to` exists, returns -EEXIST, unless
+ * `judge` unless that is NULL, and then renamed into place. If `to` exists, returns -EEXIST, unless
  * `replaces` is set. */
-int builtin_file_backup(const char *module, const char *path, int64_t acknowledged, const char *to,
-                        bool replaces, SqliteSummary *ret_summary, Diag *diag);
+int builtin_file_backup(const char *module, const char *path, const BuiltinJudge *judge,
+                        const char *to, bool replaces, SqliteSummary *ret_summary, Diag *diag);
 
 /* Replace the file with the copy `from`, which is left unchanged; the old file is kept aside. If a
  * daemon uses the file, returns -EBUSY, unless `on_wait` is set: that is called once the copy has been

@@ -61,7 +61,8 @@ static const char counting[] =
         "SELECT (SELECT count(*) FROM live), (SELECT count(*) FROM live WHERE lease <> 0), "
         "(SELECT count(*) FROM lease), (SELECT count(*) FROM change), "
         "(SELECT (page_count - freelist_count) * page_size "
-        "FROM pragma_page_count, pragma_freelist_count, pragma_page_size)";
+        "FROM pragma_page_count, pragma_freelist_count, pragma_page_size), "
+        "(SELECT value FROM setting WHERE name = 'identity')";
 
 typedef struct Check {
         SqliteFile *file; /* borrowed */
@@ -181,6 +182,7 @@ static void on_counts(Check *check, sqlite3_stmt *s, void *userdata) {
         summary->n_leases = sqlite3_column_int64(s, 2);
         summary->n_changes = sqlite3_column_int64(s, 3);
         summary->n_bytes = sqlite3_column_int64(s, 4);
+        summary->identity = sqlite3_column_int64(s, 5);
 }
 
 static int check_all(Check *check, SqliteSummary *summary) {
@@ -203,16 +205,9 @@ static int check_all(Check *check, SqliteSummary *summary) {
         return r == -EUCLEAN ? 0 : check_query(check, counting, on_counts, summary);
 }
 
-static void keep_first(const char *what, void *userdata) {
-        Diag *first = userdata;
-
-        if (!first->message[0])
-                diag_set(first, 0, "%s", what);
-}
-
 int sqlite_check_whole(SqliteFile *file, Diag *diag) {
         Diag first = { 0 };
-        Check check = { file, keep_first, &first, .diag = diag };
+        Check check = { file, sqlite_keep_first, &first, .diag = diag };
         const int r = check_all(&check, &(SqliteSummary){ 0 });
 
         return r == 0 && check.n_findings > 0 ? diag_set(diag, -EUCLEAN, "%s", first.message) : r;

@@ -38,6 +38,7 @@ typedef struct SqliteFileLease {
 
 /* The contents of a file, in numbers. */
 typedef struct SqliteSummary {
+        int64_t identity; /* see `identify`; 0 if the file has none yet */
         int64_t revision;
         int64_t compacted; /* history below it has been dropped */
         int64_t n_keys;
@@ -49,6 +50,14 @@ typedef struct SqliteSummary {
 
 /* Called for each fault found in a file, with a description for a person. */
 typedef void (*SqliteFindingFn)(const char *what, void *userdata);
+
+/* A SqliteFindingFn that keeps the first fault in `userdata`, a zeroed Diag. */
+static inline void sqlite_keep_first(const char *what, void *userdata) {
+        Diag *first = userdata;
+
+        if (!first->message[0])
+                diag_set(first, 0, "%s", what);
+}
 
 /* What a restore takes over from the store that it replaces. Keys are taken only from a readable file
  * with a later revision than the copy, and only if no prefix is NULL. The prefixes are borrowed. */

@@ -10,6 +10,9 @@
 #define RUNTIME_DEFAULT_PATH "/run/fleet"
 #define RUNTIME_LEASE_NAME   "lease"
 
+/* The lock file of fleet.service. See witness.h for its content. */
+#define RUNTIME_DEFAULT_LOCK RUNTIME_DEFAULT_PATH "/lock"
+
 /* The files in the directory, and its lock. */
 typedef struct Runtime {
         char *lease_path;    /* owned; the file with the number of our lease */

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 enum {
         BUILTIN_LINE_BYTES = 256,      /* enough for a first line without a key */
         LATER_BYTES = 19 + 1 + 16 + 1, /* the second line; fixed, so that each covers the last */
+        COPY_BYTES = 32 + BUILTIN_LINE_BYTES + LATER_BYTES,
 };
 
 /* Returns the length of the first line with its newline, or 0 if it cannot be used. */
@@ -105,4 +107,55 @@ int witness_sync(void) {
                 const int fd = open(state_path(STATE_WITNESS).text, O_RDONLY | O_CLOEXEC);
 
         return fd < 0 || fdatasync(fd) < 0 ? -errno : 0;
+}
+
+/* ---- the daemon's copy: a line with its PID and the digest below, then the two lines of the file */
+
+static uint64_t digest_directory(void) {
+        const StatePath path = state_path(STATE_WITNESS);
+
+        return text_digest(0, path.text, strlen(path.text));
+}
+
+void witness_publish(int lock_fd, const Witness *w) {
+        char text[COPY_BYTES], later[LATER_BYTES + 1];
+        int n_bytes;
+
+        format_later(w->file, w->revision, later);
+        n_bytes = snprintf(text, sizeof(text), "%d %" PRIx64 "\n%s" NUMBERS "-\n%s", (int)getpid(),
+                           digest_directory(), w->machine, w->cluster, w->epoch, w->file, w->base,
+                           w->revision, w->is_deletion, later);
+        (void)!pwrite(lock_fd, text, (size_t)n_bytes, 0);
+}
+
+/* Fails for a text that was read during a write: its two lines differ. */
+static bool parse_copy(const char *text, Witness *w) {
+        char *rest;
+        const long pid = strtol(text, &rest, 10);
+        size_t n_bytes;
+
+        if (pid <= 0 || strtoull(rest, &rest, 16) != digest_directory() || *rest++ != '\n')
+                return false;
+        n_bytes = parse_first(rest, w);
+        return n_bytes > 0 && parse_later(rest + n_bytes, w->file) == w->revision &&
+               (kill((pid_t)pid, 0) == 0 || errno == EPERM);
+}
+
+static bool read_copy(const char *lock_path, Witness *ret_witness) {
+        _cleanup_(freep) char *text = NULL;
+
+        *ret_witness = (Witness){ 0 };
+        return file_read(lock_path, COPY_BYTES, &text, NULL) == 0 && parse_copy(text, ret_witness);
+}
+
+int witness_read_latest(const char *lock_path, Witness *ret_witness) {
+        return read_copy(lock_path, ret_witness) ? 0 : witness_read(ret_witness);
+}
+
+int witness_remove(const char *lock_path, Diag *diag) {
+        Witness copy;
+
+        if (read_copy(lock_path, &copy) && truncate(lock_path, 0) < 0)
+                return diag_set(diag, -errno, "cannot empty %s: %s", lock_path, strerror(errno));
+        return state_remove(STATE_WITNESS, diag);
 }

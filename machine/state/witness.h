@@ -6,7 +6,10 @@
  * separated by blanks.
  *
  * For the built-in store, a second line may have a later revision and a checksum. Only that line is
- * written in place, so the first one still counts after a torn write. Older versions ignore it. */
+ * written in place, so the first one still counts after a torn write. Older versions ignore it.
+ *
+ * If the whole state directory is put back from an archive, the witness is as old as the store's file.
+ * So a daemon with the built-in store also keeps a copy in the lock file of its runtime directory. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -38,3 +41,13 @@ int witness_advance(const Witness *witness);
 
 /* Wait until what witness_advance() has written is on the disk. Returns 0 or a negative errno. */
 int witness_sync(void);
+
+/* Write the daemon's copy to its lock file, `lock_fd`. After a failure, only the file counts. */
+void witness_publish(int lock_fd, const Witness *witness);
+
+/* For commands: read the copy from the lock file at `lock_path`, if a daemon that still runs has
+ * written it for this state directory. Otherwise as witness_read(). */
+int witness_read_latest(const char *lock_path, Witness *ret_witness);
+
+/* Remove the file and that copy, so that the store counts as it is. Returns as state_remove(). */
+int witness_remove(const char *lock_path, Diag *diag);

@@ -12,7 +12,8 @@
 #include "lib/base/text.h"
 #include "lib/builtin-store/maintenance.h"
 #include "lib/registry/migrate.h"
-#include "machine/state/witness.h"
+#include "machine/state/judge.h"
+#include "machine/state/runtime.h"
 #include "programs/store/place.h"
 #include "programs/store/prepare.h"
 
@@ -52,17 +53,42 @@ static void print_failure(const char *subcommand, const char *why) {
 /* Notes that the admin has replaced the records in this machine's store file, so that fleetd
  * accepts the file and makes a backup. */
 static int adopt_file(Diag *diag) {
-        return state_write(STATE_BACKUP_DUE, "", diag) ?: state_remove(STATE_WITNESS, diag);
+        return state_write(STATE_BACKUP_DUE, "", diag)
+                       ?: witness_remove(RUNTIME_DEFAULT_LOCK, diag);
 }
 
-/* The last revision that this machine's store has acknowledged, or 0. Read it before the file, which is
- * never behind it unless changes are missing: as in an old copy, or without the file's log. */
-static int64_t acknowledged_revision(const char *path) {
-        Witness witness = { 0 };
+/* The last change that a store has acknowledged. Only this machine's own file has a witness. */
+typedef struct Acknowledged {
+        const char *path; /* borrowed */
+        Witness witness;
+} Acknowledged;
+
+/* Call this before reading the file, which is then never behind unless changes are missing: as in an
+ * old copy, or without the file's log. */
+static Acknowledged read_acknowledged(const char *path) {
+        Acknowledged last = { path };
 
         if (state_is_path(STATE_STORE, path))
-                (void)witness_read(&witness);
-        return witness.file != 0 ? witness.revision : 0;
+                (void)witness_read_latest(RUNTIME_DEFAULT_LOCK, &last.witness);
+        return last;
+}
+
+/* Returns -ENODATA if the file lacks that change. `userdata` is an Acknowledged. */
+static int check_complete(BuiltinPosition position, void *userdata, Diag *diag) {
+        const Acknowledged *last = userdata;
+        const StateFacts facts = { last->witness.machine, last->witness, .has_builtin = true,
+                                   .file = position.identity, .revision = position.revision };
+
+        if (state_judge(&facts).verdict != VERDICT_STORE_LOST)
+                return 0;
+        if (position.identity != last->witness.file)
+                return diag_set(diag, -ENODATA,
+                                "%s lacks changes: it is not the store that fleetd has used",
+                                last->path);
+        return diag_set(diag, -ENODATA,
+                        "%s lacks changes: it ends at revision %" PRId64
+                        ", but fleetd has acknowledged %" PRId64,
+                        last->path, position.revision, last->witness.revision);
 }
 
 /* ---- check: the integrity of the built-in store's file */
@@ -88,13 +114,14 @@ static void on_finding(const char *what, void *userdata) {
 
 static int run_check(const StoreArguments *arguments, Diag *diag) {
         const char *path = arguments->path, *headline = path;
-        const int64_t acknowledged = acknowledged_revision(path);
+        Acknowledged last = read_acknowledged(path);
         SqliteSummary summary;
         int r = builtin_file_check(NULL, path, on_finding, &headline, &summary, diag);
 
         if (r < 0)
                 return r;
-        if (r == 1 && builtin_check_complete(path, summary.revision, acknowledged, diag) < 0) {
+        if (r == 1 && check_complete((BuiltinPosition){ summary.identity, summary.revision }, &last,
+                                     diag) < 0) {
                 on_finding(diag->message, &headline);
                 (void)printf("What to do: run `fleetctl doctor`, before you restart fleet.\n");
                 return EXIT_UNSOUND;
@@ -111,9 +138,10 @@ static int run_check(const StoreArguments *arguments, Diag *diag) {
 
 static int run_backup(const StoreArguments *arguments, Diag *diag) {
         const char *path = arguments->path, *to = arguments->operand;
+        Acknowledged last = read_acknowledged(path);
         SqliteSummary summary;
-        int r = builtin_file_backup(NULL, path, acknowledged_revision(path), to, arguments->forces,
-                                    &summary, diag);
+        int r = builtin_file_backup(NULL, path, &(BuiltinJudge){ check_complete, &last }, to,
+                                    arguments->forces, &summary, diag);
 
         if (r == -EEXIST)
                 return diag_set(diag, r, "%s already exists; --force replaces it", to);
@@ -173,7 +201,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         _cleanup_(freep) char *own_locks = from ? key_prefix(RECORD_OWN_LOCK) : NULL;
         _cleanup_(freep) char *machines = from ? key_prefix(RECORD_MACHINE) : NULL;
         const bool is_own = state_is_path(STATE_STORE, path);
-        Witness witness = { 0 };
+        const Witness witness = read_acknowledged(path).witness;
         int r = 0;
 
         if (!copy)
@@ -182,10 +210,8 @@ static int restore_file(const char *path, const char *from, bool waits,
                 return diag_set(
                         diag, -EPERM,
                         "an empty store would admit the keys that were revoked. If the store is lost, 'fleetd init --force' begins a new cluster");
-        if (is_own) {
+        if (is_own)
                 (void)cluster_record_load(&cluster, NULL);
-                (void)witness_read(&witness);
-        }
         (void)unlink(copy);
         if (!from || cluster.epoch > 0 || witness.base > 0) {
                 r = store_prepare(copy, from, &cluster, witness.base, diag);
@@ -281,10 +307,11 @@ static int run_copy(const StoreArguments *arguments, Diag *diag) {
         r = r ?: config_load(&to_config, to_path, environ, NULL, diag);
         how = (StorePlaceOptions){ arguments->from, config.etcd_key_prefix, &config };
         r = r ?: store_place_open(&from, &how, diag);
-        if (r == 0 && from.sqlite)
-                r = builtin_check_complete(from.blocking.name,
-                                           builtin_position(from.sqlite).revision,
-                                           acknowledged_revision(from.blocking.name), diag);
+        if (r == 0 && from.sqlite) {
+                Acknowledged last = read_acknowledged(from.blocking.name);
+
+                r = check_complete(builtin_position(from.sqlite), &last, diag);
+        }
         how = (StorePlaceOptions){ arguments->to, config.etcd_key_prefix, &to_config,
                                    .loop = from.own_loop, .creates = true };
         r = r ?: store_place_open(&to, &how, diag);

@@ -74,7 +74,7 @@ static int renumber(const StorePlaceOptions *options, int64_t base, Diag *diag) 
         store_place_close(&to);
         store_place_close(&from);
         r = r
-                    ?: builtin_file_backup(NULL, path, 0, options->where, true,
+                    ?: builtin_file_backup(NULL, path, NULL, options->where, true,
                                            &(SqliteSummary){ 0 }, diag);
         (void)unlink(path);
         return r;
@@ -91,7 +91,7 @@ int store_prepare(const char *path, const char *from, const ClusterRecord *clust
         /* The witness, from which the caller has `base`, is missing for a moment after each restore. */
         base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
         if (r == 0 && from)
-                r = builtin_file_backup(NULL, from, 0, path, true, &(SqliteSummary){ 0 }, diag)
+                r = builtin_file_backup(NULL, from, NULL, path, true, &(SqliteSummary){ 0 }, diag)
                             ?: renumber(&options, base, diag);
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);

@@ -172,6 +172,26 @@ class Builtin(unittest.TestCase):
                 self.cluster.wait_active(*UNITS)
                 self.assertEqual(self.pids(), pids)
 
+    def test_a_folder_that_was_put_back_under_fleetd_is_no_sound_store(self):
+        self.run_fleet()
+        self.up()
+        daemon = self.machine.daemon_pid()
+        self.machine.exec("sh", "-ec", f"kill -STOP {daemon}; tar -C /var/lib -cf /root/folder.tar fleet; kill -CONT {daemon}").ok()
+        self.start_units()
+        pids = self.pids()
+        self.machine.exec("sh", "-ec", "tar -C /var/lib -xf /root/folder.tar; echo good >/root/nightly").ok()
+        check, backup = self.machine.exec("fleetd", "store", "check"), self.machine.exec("fleetd", "store", "backup", "--force", "/root/nightly")
+        self.assertEqual((check.rc, backup.rc), (3, 1), f"{check}\n{backup}")
+        self.assertIn("lacks changes", check.out)
+        self.assertEqual(self.machine.exec("sh", "-c", "cat /root/nightly*").ok(), "good\n")
+        self.assertEqual(self.pids(), pids)
+
+        # The admin may still decide to give the changes up.
+        self.machine.exec("fleetd", "store", "restore", "--empty").ok()
+        self.machine.exec("fleetd", "store", "check").ok()
+        self.rerun_fleet()
+        wait_for(lambda: self.is_up() and not self.machine.unit_files(), 20, "fleetd uses the empty store")
+
     def test_an_idle_store_saves_a_log_that_was_removed(self):
         self.machine.exec("sh", "-c", "mkdir -p /etc/fleet; echo agent_ttl=4s >/etc/fleet/fleet.conf").ok()
         self.run_fleet()

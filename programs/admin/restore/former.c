@@ -8,6 +8,7 @@
 #include "lib/pki/sign.h"
 #include "lib/store-server/serve.h"
 #include "machine/address.h"
+#include "machine/state/runtime.h"
 #include "machine/state/witness.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
@@ -162,7 +163,8 @@ bool former_answers_here(const Setup *setup) {
 static bool is_saved_in_time(const Contents *contents) {
         Witness witness;
 
-        return service_has_lost_store() && witness_read(&witness) == 0 && witness.file != 0 &&
+        return service_has_lost_store() &&
+               witness_read_latest(RUNTIME_DEFAULT_LOCK, &witness) == 0 && witness.file != 0 &&
                contents->head.revision >= (uint64_t)(witness.base + witness.revision);
 }
 

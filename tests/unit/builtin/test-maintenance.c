@@ -234,7 +234,7 @@ START_TEST(test_version_1) {
         make_version_1();
         ck_assert_int_eq(look(file.path, &findings, &summary, &diag), 1);
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 0);
 
         opened_begin(&opened);
@@ -362,7 +362,7 @@ START_TEST(test_backup_in_use) {
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "o", "v", 0), 0);
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 0);
         ck_assert_int_eq(summary.revision, 8);
         ck_assert_int_eq(summary.n_keys, 5);
@@ -387,19 +387,20 @@ START_TEST(test_backup_over_something) {
         make_records();
         execute(backup, "CREATE TABLE t (x)");
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 -EEXIST);
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, true, &summary, &diag), 0);
-        ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, file.path, true, &summary, &diag),
-                -EINVAL);
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, true, &summary, &diag),
+                0);
+        ck_assert_int_eq(builtin_file_backup(SQLITE_MODULE, file.path, NULL, file.path, true,
+                                             &summary, &diag),
+                         -EINVAL);
         (void)snprintf(lock, sizeof(lock), "%s.lock", file.path);
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, lock, true, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, lock, true, &summary, &diag),
                 -EINVAL);
-        ck_assert_int_lt(builtin_file_backup(SQLITE_MODULE, file.path, 0, "/nowhere/backup", false,
-                                             &summary, &diag),
+        ck_assert_int_lt(builtin_file_backup(SQLITE_MODULE, file.path, NULL, "/nowhere/backup",
+                                             false, &summary, &diag),
                          0);
         ck_assert_ptr_nonnull(strstr(diag.message, "/nowhere/backup: No such file"));
 }
@@ -413,7 +414,7 @@ START_TEST(test_unsound_copies) {
 
         make_records();
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 0);
         execute(file.path, "DELETE FROM lease");
         execute(backup, "DELETE FROM live");
@@ -423,7 +424,7 @@ START_TEST(test_unsound_copies) {
         ck_assert_ptr_nonnull(strstr(diag.message, "nothing was changed: the key k is missing"));
         ck_assert_int_eq(unlink(backup), 0);
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 -EUCLEAN);
         ck_assert_ptr_nonnull(strstr(diag.message, "is attached to a lease that does not exist"));
         ck_assert_int_ne(access(backup, F_OK), 0);
@@ -438,7 +439,7 @@ static void make_backup(void) {
 
         make_records();
         ck_assert_int_eq(
-                builtin_file_backup(SQLITE_MODULE, file.path, 0, backup, false, &summary, &diag),
+                builtin_file_backup(SQLITE_MODULE, file.path, NULL, backup, false, &summary, &diag),
                 0);
 }
 

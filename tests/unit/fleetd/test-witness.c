@@ -2,6 +2,8 @@
 
 #include "machine/state/witness.h"
 
+#include <sys/wait.h>
+
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/state.h"
@@ -77,9 +79,51 @@ START_TEST(test_only_the_witness_of_the_same_store_advances) {
 }
 END_TEST
 
+static int64_t latest(const char *lock_path) {
+        Witness witness;
+
+        ck_assert_int_eq(witness_read_latest(lock_path, &witness), 0);
+        return witness.revision;
+}
+
+START_TEST(test_the_copy_counts_while_its_daemon_runs) {
+        char path[] = "/tmp/fleet-witness-lock-XXXXXX";
+        _cleanup_(fd_closep) const int fd = mkstemp(path);
+        _cleanup_(freep) char *directory = strdup(getenv("STATE_DIRECTORY") ?: "");
+        Witness witness = at(1000);
+        pid_t child;
+
+        ck_assert_int_eq(state_write(STATE_WITNESS, FIRST, NULL), 0);
+        ck_assert_int_eq(latest(path), 20);
+        witness_publish(fd, &witness);
+        ck_assert_int_eq(latest(path), 1000);
+        witness = at(30); /* a shorter text */
+        witness_publish(fd, &witness);
+        ck_assert_int_eq(latest(path), 30);
+
+        ck_assert_int_eq(setenv("STATE_DIRECTORY", "/nonexistent", 1), 0);
+        ck_assert_int_eq(witness_read_latest(path, &(Witness){ 0 }), -ENOENT);
+        ck_assert_int_eq(setenv("STATE_DIRECTORY", directory, 1), 0);
+
+        ck_assert_int_eq(witness_remove(path, NULL), 0);
+        ck_assert_int_eq(witness_read_latest(path, &(Witness){ 0 }), -ENOENT);
+
+        ck_assert_int_eq(state_write(STATE_WITNESS, FIRST, NULL), 0);
+        child = fork();
+        if (child == 0) {
+                witness_publish(fd, &witness);
+                _exit(0);
+        }
+        ck_assert_int_eq(waitpid(child, NULL, 0), child);
+        ck_assert_int_eq(latest(path), 20);
+        (void)unlink(path);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_a_torn_witness_is_never_ahead,
-                                       test_only_the_witness_of_the_same_store_advances };
+                                       test_only_the_witness_of_the_same_store_advances,
+                                       test_the_copy_counts_while_its_daemon_runs };
         char folder[] = "/tmp/fleet-witness-XXXXXX";
         int r;
 
