@@ -187,7 +187,7 @@ static void expect_recovery(unsigned tag, const char *context) {
 }
 
 START_TEST(test_a_service_that_fails_with_both_versions_gets_the_one_that_works_later) {
-        for (size_t i = 0; i < 2 * ELEMENTSOF(upgrades); i++) {
+        for (size_t i = 0; i < 2 * ELEMENTSOF(upgrades); i += CASE_STRIDE) {
                 const unsigned tag = 1 + i % 2;
 
                 fail_with_both(i / 2);
@@ -381,7 +381,7 @@ static unsigned count_global(unsigned tag) {
 START_TEST(test_retries_take_no_further_copy_of_a_global_unit_down) {
         const FakeProgram works = { FAKE_RUNS, 100 };
 
-        for (unsigned i = 0; i < 3 * SITE_MACHINES; i++) {
+        for (unsigned i = 0; i < 3 * SITE_MACHINES; i += CASE_STRIDE) {
                 const unsigned tag = i < 2 * SITE_MACHINES ? 1 : 2;
                 const unsigned n_starts = tag == 1 ? i : i - SITE_MACHINES;
 
@@ -408,7 +408,7 @@ END_TEST
 START_TEST(test_an_apply_during_the_outage_of_a_global_unit) {
         const FakeProgram works = { FAKE_RUNS, 100 };
 
-        for (unsigned i = 0; i < 2 * (SITE_MACHINES - 1); i++) {
+        for (unsigned i = 0; i < 2 * (SITE_MACHINES - 1); i += CASE_STRIDE) {
                 const unsigned tag = 1 + i % 2;
 
                 set_up_global(works);

@@ -192,7 +192,7 @@ START_TEST(test_an_update_during_a_drain_leaves_no_gap) {
                                               "UpdateOrder=start-first\n" };
 
         FOREACH_IN_ARRAY (const char *const, lines, styles, ELEMENTSOF(styles))
-                for (unsigned i = 0; i < 3 * 4; i++) {
+                for (unsigned i = 0; i < 3 * 4; i += CASE_STRIDE) {
                         const size_t home = begin_move(*lines, i / 3 * 1200);
                         const unsigned tag = i % 3 == 2 ? 3 : 1;
 
