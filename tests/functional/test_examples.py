@@ -145,7 +145,7 @@ class OnThisHost(unittest.TestCase):
         environment = {**os.environ, "LAB_NAME": f"test-{os.getpid()}-demo"}
         demo = str(examples.TOP / "scripts/demo")
         self.addCleanup(subprocess.run, [demo, "down"], env=environment, capture_output=True, check=True)
-        done = subprocess.run([demo, *options], env=environment, capture_output=True, text=True, check=False, timeout=1200)  # it may have to build fleet
+        done = subprocess.run([demo, *options], env=environment, capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"== it answers elsewhere after \d+\.\d s")
         self.assertIn("== the site survived: apply failed, 2 of 3 replicas never stopped", done.stdout)
