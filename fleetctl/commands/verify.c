@@ -281,7 +281,7 @@ static void verify(const char *name, const char *path, Report *report) {
         }
 
         check_file(name, real_path, file, report);
-        if (unit_name_check(name, NULL) < 0)
+        if (unit_name_check_loadable(name, NULL) < 0)
                 return;
         folder_add(&report->files, name, real_path, file, JOB_STATE_INACTIVE);
         if (quadlet_kind(name) != QUADLET_NONE)

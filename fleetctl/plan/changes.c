@@ -226,6 +226,8 @@ static void check_content(const Comparison *comparison, const FolderUnit *wanted
         if (r == 0)
                 r = quadlet_check(file, wanted->name, &diag);
         if (r == 0)
+                r = unit_name_check_loadable(wanted->name, &diag);
+        if (r == 0)
                 r = endpoint_check(file, wanted->name, &diag);
         if (r == 0)
                 r = domain_check(file, wanted->name, &diag);

@@ -483,7 +483,8 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         Diag finding = { 0 };
 
-        if (unit_name_check(name, &finding) < 0 || quadlet_check(file, name, &finding) == -EINVAL ||
+        if (unit_name_check_loadable(name, &finding) < 0 ||
+            quadlet_check(file, name, &finding) == -EINVAL ||
             (endpoint_check(file, NULL, NULL) == 0 &&
              endpoint_check(file, name, &finding) == -EINVAL) ||
             (domain_check(file, NULL, NULL) == 0 &&

@@ -434,7 +434,8 @@ static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
                 return 0;
 
         if (entry->content) {
-                r = check_options(entry->content, diag);
+                r = unit_name_check_loadable(entry->name, diag)
+                            ?: check_options(entry->content, diag);
                 if (r < 0)
                         return diag_wrap(diag, r, "%s", entry->name);
                 unit_check_spelling(entry->name, file, &findings);

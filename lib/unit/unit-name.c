@@ -82,6 +82,28 @@ int unit_name_check(const char *name, Diag *diag) {
         return 0;
 }
 
+int unit_name_check_loadable(const char *name, Diag *diag) {
+        const int r = unit_name_check(name, diag);
+        const char *type = strrchr(name, '.');
+
+        if (r < 0)
+                return r;
+        if (*name == '.')
+                return diag_set(
+                        diag, -EINVAL,
+                        "systemd ignores a file whose name begins with a dot: rename the unit");
+        if (strlen(name) > UNIT_NAME_LOADABLE_MAX_BYTES)
+                return diag_set(diag, -EINVAL,
+                                "a machine cannot load a name of more than %d bytes: shorten it",
+                                UNIT_NAME_LOADABLE_MAX_BYTES);
+        /* The file of a scope can even send systemd 252 into an endless loop. */
+        if (STREQ_ANY(type, ".scope", ".busname", ".snapshot"))
+                return diag_set(diag, -EINVAL,
+                                "systemd does not load %s units from files: use another type",
+                                type);
+        return 0;
+}
+
 int unit_name_split(const char *name, UnitNameParts *ret_parts) {
         const char *dot = strrchr(name, '.'), *at;
         UnitNameParts parts = { .prefix = name };

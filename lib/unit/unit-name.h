@@ -11,12 +11,18 @@
 
 enum {
         UNIT_NAME_MAX_BYTES = 256, /* longest name, without the NUL (tests/compatibility.md 4.6) */
+        /* Longest name that a machine can load: the name of a temporary file adds five bytes. */
+        UNIT_NAME_LOADABLE_MAX_BYTES = 250,
 };
 
 /* Check a name by the rules of section 4.6 of tests/compatibility.md, in their order. Returns 0, or
  * -EINVAL with the rule's message in `diag` (may be NULL). A valid name has no slash and no NUL, so
  * it can serve as a file name and as a component of a key. */
 int unit_name_check(const char *name, Diag *diag);
+
+/* Like unit_name_check(), but also refuses the names under which no machine can load a unit file. The
+ * API and the store accept these, as in fleet 1.0, so such a unit can still be shown and destroyed. */
+int unit_name_check_loadable(const char *name, Diag *diag);
 
 /* The parts of a name (tests/compatibility.md, 5.3), as pointers into the name and lengths. */
 typedef struct UnitNameParts {

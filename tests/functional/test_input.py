@@ -52,6 +52,29 @@ class BadInput(ClusterTest):
                 self.assert_refused(self.put(name, service(), desiredState="inactive"), 400, pattern)
         self.assert_nothing_changed()
 
+    def test_names_that_no_machine_can_load(self):
+        machine = self.machines[0]
+        cases = {".j.service": (service(), "begins with a dot"), "a" * 243 + ".service": (service(), "more than 250 bytes"),
+                 "a.scope": ("[Scope]\nRuntimeMaxSec=100\n", "does not load .scope units")}
+        for name, (text, reason) in cases.items():
+            machine.exec("sh", "-c", 'rm -rf /tmp/names && mkdir /tmp/names && cat >"/tmp/names/$0"', name, stdin=text).ok()
+            commands = [(verb, f"/tmp/names/{name}") for verb in ("verify", "submit", "start")]
+            # A folder's hidden files are not its units.
+            for command in commands + ([] if name.startswith(".") else [("verify", "/tmp/names"), ("apply", "/tmp/names")]):
+                rc, _, err = machine.fleetctl(*command)
+                self.assertEqual((rc, reason in err), (1, True), f"{command}: {err}")
+        self.assert_nothing_changed()
+
+        # The API stores them, as in fleet 1.0. The machine refuses them before systemd sees a file.
+        for name, (text, reason) in cases.items():
+            self.assertEqual(self.put(name, text, desiredState="inactive").status, 201)
+            rc, _, err = machine.fleetctl("start", name)
+            self.assertEqual((rc, reason in err), (1, True), err)
+            self.assertEqual([file for each in self.machines for file in each.unit_files()], [])
+            self.assertEqual(machine.fleetctl("cat", name).ok(), text)
+            machine.fleetctl("destroy", name).ok()
+        self.cluster.start({"a" * 242 + ".service": service()}).ok()
+
     def test_unknown_desired_state_on_create(self):
         self.assert_refused(self.put("x.service", service(), desiredState="flying"), 400, 'invalid value "flying" for JobState')
         self.assert_nothing_changed()

@@ -114,14 +114,18 @@ START_TEST(test_masked) {
 }
 END_TEST
 
-/* Templates, and types that systemd has dropped, get their files. systemd is not asked for their
- * states, since it would refuse the whole call. */
+/* A template gets its file, and files of types that systemd has dropped are adopted. systemd is not
+ * asked for their states, since it would refuse the whole call. */
 START_TEST(test_names_that_systemd_cannot_load) {
         static const char *const names[] = { "a@.service", "a.busname", "a.snapshot" };
-        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+        Harness *harness = harness_open(HARNESS_SYSTEMD);
 
+        ck_assert_int_eq(do_load(harness, names[0], plain), 0);
+        harness_stop(harness);
+        for (size_t i = 1; i < ELEMENTSOF(names); i++)
+                harness_write_file(harness, names[i], plain);
+        harness_start(harness);
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
-                ck_assert_int_eq(do_load(harness, names[i], plain), 0);
                 ck_assert(harness_has_file(harness, names[i]));
                 ck_assert_str_eq(host_find(harness->host, names[i])->load, "");
         }

@@ -209,7 +209,8 @@ END_TEST
 
 /* Names that systemd cannot have are refused before any call. */
 START_TEST(test_bad_names) {
-        const char *const names[] = { "../a.service", ".a.service", "a", "a/b.service", "" };
+        const char *const names[] = { "../a.service", ".a.service", "a", "a/b.service", "",
+                                      "a.scope",      "a.busname" };
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
 
         for (size_t i = 0; i < ELEMENTSOF(names); i++)

@@ -3,6 +3,7 @@
 #include "lib/unit/unit-name.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
@@ -52,6 +53,29 @@ START_TEST(test_unit_name_check) {
                 ck_assert_int_eq(unit_name_check(row->name, &diag), row->message ? -EINVAL : 0);
                 ck_assert_str_eq(diag.message, row->message ? row->message : "");
                 ck_assert_int_eq(unit_name_check(row->name, NULL), row->message ? -EINVAL : 0);
+        }
+}
+END_TEST
+
+/* The API accepts these names, but no machine can load them. */
+START_TEST(test_check_loadable) {
+        static const char *const refused[] = { ".a.service", ".a@1.service", "a.scope", "a.busname",
+                                               "a.snapshot" };
+        static const char *const accepted[] = { "a.service", "a.scope.service", "a@.a.service",
+                                                "a.slice", "a.container" };
+        char name[UNIT_NAME_MAX_BYTES];
+
+        for (size_t i = 0; i < ELEMENTSOF(refused); i++) {
+                ck_assert_int_eq(unit_name_check(refused[i], NULL), 0);
+                ck_assert_int_eq(unit_name_check_loadable(refused[i], NULL), -EINVAL);
+        }
+        for (size_t i = 0; i < ELEMENTSOF(accepted); i++)
+                ck_assert_int_eq(unit_name_check_loadable(accepted[i], NULL), 0);
+        ck_assert_int_eq(unit_name_check_loadable("a", NULL), -EINVAL);
+
+        for (int n = 250; n <= 251; n++) {
+                (void)snprintf(name, sizeof(name), "%0*d.service", n - (int)strlen(".service"), 0);
+                ck_assert_int_eq(unit_name_check_loadable(name, NULL), n == 250 ? 0 : -EINVAL);
         }
 }
 END_TEST
@@ -225,15 +249,11 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_unit_name_check,
-                test_check_length,
-                test_split,
-                test_split_without_dot,
-                test_mangle,
-                test_suffixes,
-                test_unit_name_survives_oom,
-                test_every_byte,
-                test_specifiers_grow_a_value_only_so_far,
+                test_unit_name_check,   test_check_loadable,
+                test_check_length,      test_split,
+                test_split_without_dot, test_mangle,
+                test_suffixes,          test_unit_name_survives_oom,
+                test_every_byte,        test_specifiers_grow_a_value_only_so_far,
         };
 
         return tests_run("unit-name", tests, ELEMENTSOF(tests));

@@ -379,9 +379,8 @@ void systemd_load_begin(SystemdOp *op) {
         Diag why = { 0 };
         int r;
 
-        /* systemd never looks at files whose names start with a dot. */
-        if (unit_name_check(name, NULL) < 0 || name[0] == '.') {
-                host_op_end(&op->base, HOST_E_LOAD, "systemd cannot have a unit of this name");
+        if (unit_name_check_loadable(name, &why) < 0) {
+                host_op_end(&op->base, HOST_E_LOAD, "%s", why.message);
                 return;
         }
         (void)unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL);
