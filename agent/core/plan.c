@@ -117,6 +117,12 @@ static AgentStep plan_install(const AgentSituation *situation) {
                        : AGENT_STEP_WAIT;
 }
 
+/* Has someone removed or changed the desired file? A failed request may never have installed it. */
+static bool has_lost_file(const AgentSituation *situation) {
+        return situation->was_installed && *situation->active != '\0' &&
+               !streq_optional(situation->hash, situation->assignment->file);
+}
+
 static AgentStep plan_prepared(const AgentSituation *situation) {
         const ScheduleRecord *assignment = situation->assignment;
         bool is_there = situation->hash && *situation->hash != '\0', is_same, is_done;
@@ -132,7 +138,7 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
                   streq(situation->hash, assignment->file);
         is_done = situation->done_generation == assignment->generation &&
                   (situation->is_failed || !situation->is_reload_open);
-        if (is_done && (is_same || situation->is_failed))
+        if (is_done && (is_same || (situation->is_failed && !has_lost_file(situation))))
                 return AGENT_STEP_NONE;
 
         /* The right file was installed, so someone removed or changed it by hand: different desired

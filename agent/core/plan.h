@@ -56,6 +56,7 @@ typedef struct AgentSituation {
         const char *active;       /* systemd's ActiveState; "" = unknown */
         uint64_t done_generation; /* last request that was completed, successfully or not */
         bool is_failed;           /* that request failed */
+        bool was_installed;       /* fleetd has installed the desired file, and no other since */
         /* That request failed for lack of a resource: the unit file must still be installed. */
         bool is_lacking;
         bool is_restart_due; /* a requested restart is outstanding: restart the unit if it runs, even

@@ -253,6 +253,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         unit->origin = AGENT_ORIGIN_EARLIER_RUN;
         unit->done_generation = state->generation;
         unit->reached = state->state;
+        unit->installed = agent_hash_mark(state->hash);
         /* This run's host counts restarts from 0. UINT32_MAX differs, so `fell` stays reported. */
         unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
         host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);

@@ -492,6 +492,8 @@ void agent_begin(AgentUnit *unit, AgentStep step) {
                 return;
         }
 
+        if (agent_step_loads(step) || step == AGENT_STEP_UNLOAD)
+                unit->installed = 0;
         if (step == AGENT_STEP_REPAIR)
                 log_unit(
                         LOG_NOTICE, unit->name,

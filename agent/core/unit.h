@@ -115,8 +115,9 @@ struct AgentUnit {
         uint32_t n_auto_restarts; /* HostUnit.n_auto_restarts at the last step */
         uint32_t falls_before;    /* HostUnit.n_auto_restarts when seems_healthy was set */
         uint32_t reloaded_from;   /* a global unit: agent_hash_mark() of its file before a reload */
-        unsigned reached : 2;     /* the JobState that our steps brought it to */
-        AgentStep last_step : 5;  /* to back off when a step changes nothing */
+        uint32_t installed;      /* agent_hash_mark() of the file that fleetd has installed; or 0 */
+        unsigned reached : 2;    /* the JobState that our steps brought it to */
+        AgentStep last_step : 5; /* to back off when a step changes nothing */
         AgentAssignmentState assignment_state : 2;
         AgentMove move : 2;
         AgentBar bar : 2;

@@ -86,6 +86,12 @@ static void unit_check_kept(AgentUnit *unit) {
                                 unit->done_generation >= agent_request(&unit->assignment);
 }
 
+/* Remembers that the desired file is in place, so that a later change is known to be someone else's. */
+static void unit_note_file(AgentUnit *unit, const HostUnit *host_unit) {
+        if (agent_unit_has_content(unit) && !host_unit->is_reload_open)
+                unit->installed = agent_hash_mark(host_unit->hash);
+}
+
 static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
         bool empties = unit->agent->stay == AGENT_EMPTIES;
         AgentSituation situation = {
@@ -95,6 +101,9 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .active = host_unit ? host_unit->active : "",
                 .done_generation = unit->done_generation,
                 .is_failed = unit->why && unit->failure != AGENT_FAILURE_LACK,
+                /* A repair needs the preparation, which is not repeated once it has failed. */
+                .was_installed = unit->installed == agent_hash_mark(unit->assignment.file) &&
+                                 !unit->is_unprepared,
                 .is_lacking = unit->failure == AGENT_FAILURE_LACK,
                 .must_prepare = !unit->is_prepared && (unit->assignment.has_secrets ||
                                                        quadlet_kind(unit->name) != QUADLET_NONE),
@@ -159,6 +168,7 @@ static void unit_decide(AgentUnit *unit) {
 
         if (unit->origin == AGENT_ORIGIN_EARLIER_RUN)
                 unit_adopt(unit);
+        unit_note_file(unit, host_unit);
         unit_recover(unit, host_unit);
         FOREACH_FEATURE (feature, unit->agent, update)
                 if (!(*feature)->update(unit))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The agent and the units of its machine, on a single machine."""
 
-from harness import ClusterTest, let_pass, service, wait_for
+from harness import ClusterTest, let_pass, service, sha1, wait_for
 
 
 class OneMachine(ClusterTest):
@@ -55,6 +55,39 @@ class OneMachine(ClusterTest):
         machine.exec("ln", "-s", "/etc/hostname", "/run/fleet/units/link.service").ok()
         wait_for(lambda: machine.unit_files() == ["ended.service", "runs.service"], what="foreign files are gone")
         self.assertEqual([s["systemdActiveState"] for s in self.cluster.states()], ["inactive", "active"])
+
+    def test_files_are_also_put_back_after_a_failed_start_or_stop(self):
+        machine = self.machines[0]
+        stays = "[Unit]\nRefuseManualStop=yes\n[Service]\nExecStart=/bin/sleep infinity\n"
+        self.cluster.start({"stays.service": stays}).ok()
+        self.addCleanup(machine.exec, "systemctl", "kill", "stays.service")
+        self.assertEqual(self.cluster.fleetctl("stop", "stays.service").rc, 1)
+        self.assertEqual(self.cluster.start({"fails.service": service(service_lines=["ExecStartPre=/bin/false"])}).rc, 1)
+        files = {name: machine.root / "run/fleet/units" / name for name in ("stays.service", "fails.service")}
+
+        def look():
+            return [(path.read_text(), machine.show(name, "LoadState", "ActiveState", "InvocationID", "NeedDaemonReload")) for name, path in files.items()]
+
+        def edit():
+            for path in files.values():
+                path.write_text(service(description="by hand"))
+
+        def remove():
+            for path in files.values():
+                path.unlink()
+
+        def edit_without_fleetd():
+            wait_for(lambda: all(state["hash"] == sha1(files[state["name"]].read_text()) for state in self.cluster.states()), what="the repair is reported")
+            machine.end_daemon()
+            edit()
+            machine.begin_daemon()
+
+        before, pid = look(), machine.main_pid("stays.service")
+        for damage in (edit, remove, edit_without_fleetd):
+            damage()
+            wait_for(lambda: look() == before, what=f"all is as before {damage.__name__}")
+        self.cluster.fleetctl("start", "stays.service").ok()
+        self.assertEqual(machine.main_pid("stays.service"), pid)
 
     def test_removing_all_files_disturbs_no_socket_job_or_exclusive_unit(self):
         machine = self.machines[0]

@@ -143,6 +143,34 @@ START_TEST(test_done_requests) {
 }
 END_TEST
 
+/* After a failed request, only a file that was installed is put back, and nothing is started. */
+START_TEST(test_files_of_failed_requests) {
+        static const struct {
+                const char *hash, *active;
+                AgentStep step;
+        } rows[] = {
+                { wanted, "failed", AGENT_STEP_NONE }, { other, "failed", AGENT_STEP_REPAIR },
+                { "", "failed", AGENT_STEP_REPAIR },   { "", "active", AGENT_STEP_REPAIR },
+                { NULL, "", AGENT_STEP_NONE },
+        };
+        ScheduleRecord assignment = { .desired = LAUNCHED, .generation = GENERATION };
+
+        memcpy(assignment.file, wanted, sizeof(assignment.file));
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                AgentSituation situation = { .assignment = &assignment,
+                                             .hash = rows[i].hash,
+                                             .active = rows[i].active,
+                                             .done_generation = GENERATION,
+                                             .is_failed = true,
+                                             .was_installed = true };
+
+                ck_assert_int_eq(agent_plan(&situation), rows[i].step);
+                situation.was_installed = false;
+                ck_assert_int_eq(agent_plan(&situation), AGENT_STEP_NONE);
+        }
+}
+END_TEST
+
 typedef struct OrderRow {
         const char *claim;
         const char *hash; /* on the host, or NULL */
@@ -305,6 +333,7 @@ int main(void) {
                                        test_barred,
                                        test_new_requests,
                                        test_done_requests,
+                                       test_files_of_failed_requests,
                                        test_restarts_and_moves,
                                        test_restart_for_content,
                                        test_lacking,
