@@ -58,6 +58,8 @@ class Hangs(ClusterTest):
 
     def test_a_systemd_that_hangs_is_told_later(self):
         init = int((self.cluster.lab.state / "machine" / self.machine.name / "pid").read_text().split()[0])
+        other = next(machine for machine in self.cluster.machines if machine is not self.machine)
+        other.exec("sh", "-c", "mkdir -p /tmp/site && cat >/tmp/site/only.service", stdin=UNITS["only.service"]).ok()
         os.kill(init, signal.SIGSTOP)
         try:
             fill(self.machine.root / "run/systemd/notify", b"WATCHDOG=1")
@@ -65,11 +67,14 @@ class Hangs(ClusterTest):
             let_pass(3 * self.cluster.ttl_s)
             self.assert_nothing_happened()
             self.assertEqual(self.unhealthy(), "its systemd does not answer")
-            other = next(machine for machine in self.cluster.machines if machine is not self.machine)
             self.assertIn("is unhealthy: its systemd does not answer", other.fleetctl("top").out)
+            # The last reports no longer show that the folder is applied.
+            rc, out, err = other.fleetctl("apply", "--block-attempts=1", "/tmp/site")
+            self.assertEqual((rc, "systemd on its machine does not answer" in out), (1, True), out + err)
         finally:
             os.kill(init, signal.SIGCONT)
         wait_for(lambda: not self.unhealthy(), what="it is healthy again")
+        other.fleetctl("apply", "/tmp/site").ok()
         self.machine.exec("systemctl", "reload", "fleet.service").ok()
         wait_for(lambda: self.machine.show("fleet.service", "ActiveState", "MainPID") == ["active", str(self.daemon)], what="the reload has ended")
         self.assert_nothing_happened()
