@@ -107,6 +107,23 @@ class OneMachine(ClusterTest):
         wait_for(lambda: machine.unit_files() == names and look() == before, 5, "all is as before")
         self.assertNotIn("not functional", machine.journal("z.socket"))
 
+    def test_an_exclusive_unit_survives_a_reload_without_its_file(self):
+        machine = self.machines[0]
+        machine.configure(ttl_s=20)  # the guard must outlast the pause of fleetd
+        self.addCleanup(machine.configure)
+        self.cluster.start({"once.service": service(fleet_lines=["Exclusive=true"])}).ok()
+        pid, daemon = machine.main_pid("once.service"), str(machine.daemon_pid())
+        machine.exec("kill", "-STOP", daemon).ok()
+        try:
+            machine.exec("sh", "-c", "rm /run/fleet/units/once.service && systemctl daemon-reload").ok()
+            wait_for(lambda: machine.show("fleet-guard.service", "ActiveState") == "inactive", what="systemd takes the guard for unneeded")
+        finally:
+            machine.exec("kill", "-CONT", daemon).ok()
+        wait_for(lambda: machine.show("once.service", "LoadState", "BindsTo") == ["loaded", "fleet-guard.service"], what="it is bound again")
+        machine.exec("systemctl", "stop", "fleet-barrier-*").ok()
+        self.assertTrue(machine.is_active("fleet-guard.service"))
+        self.assertEqual((machine.main_pid("once.service"), machine.is_active("once.service")), (pid, True))
+
     def test_a_boot_starts_everything_once_though_the_files_are_still_there(self):
         machine = self.machines[0]
         dropin = "/etc/systemd/system/fleet.service.d/units.conf"

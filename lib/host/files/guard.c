@@ -102,7 +102,7 @@ static int write_drop_in(const char *link_directory, const char *name, const Uni
         char path[PATH_MAX];
         int r = buf_printf(&text,
                            "# Written by fleet: the unit is Exclusive (fleet.unit(5)).\n"
-                           "[Unit]\nBindsTo=fleet-guard.service\nAfter=fleet-guard.service\n%s%s",
+                           "[Unit]\nBindsTo=" GUARD_SERVICE "\nAfter=" GUARD_SERVICE "\n%s%s",
                            stop_job, ordering_of(name));
 
         r = r ?: print_stop(file, "Service", &text);

@@ -10,6 +10,8 @@
 
 #include "lib/unit/unit-file.h"
 
+#define GUARD_SERVICE "fleet-guard.service"
+
 /* Let Exclusive units run until `until_us` (CLOCK_BOOTTIME). The write is atomic. Only the first write
  * needs free space, for this file and a spare beside it, so a full /run stops no unit. Returns 0, or a
  * negative errno, in which case the old time remains. */

@@ -20,7 +20,8 @@
  * delays the starts. Only a stop job can delay another stop, so a second barrier is After= the units
  * that stop. It is started, and then gets a stop job that lasts until the barrier is killed.
  *
- * A barrier with Conflicts= ends at once. It only causes a stop job for its unit. */
+ * A barrier with Conflicts= ends at once. It only causes a stop job for its unit. One with Wants=
+ * delays nothing either: it keeps the guard of Exclusive units running for a while. */
 
 #include <inttypes.h>
 #include <signal.h>
@@ -43,7 +44,7 @@ static const char hold_description[] = "fleet: delays the start of ";
 
 typedef struct BarrierKind {
         char type[8];      /* Type= */
-        char relation[10]; /* to its units: Before, After or Conflicts */
+        char relation[10]; /* to its units: Before, After, Conflicts or Wants */
         char seconds[9];   /* the argument of sleep(1) */
         char mode[20];     /* mode of the barrier's start job */
         int stop_signal;   /* KillSignal= */
@@ -55,6 +56,8 @@ static const BarrierKind for_starts = { "oneshot", "Before", BATCH_SECONDS, "fai
 static const BarrierKind for_stops = { "simple", "After", BATCH_SECONDS, "ignore-dependencies",
                                        SIGCONT };
 static const BarrierKind for_conflict = { "oneshot", "Conflicts", "0", "replace", SIGTERM };
+/* Lasts longer than a reload waits for files that others have changed (files.c). */
+static const BarrierKind for_guard = { "simple", "Wants", "12", "replace", SIGTERM };
 
 /* The most units whose start a barrier may delay at once over a message bus. Each takes two systemd
  * jobs, the barrier's and its own, beyond the SYSTEMD_BUS_JOBS_MAX that job.c allows. */
@@ -165,6 +168,22 @@ void systemd_stop_by_conflict(HostSystemd *host, const char *name) {
 
         if (r >= 0)
                 r = sd_bus_message_append_basic(call, 's', name);
+        send_or_disconnect(host, call, barrier_close(call, r));
+}
+
+void systemd_keep_guard(HostSystemd *host, const SystemdUnit *unit) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        const HostUnit *base = &unit->base.unit;
+        int r;
+
+        if (!host->bus || systemd_unit_is_down(base) ||
+            (!unit->own_hash && STREQ_ANY(base->load, "loaded", "")) ||
+            !guard_is_bound(host->link_directory, base->name))
+                return;
+        r = barrier_open(host, &for_guard, "fleet: keeps the guard while a unit's file is put back",
+                         &(BarrierName){ 0 }, &call);
+        if (r >= 0)
+                r = sd_bus_message_append_basic(call, 's', GUARD_SERVICE);
         send_or_disconnect(host, call, barrier_close(call, r));
 }
 

@@ -188,6 +188,7 @@ static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
                        put_back(host, name, op->base.text, op->base.n_bytes, unit->base.unit.hash);
         if (op && unit->own_hash && !file_op(host, name) &&
             put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
+                systemd_keep_guard(host, unit);
                 memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
                 free(TAKE(unit->own_hash));
                 host_entry_changed(&host->base, &unit->base);

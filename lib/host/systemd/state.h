@@ -257,6 +257,11 @@ uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
  * a later call finds the stop job, or that there is none. */
 void systemd_stop_by_conflict(HostSystemd *host, const char *name);
 
+/* Call before putting back a file that others have changed; it acts only for a running Exclusive unit.
+ * If systemd was reloaded without the file, it has lost the unit's drop-ins, and stopped the guard as
+ * unneeded. The next reload would then stop the unit, unless the guard runs again. */
+void systemd_keep_guard(HostSystemd *host, const SystemdUnit *unit);
+
 /* Ask which units are held. Returns 0 or a negative errno. */
 int systemd_holds_adopt(HostSystemd *host);
 

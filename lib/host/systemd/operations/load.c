@@ -397,6 +397,8 @@ void systemd_load_begin(SystemdOp *op) {
                 return;
         }
 
+        if (unit)
+                systemd_keep_guard(systemd_of_op(op), unit);
         unit_text_hash(op->base.text, op->base.n_bytes, hash);
         op->is_changing = !unit || !streq(unit->base.unit.hash, hash) ||
                           unit->base.unit.is_reload_open;
