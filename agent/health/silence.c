@@ -47,6 +47,9 @@ static void confirm_units(Agent *agent) {
 static void silence_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         (void)former;
         *proof_of(unit) = PROOF_NONE;
+        /* Its step will not end, so a new unit would never be reported. */
+        if (silence_of(unit->agent)->is_stale)
+                agent_mark_state(unit);
 }
 
 static void silence_turn(Agent *agent) {

@@ -12,6 +12,7 @@
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/wait.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
@@ -165,6 +166,30 @@ static void note_update(Client *client, const Unit *template) {
                         template->name);
 }
 
+/* Waits for the surplus instances that an earlier command has destroyed, but has not seen stop. */
+static int await_surplus(const Cli *cli, const Scale *scale, size_t i) {
+        const Snapshot *cluster = &scale->intent.cluster;
+        const char *template = scale->templates.items[i];
+        const bool is_global = found_is_global(snapshot_unit(cluster, template));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page all = { 0 };
+        const Page *states = is_global ? &all : &cluster->states;
+        Diag diag = { 0 };
+        /* Only the list of all states has the copies of a destroyed global unit. */
+        const int r = is_global
+                              ? client_list(cli->client, LIST_STATES, (ListScope){ 0 }, &all, &diag)
+                              : 0;
+
+        if (r < 0)
+                return cli_fail_because("Cannot check that the other instances have stopped", r,
+                                        &diag);
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && instances_number(template, state->name) > scale->counts[i] &&
+                    !snapshot_unit(cluster, state->name))
+                        xstrlist_add_once(&names, state->name);
+        return remove_await_earlier(cli, states, &names);
+}
+
 static int scale_carry_out(const Cli *cli, const Scale *scale) {
         RolloutPolicy policy = rollout_policy(&cli->options);
         Diag diag = { 0 };
@@ -188,6 +213,8 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
                         "Nothing was changed: cannot stop the update that is in progress", r,
                         &diag);
         code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
+        for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
+                code = await_surplus(cli, scale, i);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);
         return code;

@@ -76,6 +76,9 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
                 return true;
         if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
                 return true;
+        /* The copy that failed the last update may never have been reported. Only a wait finds it. */
+        if (change->is_global && change->is_marked && change->desired == JOB_STATE_LAUNCHED)
+                return true;
         /* The list of units has no `current_state` for a global unit. */
         if (change->is_global)
                 return change->desired == JOB_STATE_LAUNCHED && !change->has_state &&

@@ -124,3 +124,9 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
 
 /* Free everything. */
 void set_log_done(SetLog *log);
+
+/* --- pruned.c */
+
+/* Wait until the units that an earlier, unfinished update of the set has pruned have stopped. Call it
+ * once the beginning of this update is recorded. Prints what happens. Returns the exit code. */
+int release_await_pruned(const ReleaseLog *log);

@@ -8,9 +8,11 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/data.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/data/data.h"
+#include "lib/unit/options/update.h"
 
 /* Of a pruned unit, which has `replaces`, the plan has said so. */
 static void report_data(Client *client, const Unit *units, size_t n_units) {
@@ -34,13 +36,17 @@ static void report_data(Client *client, const Unit *units, size_t n_units) {
         }
 }
 
-int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms) {
-        const WaitSpec spec = {
+static WaitSpec spec_of(const Cli *cli, uint64_t timeout_ms) {
+        return (WaitSpec){
                 .state = "gone",
                 .done = "destroyed",
                 .timeout_ms = cli->options.block_attempts.is_given ? 0 : timeout_ms,
                 .block_attempts = { cli->options.block_attempts.value, true },
         };
+}
+
+int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms) {
+        const WaitSpec spec = spec_of(cli, timeout_ms);
         _cleanup_(strlist_done) StrList names = { 0 }, replaces = { 0 };
         _cleanup_(freep) Diag *faults = xcalloc(n_units, sizeof(*faults));
         _cleanup_(freep) Unit *removed = xcalloc(n_units, sizeof(*removed)); /* shallow copies */
@@ -71,4 +77,35 @@ int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t tim
                 return cli_fail("Error destroying units: %s", diag_cause(&diag, r));
         report_data(cli->client, removed, n_removed);
         return n_removed < n_units ? EXIT_FAILED : EXIT_OK;
+}
+
+int remove_await_earlier(const Cli *cli, const Page *states, const StrList *names) {
+        const WaitSpec spec = spec_of(cli, UPDATE_TIMEOUT_DEFAULT_MS);
+        _cleanup_(freep) Unit *copies = NULL;
+        size_t n_copies = 0;
+        Diag diag = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+                _cleanup_(unit_done) Unit unit = { 0 };
+                size_t n_states;
+                const UnitState *own = states_of_unit(states, names->items[i], &n_states);
+
+                r = client_get_unit(cli->client, names->items[i], &unit, &diag);
+                /* A copy that differs is one that a restored store lacks. Nobody has asked it to stop. */
+                for (size_t k = 0; r == 0 && !unit.name && k < n_states; k++)
+                        if (!own[k].is_differing)
+                                *XARRAY_APPEND(copies, n_copies) = (Unit){
+                                        .name = own[k].name, .machine_id = own[k].machine_id
+                                };
+        }
+        if (r == 0 && n_copies > 0) {
+                (void)fflush(stdout);
+                text_print_line(
+                        stderr,
+                        "Waiting for units that were destroyed earlier and have not stopped yet, such as %s",
+                        copies[0].name);
+                r = wait_for_units(cli->client, &spec, copies, n_copies, &diag);
+        }
+        return r == 0 ? EXIT_OK : cli_fail("Error destroying units: %s", diag_cause(&diag, r));
 }

@@ -15,6 +15,14 @@ static bool is_pausing(const Update *update) {
         return update->record.state == UPDATE_PAUSING;
 }
 
+/* A saved plan and a stored update have no flags, but name the units to prune. */
+static bool prunes(const Update *update, const Intent *intent, const RolloutPolicy *policy) {
+        const Options *options = &update->cli->options;
+
+        return policy->n_canaries == 0 &&
+               (options->prune || options->exact || intent->gone.n_items > 0);
+}
+
 static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
                     ReleaseLog *release) {
         _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
@@ -32,6 +40,10 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
             (!changes_are_none(&intent->changes) || update_awaits_dependents(update)))
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
+        if (code == EXIT_OK && prunes(update, intent, policy)) {
+                code = release_await_pruned(release);
+                update->result.has_passed &= code == EXIT_OK;
+        }
         if (update->result.has_failed && update->result.error == 0 && takes_rest_back)
                 take_back_rest(update, intent);
         update->release = NULL;

@@ -71,6 +71,9 @@ class Hangs(ClusterTest):
             # The last reports no longer show that the folder is applied.
             rc, out, err = other.fleetctl("apply", "--block-attempts=1", "/tmp/site")
             self.assertEqual((rc, "systemd on its machine does not answer" in out), (1, True), out + err)
+            self.cluster.put_unit("g.service", service(fleet_lines=["Global=true"]))
+            other.fleetctl("start", "--no-block", "g.service").ok()
+            wait_for(lambda: (self.cluster.record(f"state/{self.machine.id}/g.service") or {}).get("stale"), what="a unit that it cannot load is reported")
         finally:
             os.kill(init, signal.SIGCONT)
         wait_for(lambda: not self.unhealthy(), what="it is healthy again")
