@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A pruned unit has no record while it stops, so a repeated command does not find it among its changes.
- * The set's releases still name it. A release that prunes is complete only once such units have stopped,
- * so they are looked for only after an update that was not complete. */
+ * The set's releases still name it. A release that prunes is complete only once such units have
+ * stopped, so they are looked for only after an update that was not complete. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/release.h"

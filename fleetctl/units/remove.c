@@ -92,7 +92,7 @@ int remove_await_earlier(const Cli *cli, const Page *states, const StrList *name
                 const UnitState *own = states_of_unit(states, names->items[i], &n_states);
 
                 r = client_get_unit(cli->client, names->items[i], &unit, &diag);
-                /* A copy that differs is one that a restored store lacks. Nobody has asked it to stop. */
+                /* A copy that differs is one that a restored store lacks: it is not being stopped. */
                 for (size_t k = 0; r == 0 && !unit.name && k < n_states; k++)
                         if (!own[k].is_differing)
                                 *XARRAY_APPEND(copies, n_copies) = (Unit){

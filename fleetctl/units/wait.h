@@ -138,6 +138,6 @@ int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
  * it, a unit that has other content is left alone. Prints what happens. Returns the exit code. */
 int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms);
 
-/* Finish the wait of an earlier remove_units(): wait for the copies in `states` of those of `names` that
- * the cluster no longer has. Prints what happens. Returns the exit code. */
+/* Finish the wait of an earlier remove_units(): wait for the copies in `states` of those of `names`
+ * that the cluster no longer has. Prints what happens. Returns the exit code. */
 int remove_await_earlier(const Cli *cli, const Page *states, const StrList *names);

@@ -10,6 +10,7 @@
 
 #include "lib/unit/unit-file.h"
 
+/* The name of the guard's unit. */
 #define GUARD_SERVICE "fleet-guard.service"
 
 /* Let Exclusive units run until `until_us` (CLOCK_BOOTTIME). The write is atomic. Only the first write
