@@ -88,8 +88,13 @@ static void unit_check_kept(AgentUnit *unit) {
 
 /* Remembers that the desired file is in place, so that a later change is known to be someone else's. */
 static void unit_note_file(AgentUnit *unit, const HostUnit *host_unit) {
-        if (agent_unit_has_content(unit) && !host_unit->is_reload_open)
-                unit->installed = agent_hash_mark(host_unit->hash);
+        if (!agent_unit_has_content(unit) || host_unit->is_reload_open)
+                return;
+        unit->installed = agent_hash_mark(host_unit->hash);
+        /* The repair has worked, so the next one gets the shortest delay. Without its file, an
+         * Exclusive unit may be without its guard, too. */
+        if (unit->last_step == AGENT_STEP_REPAIR)
+                unit->n_retries = 0;
 }
 
 static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {

@@ -47,6 +47,10 @@ class OneMachine(ClusterTest):
                 damage()
                 wait_for(is_mended, 10, what)
                 self.assertEqual(machine.main_pid("runs.service"), pid, "not restarted")
+        # With a delay that doubles, the last of these would take longer than any wait.
+        for _ in range(10):
+            (folder / "runs.service").unlink()
+            wait_for(is_mended, 5, "a file that is removed again and again is put back as soon")
         self.assertIn("The file of runs.service was changed or removed by hand", machine.journal())
         wait_for(lambda: "ended.service" in machine.unit_files(), what="the other one is back, too")
         self.assertEqual(machine.show("ended.service", "ActiveEnterTimestampMonotonic"), ended, "what had ended is not started")
