@@ -127,6 +127,6 @@ void set_log_done(SetLog *log);
 
 /* --- pruned.c */
 
-/* Wait until the units that an earlier, unfinished update of the set has pruned have stopped. Call it
- * once the beginning of this update is recorded. Prints what happens. Returns the exit code. */
-int release_await_pruned(const ReleaseLog *log);
+/* Wait until the units that earlier commands have pruned from the set have stopped. `set` may be NULL
+ * or empty. Prints what happens. Returns the exit code. */
+int release_await_pruned(const Cli *cli, const char *set, const Intent *intent);

@@ -41,7 +41,7 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
         if (code == EXIT_OK && prunes(update, intent, policy)) {
-                code = release_await_pruned(release);
+                code = release_await_pruned(update->cli, release->set, intent);
                 update->result.has_passed &= code == EXIT_OK;
         }
         if (update->result.has_failed && update->result.error == 0 && takes_rest_back)

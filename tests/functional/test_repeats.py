@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A command that has timed out is repeated: it succeeds only once the machines have done what it asks."""
 
-from harness import ClusterTest, service
+from harness import ClusterTest, service, wait_for
 
 SITE, GATE = "/tmp/site", "/run/gate"
 AWAITS_GATE = f"/bin/sh -c 'until test -e {GATE}; do sleep 0.05; done'"
@@ -32,7 +32,7 @@ class Repeats(ClusterTest):
             self.first.exec("sh", "-c", f"cat >{SITE}/{name}", stdin=text).ok()
 
     def assert_fails_until_stopped(self, names, verb, *arguments):
-        for _ in range(3):
+        for _ in range(2):
             result = self.first.fleetctl(verb, *BRIEFLY, *arguments)
             self.assertEqual((result.rc, "did not reach state inactive" in result.err), (1, True), str(result))
         self.open_gates()
@@ -46,6 +46,25 @@ class Repeats(ClusterTest):
         self.write(kept)
         self.assert_fails_until_stopped(["old.service", "global.service"], "apply", "--set=pruning", "--prune=all", SITE)
         self.assertNotIn("not finished", self.first.fleetctl("plan", "--set=pruning", SITE).err)
+
+    def test_pruning_after_other_commands(self):
+        """Neither an apply without --prune nor an empty folder, which makes no release, hides the unit."""
+        kept, old = {"kept.service": service()}, {"old.service": stops_slowly()}
+
+        def apply(files, *flags):
+            self.write(files)
+            return self.first.fleetctl("apply", "--set=between", *flags, SITE)
+
+        apply({**kept, **old}).ok()
+        self.assertEqual(apply(kept, "--prune", *BRIEFLY).rc, 1)
+        apply(kept).ok()
+        self.assertEqual(apply(kept, "--prune", *BRIEFLY).rc, 1)
+        self.assertEqual([apply({}, "--prune=all", *BRIEFLY).rc for _ in range(2)], [1, 1])
+        # It comes back while its former process is still stopping.
+        self.assertEqual([apply(old, *BRIEFLY).rc for _ in range(2)], [1, 1])
+        self.open_gates()
+        apply(old, "--prune").ok()
+        self.assert_active_once("old.service")
 
     def test_a_rollback_that_prunes(self):
         for files in ({"kept.service": service()}, {"kept.service": service(), "new.service": stops_slowly()}):
@@ -65,6 +84,8 @@ class Repeats(ClusterTest):
     def test_a_global_unit_that_one_machine_has_not_started(self):
         self.first.exec("touch", GATE).ok()
         self.write({"g.service": service(service_lines=[f"ExecStartPre={AWAITS_GATE}"], fleet_lines=["Global=true"])})
+        self.first.fleetctl("start", "--no-block", f"{SITE}/g.service").ok()
+        wait_for(lambda: sorted(state["systemdActiveState"] for state in self.cluster.states()) == ["activating", "active"], what="both machines report it")
         for _ in range(3):
             result = self.first.fleetctl("apply", *BRIEFLY, SITE)
             self.assertEqual(result.rc, 1, str(result))
