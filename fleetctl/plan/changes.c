@@ -68,28 +68,12 @@ static bool lags(const Change *change, const Snapshot *cluster) {
         return state && state->hash && !streq(state->hash, change->becomes);
 }
 
-/* Is a copy with this health yet to reach the desired state? */
-static bool is_in_between(const Change *change, Health health) {
-        return health == HEALTH_WAITING ||
-               (change->desired == JOB_STATE_LAUNCHED &&
-                (health == HEALTH_STARTING || health == HEALTH_STOPPING));
-}
-
-/* Each copy of a global unit counts. Of another unit, only the best does: it has two while it moves. */
-static bool has_copy_in_between(const Change *change, const Snapshot *cluster) {
-        size_t n_states;
-        const UnitState *states = states_of_unit(&cluster->states, change->name, &n_states);
-
-        for (size_t i = 0; change->is_global && i < n_states; i++)
-                if (is_in_between(change, change_health(change, &states[i])))
-                        return true;
-        return change->has_state && is_in_between(change, change->health);
-}
-
 static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
         const char *word = change->current->current_state;
 
-        if (change->is_unconfirmed || has_copy_in_between(change, cluster))
+        if (change->is_unconfirmed || (change->has_state && change->health == HEALTH_WAITING) ||
+            (change->desired == JOB_STATE_LAUNCHED &&
+             (change->health == HEALTH_STARTING || change->health == HEALTH_STOPPING)))
                 return true;
         if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
                 return true;

@@ -216,10 +216,15 @@ char *release_log_advise(const ReleaseLog *log, const char *heading) {
         ReleasesRecord record = log->before; /* borrows */
         char *any = (char *)"";
         UpdateAdvice advice = { .how = "the same command finishes it" };
+        _cleanup_(freep) char *exact = NULL;
 
+        /* The record does not say whether a rollback is exact. */
+        if (log->number > 0 && log->cli->options.exact)
+                exact = xformat("fleetctl rollback --set=%s --release=%" PRIu64 " --exact",
+                                log->set, log->number);
         record.to = log->number;
         record.outcome = RELEASE_INTERRUPTED;
-        record.command = log->command;
+        record.command = log->command ?: exact;
         record.services = (StrList){ &any, 1 };
         if (log->number > 0)
                 (void)releases_advise(&record, log->set, &advice);

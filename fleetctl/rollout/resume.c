@@ -64,6 +64,9 @@ static void adapt(const UpdateRecord *update, const Changes *changes, Change *ch
         if (is_ours && change->kind == CHANGE_STATE && unit_desired(current) == change->desired &&
             !change->is_stopped && !change->differs)
                 change->kind = CHANGE_AWAIT;
+        /* One copy that is up does not show that a new global unit has started everywhere. */
+        if (is_ours && change->kind == CHANGE_NONE && change->is_global && change->is_placed)
+                change->kind = CHANGE_AWAIT;
         change->is_begun = is_swapping || (is_ours && has_begun(&update->progress, change));
 }
 

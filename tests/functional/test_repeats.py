@@ -31,6 +31,9 @@ class Repeats(ClusterTest):
         for name, text in files.items():
             self.first.exec("sh", "-c", f"cat >{SITE}/{name}", stdin=text).ok()
 
+    def await_one_copy_starting(self):
+        wait_for(lambda: sorted(state["systemdActiveState"] for state in self.cluster.states()) == ["activating", "active"], what="one copy is starting")
+
     def assert_fails_until_stopped(self, names, verb, *arguments):
         for _ in range(2):
             result = self.first.fleetctl(verb, *BRIEFLY, *arguments)
@@ -70,7 +73,9 @@ class Repeats(ClusterTest):
         for files in ({"kept.service": service()}, {"kept.service": service(), "new.service": stops_slowly()}):
             self.write(files)
             self.first.fleetctl("apply", "--set=back", SITE).ok()
-        self.assert_fails_until_stopped(["new.service"], "rollback", "--set=back", "--exact")
+        finish = "rollback --set=back --release=1 --exact"
+        self.assertIn(f"to finish it: fleetctl {finish}", self.first.fleetctl("rollback", "--set=back", "--exact", *BRIEFLY).err)
+        self.assert_fails_until_stopped(["new.service"], *finish.split())
 
     def test_scaling_down(self):
         for template, text in (("w@.service", stops_slowly()), ("g@.service", stops_slowly("Global=true"))):
@@ -84,8 +89,9 @@ class Repeats(ClusterTest):
     def test_a_global_unit_that_one_machine_has_not_started(self):
         self.first.exec("touch", GATE).ok()
         self.write({"g.service": service(service_lines=[f"ExecStartPre={AWAITS_GATE}"], fleet_lines=["Global=true"])})
-        self.first.fleetctl("start", "--no-block", f"{SITE}/g.service").ok()
-        wait_for(lambda: sorted(state["systemdActiveState"] for state in self.cluster.states()) == ["activating", "active"], what="both machines report it")
+        pid = self.first.exec("sh", "-c", f"fleetctl apply {SITE} >/dev/null 2>&1 & echo $!").ok().strip()
+        self.await_one_copy_starting()
+        self.first.exec("kill", "-KILL", pid).ok()
         for _ in range(3):
             result = self.first.fleetctl("apply", *BRIEFLY, SITE)
             self.assertEqual(result.rc, 1, str(result))
@@ -93,3 +99,8 @@ class Repeats(ClusterTest):
         self.first.fleetctl("apply", SITE).ok()
         self.assertTrue(all(machine.is_active("g.service") for machine in self.machines))
         self.assertIn("Nothing to do", self.first.fleetctl("apply", SITE).ok())
+
+        # A start that fleet has not asked for, as after a boot, holds up no apply.
+        self.machines[1].exec("sh", "-c", f"rm {GATE} && systemctl restart --no-block g.service").ok()
+        self.await_one_copy_starting()
+        self.assertIn("Nothing to do", self.first.fleetctl("apply", *BRIEFLY, SITE).ok())
