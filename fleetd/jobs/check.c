@@ -128,11 +128,12 @@ static void on_save(LoopTimer *timer) {
             state->saved_revision == current_revision(daemon))
                 return;
         state->saved_revision = current_revision(daemon);
-        /* The built-in store may have had no commit since this machine became a member. */
-        if (daemon->sqlite)
-                daemon_note_builtin(builtin_position(daemon->sqlite), daemon);
-        else if (!take_witness(state))
+        if (!daemon->sqlite && !take_witness(state))
                 return;
+        /* The built-in store may have had no commit since this machine became a member. But if its
+         * file was replaced, a restore may have removed the witness, which must then stay removed. */
+        if (daemon->sqlite && !builtin_is_gone(daemon->sqlite))
+                daemon_note_builtin(builtin_position(daemon->sqlite), daemon);
         (void)child_new(&state->saver, daemon->loop,
                         &(ChildWork){ saver_run, saver_on_end, state });
 }

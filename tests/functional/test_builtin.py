@@ -4,7 +4,7 @@
 import unittest
 
 import tiers
-from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from harness import Cluster, ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
 
 STORE = "/var/lib/fleet/store.db"
 LISTENER = "import socket, time; s = socket.create_server(('127.0.0.1', 2379)); print('on', flush=True); time.sleep(600)"
@@ -42,9 +42,9 @@ class Builtin(unittest.TestCase):
         """Reset the machine to the state after installation: no configuration, no state, no unit."""
         self.machine.exec("systemctl", "daemon-reload").ok()
         if self.machine.exec("systemctl", "is-active", "fleet.service").rc == 0 and self.is_up():
-            for name in self.cluster.units():
-                self.machine.api("DELETE", f"/fleet/v1/units/{name}")
-            wait_for(lambda: not self.machine.unit_files(), 20, "no unit is left")
+            # A test that has failed may leave a store that refuses changes. The next store stops its units.
+            if all(self.machine.api("DELETE", f"/fleet/v1/units/{name}").status != 503 for name in self.cluster.units()):
+                wait_for(lambda: not self.machine.unit_files(), 20, "no unit is left")
         self.machine.exec("systemctl", "stop", "fleet.service", timeout_s=30)
         self.machine.exec("sh", "-c", "rm -rf /var/lib/fleet /etc/fleet/fleet.conf /run/fleet/lease").ok()
         self.machine.exec("journalctl", "--rotate")
@@ -179,6 +179,10 @@ class Builtin(unittest.TestCase):
         self.machine.exec("sh", "-ec", f"kill -STOP {daemon}; tar -C /var/lib -cf /root/folder.tar fleet; kill -CONT {daemon}").ok()
         self.start_units()
         pids = self.pids()
+        self.machine.put_unit("last.service", service())
+        # One command, so that fleetd is paused before it syncs its witness, which it does a second after a change.
+        self.machine.exec("sh", "-ec", f"fleetctl submit /root/units/last.service; kill -STOP {daemon}").ok()
+        self.addCleanup(self.machine.exec, "kill", "-CONT", daemon)
         self.machine.exec("sh", "-ec", "tar -C /var/lib -xf /root/folder.tar; echo good >/root/nightly").ok()
         check, backup = self.machine.exec("fleetd", "store", "check"), self.machine.exec("fleetd", "store", "backup", "--force", "/root/nightly")
         self.assertEqual((check.rc, backup.rc), (3, 1), f"{check}\n{backup}")
@@ -188,6 +192,9 @@ class Builtin(unittest.TestCase):
 
         # The admin may still decide to give the changes up.
         self.machine.exec("fleetd", "store", "restore", "--empty").ok()
+        let_pass(1)  # that sync is due, and must not make the former file count again
+        self.machine.exec("kill", "-CONT", daemon).ok()
+        self.up()
         self.machine.exec("fleetd", "store", "check").ok()
         self.rerun_fleet()
         wait_for(lambda: self.is_up() and not self.machine.unit_files(), 20, "fleetd uses the empty store")
