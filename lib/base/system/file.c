@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/env.h"
 
 enum { REMOVE_DESCRIPTORS = 4 };
 
@@ -141,4 +142,16 @@ char *text_trim(char *text) {
         for (n = strlen(text); n > 0 && isspace((unsigned char)text[n - 1]); n--)
                 text[n - 1] = '\0';
         return text;
+}
+
+enum { NS_PER_US = 1000 };
+
+uint64_t file_time_to_us(struct timespec at) {
+        return at.tv_sec < 0 ? 0
+                             : (uint64_t)at.tv_sec * US_PER_S + (uint64_t)at.tv_nsec / NS_PER_US;
+}
+
+struct timespec file_time_from_us(uint64_t wall_us) {
+        return (struct timespec){ .tv_sec = (time_t)(wall_us / US_PER_S),
+                                  .tv_nsec = (long)(wall_us % US_PER_S) * NS_PER_US };
 }

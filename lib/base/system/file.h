@@ -7,7 +7,9 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
+#include <time.h>
 
 /* Read a file of at most `max_bytes` bytes into a NUL-terminated string that the caller frees;
  * `ret_n_bytes` may be NULL. Returns 0, -ENOMEM, -EFBIG if the file is longer, or an error of
@@ -63,3 +65,7 @@ int durable_remove(const char *path);
 
 /* Sync the directory that contains this file. */
 int durable_sync_parent(const char *path);
+
+/* Convert a file's time to microseconds since the epoch, or to 0 if it is earlier; and back. */
+uint64_t file_time_to_us(struct timespec at);
+struct timespec file_time_from_us(uint64_t wall_us);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/directive.h"
@@ -105,6 +106,18 @@ void unit_links_enable(const UnitLinks *links) {
                 return;
         for (size_t i = 0; i < list.n_items; i++)
                 link_make(links, list.items[i]);
+}
+
+void links_stamp(const char *link_directory, uint64_t *stamp_us) {
+        struct timespec times[2] = { { .tv_nsec = UTIME_OMIT } };
+        struct stat st;
+
+        if (!link_directory || stat(link_directory, &st) < 0 ||
+            file_time_to_us(st.st_mtim) == *stamp_us)
+                return;
+        *stamp_us = env_wall_us(env_system());
+        times[1] = file_time_from_us(*stamp_us);
+        (void)utimensat(AT_FDCWD, link_directory, times, 0);
 }
 
 /* Aliases */

@@ -28,6 +28,12 @@ void unit_links_enable(const UnitLinks *links);
  * unit's link instead. Otherwise systemd would treat the alias as a separate unit. */
 void unit_links_fix_aliases(const UnitLinks *links);
 
+/* Make systemd notice all changes of the folder so far. It reads a folder again only if that has
+ * another modification time, but the kernel gives the same time to all changes within one tick of its
+ * clock. So this sets the exact time, unless the folder still has `*stamp_us`, the time that was set
+ * last. `link_directory` may be NULL. Errors are ignored. */
+void links_stamp(const char *link_directory, uint64_t *stamp_us);
+
 /* Returns the name of the unit that has this alias, which the caller frees; NULL if there is none, or
  * no memory. `link_directory` may be NULL. */
 char *links_resolve_alias(const char *link_directory, const char *name);

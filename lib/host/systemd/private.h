@@ -179,6 +179,7 @@ struct SystemdOp {
         bool has_reloaded;         /* systemd has reloaded for this operation */
         bool needs_reload;         /* systemd has other content loaded under this name */
         bool is_alone;             /* a shared call failed, so it gets a call of its own */
+        uint8_t n_misses;          /* how often systemd has not found the linked file */
 };
 
 /* A unit on systemd. */
@@ -201,6 +202,7 @@ struct HostSystemd {
         UnitDirectory directory;       /* the unit files */
         DirectoryWatch files;          /* reports changes to them */
         char *link_directory;          /* owned; where systemd keeps its runtime links, or NULL */
+        uint64_t link_stamp_us;        /* for links_stamp() */
         const char *files_directory;   /* owned; see HostSystemdOptions */
         const char *quadlet_directory; /* owned; see HostSystemdOptions */
         const char *guard_path;        /* owned; or NULL */

@@ -335,6 +335,7 @@ static void on_flush(LoopDeferred *deferred) {
         if (host->connection == SYSTEMD_CONNECTION_RELOADING && !host->setup_call.slot &&
             connection_reload(host) < 0)
                 systemd_disconnect(host);
+        links_stamp(host->link_directory, &host->link_stamp_us);
         systemd_batch_flush(host);
         systemd_calls_flush(host);
         systemd_stages_flush(host);

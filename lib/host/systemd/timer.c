@@ -34,7 +34,6 @@ static const char drop_in_name[] = "00-fleet-timer.conf";
 
 enum {
         DROP_IN_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES, /* enough for the lines of any unit file */
-        NS_PER_US = 1000,
 };
 
 bool systemd_name_is_timer(const char *name) {
@@ -183,17 +182,14 @@ uint64_t systemd_timer_stamp_us(const Host *base, const char *name) {
         char path[PATH_MAX];
         struct stat status;
 
-        if (stamp_path(systemd_of(base), name, path) < 0 || stat(path, &status) < 0 ||
-            status.st_mtim.tv_sec < 0)
+        if (stamp_path(systemd_of(base), name, path) < 0 || stat(path, &status) < 0)
                 return 0;
-        return (uint64_t)status.st_mtim.tv_sec * US_PER_S +
-               (uint64_t)status.st_mtim.tv_nsec / NS_PER_US;
+        return file_time_to_us(status.st_mtim);
 }
 
 /* systemd makes the folder when it loads a persistent timer. */
 int systemd_timer_set_stamp(Host *base, const char *name, uint64_t wall_us) {
-        const struct timespec at = { .tv_sec = (time_t)(wall_us / US_PER_S),
-                                     .tv_nsec = (long)(wall_us % US_PER_S) * NS_PER_US };
+        const struct timespec at = file_time_from_us(wall_us);
         const struct timespec times[] = { at, at };
         _cleanup_(fd_closep) int fd = -1;
         char path[PATH_MAX];

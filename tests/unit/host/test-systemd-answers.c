@@ -3,6 +3,7 @@
 /* Answers and signals that systemd rarely gives. The tests write them by hand. */
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -59,9 +60,10 @@ START_TEST(test_load_states_after_a_load) {
                 const char *load, *active, *error;
                 bool is_mentioned, reloads;
                 int status;
+                unsigned n_repeats;
         } rows[] = {
                 { "merged", "inactive", NULL, false, false, 0 },
-                { "not-found", "inactive", "a.b", false, false, HOST_E_LACK },
+                { "not-found", "inactive", "a.b", false, false, HOST_E_LACK, 8 },
                 { "not-found", "inactive", "a.b", true, true, HOST_E_LACK },
                 { "error", "active", "a.b", false, true, HOST_E_LOAD },
                 { "error", "activating", "a.b", false, true, HOST_E_LOAD },
@@ -76,7 +78,8 @@ START_TEST(test_load_states_after_a_load) {
                 if (rows[i].is_mentioned)
                         fake_systemd_pin(harness->systemd, "a.service");
                 ask_load(harness, &ask, "a.service", plain);
-                answer_states(harness, rows[i].load, rows[i].active);
+                for (unsigned k = 0; k <= rows[i].n_repeats; k++)
+                        answer_states(harness, rows[i].load, rows[i].active);
                 if (rows[i].reloads) {
                         fake_answer(harness->systemd, intercept(harness, "Reload"), "");
                         answer_states(harness, rows[i].load, rows[i].active);
@@ -92,6 +95,37 @@ START_TEST(test_load_states_after_a_load) {
                 harness_close(harness);
         }
 }
+
+/* systemd looks for a new link only if its folder has another time than at the last search. The kernel
+ * does not ensure that within one tick, and the change of another link may put the former time back. */
+START_TEST(test_links_within_one_tick_are_found) {
+        static const struct timespec tick[] = { { 1000 }, { 1000 } };
+        static const char *const answers[] = { "not-found", "loaded" };
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+        struct stat st, later;
+        Ask ask = { 0 };
+
+        ask_load(harness, &ask, "a.service", plain);
+        (void)intercept(harness, "LinkUnitFiles");
+        fake_systemd_release(harness->systemd);
+        for (size_t i = 0; i < ELEMENTSOF(answers); i++) {
+                const char *folder = harness_path(harness, "systemd/user");
+
+                ck_assert_int_eq(utimensat(AT_FDCWD, folder, tick, 0), 0);
+                answer_states(harness, answers[i], "inactive");
+                ck_assert_int_eq(stat(harness_path(harness, "systemd/user"), &st), 0);
+                ck_assert_int_ne(st.st_mtime, tick[1].tv_sec);
+        }
+        ck_assert_int_eq(harness_wait(harness, &ask), 0);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 0);
+
+        /* Without a change, systemd is not made to read its folders again. */
+        ck_assert_int_eq(do_start(harness, "a.service"), 0);
+        ck_assert_int_eq(stat(harness_path(harness, "systemd/user"), &later), 0);
+        ck_assert_mem_eq(&later.st_mtim, &st.st_mtim, sizeof(st.st_mtim));
+        harness_close(harness);
+}
+END_TEST
 
 /* Someone reloads while a load asks for its error: the states that follow do not end it twice. */
 START_TEST(test_load_is_verified_once) {
@@ -608,6 +642,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_load_states_after_a_load,
+                test_links_within_one_tick_are_found,
                 test_load_is_verified_once,
                 test_errors_of_jobs,
                 test_a_forced_stop_ends_as_the_unit_shows,

@@ -33,7 +33,12 @@
 #include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 
+/* Another unit's link may change between links_stamp() and systemd's search for a file, and undo the
+ * stamp. So systemd is asked again this many times if it does not find the file. */
+enum { MISSES_MAX = 8 };
+
 static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
+static void load_verify(SystemdOp *op);
 
 static void load_fail(SystemdOp *op, const char *what, int error) {
         host_op_end(&op->base, systemd_errno_is_lack(error) ? HOST_E_LACK : HOST_E_LOAD, "%s: %s",
@@ -107,6 +112,8 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
                 host_op_end(&op->base, HOST_E_LOAD, "systemd knows no unit of this name");
         else if (reload_may_help(op, &unit->base.unit))
                 systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, load_on_stage);
+        else if (streq(load, "not-found") && !op->has_reloaded && op->n_misses++ < MISSES_MAX)
+                load_verify(op);
         else
                 systemd_op_get(op, systemd_unit_interface, "LoadError", on_load_error);
 }
