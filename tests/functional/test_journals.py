@@ -13,6 +13,7 @@ TALKER_LINES = ["RuntimeDirectory=%p-%i", "ExecStartPre=/usr/bin/mkfifo /run/%p-
 
 
 def readers(machine):
+    """fleetd replies before its child has become journalctl, so await these."""
     return machine.exec("pgrep", "--parent", machine.daemon_pid(), "-x", "journalctl").out.split()
 
 
@@ -200,7 +201,7 @@ class Journals(LockedTest):
         query, machine = "units=b@m1.service&follow=true", self.machines[0]
         clients = [self.ask(query) for _ in range(65)]
         self.assertEqual([status for _, status in clients], [200] * 64 + [503])
-        self.assertEqual(len(readers(machine)), 64)
+        wait_for(lambda: len(readers(machine)) == 64)
         for client, _ in clients:
             client.close()
         wait_for(lambda: not readers(machine))
@@ -213,6 +214,7 @@ class Journals(LockedTest):
         text = "\n".join(f"{i:x>10000}" for i in range(200))  # twice what the server would buffer
         self.say(self.machines[0], text)
         client, _ = self.ask("units=c@m1.service&output=cat")
+        wait_for(lambda: readers(self.machines[0]))
         let_pass(0.5)
         self.assertEqual(len(readers(self.machines[0])), 1)
         with client.makefile() as reply:
