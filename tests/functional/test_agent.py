@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The agent and the units of its machine, on a single machine."""
 
+import os
+
 from harness import ClusterTest, let_pass, service, sha1, wait_for
 
 
@@ -37,6 +39,7 @@ class OneMachine(ClusterTest):
         damages = {
             "changed in place": lambda: (folder / "runs.service").write_text(service("/bin/sleep 1", description="by hand")),
             "replaced": lambda: machine.exec("sh", "-c", "cp /etc/hostname /run/x && mv /run/x /run/fleet/units/runs.service").ok(),
+            "truncated without being opened": lambda: os.truncate(folder / "runs.service", 10),
             "removed": (folder / "runs.service").unlink,
             "a link": lambda: machine.exec("ln", "-sf", "/etc/hostname", "/run/fleet/units/runs.service").ok(),
             "the folder removed": lambda: machine.exec("sh", "-c", "mv /run/fleet/units /run/fleet/gone && rm -r /run/fleet/gone").ok(),

@@ -44,7 +44,8 @@ int directory_watch_start(DirectoryWatch *watch, Loop *loop, const char *path,
         watch->fn = fn;
         watch->io.fn = on_readable;
         watch->is_on = true;
-        if (inotify_add_watch(watch->fd, path, events_mask) < 0)
+        if (inotify_add_watch(watch->fd, path,
+                              events_mask | (watch->reports_writes ? IN_MODIFY : 0)) < 0)
                 r = -errno;
         if (r == 0)
                 r = loop_io_watch(loop, &watch->io, watch->fd, LOOP_READ);

@@ -17,6 +17,9 @@ struct DirectoryWatch {
         DirectoryWatchFn fn;
         int fd; /* owned while is_on */
         bool is_on;
+        /* Set by the owner: report each write, and not only when the file is closed. Only that shows
+         * truncate(2), but the callback may then find a file that is half written. */
+        bool reports_writes;
 };
 
 /* Start watching the folder at `path`, which must exist; an active watch is restarted. Returns 0,

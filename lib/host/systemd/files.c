@@ -139,6 +139,7 @@ static int files_watch(HostSystemd *host) {
 
         if (r < 0)
                 return r;
+        host->files.reports_writes = true;
         return directory_watch_start(&host->files, host->base.loop, host->directory.path,
                                      on_change);
 }
