@@ -93,12 +93,21 @@ def explain_refusal() -> list[str]:
     return ["the proxy cannot start or reload: " + " ".join(alerts or lines)]
 
 
+def is_foreign(pid: int) -> bool:
+    """The entry's own processes have the ports also while it starts, reloads or stops."""
+    try:
+        with open(f"/proc/{pid}/cgroup") as groups:
+            return not any(line.endswith("/entry.service\n") for line in groups)
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 def explain_silence() -> list[str]:
     own = run("systemctl", "show", "--value", "--property=ActiveState", "entry.service").strip()
     if own == b"active":
         return proxy.find_silent_ports()
     return [f"port {port} is taken by {name} (PID {pid}); stop that, or give the machine the metadata entry=false"
-            for port in proxy.PORTS for pid, name in list(proxy.find_listeners(port).items())[:1] if own not in (b"reloading", b"deactivating")]
+            for port in proxy.PORTS for pid, name in list(proxy.find_listeners(port).items())[:1] if is_foreign(pid)]
 
 
 def until_next_change_s() -> float:

@@ -24,7 +24,7 @@ from keys import Unpacked, describe_not_yet_valid, list_certificates  # noqa: E4
 from local import globals_first  # noqa: E402
 from pauses import DAY_S, Attempt  # noqa: E402
 from refusal import Cause, Refusal, read_retry_after  # noqa: E402
-from sync import choose_claims, choose_delays, take_listing, update_proxy  # noqa: E402
+from sync import explain_silence, choose_claims, choose_delays, take_listing, update_proxy  # noqa: E402
 
 GOOD = {"ACME": "https://ca.test/dir", "EMAIL": "anna@shop.test", "PROBE": "yes", "TRUSTED": "", "PROXY": "no"}
 
@@ -146,6 +146,12 @@ class Scripts(unittest.TestCase):
         refused = mock.Mock(read_text=lambda **_: "[NOTICE] (1) : version\n[ALERT] (1) : cannot open /etc/lost")
         with mock.patch.multiple("sync", REFUSED=refused, explain_silence=list), mock.patch("proxy.ask", return_value=""):
             self.assertEqual(update_proxy()[0], ["the proxy cannot start or reload: cannot open /etc/lost"])
+
+    def test_the_proxy_is_not_blamed_for_its_own_ports(self):
+        for unit, n_findings in ("entry", 0), ("nginx", 2):
+            with mock.patch("sync.run", return_value=b"activating\n"), mock.patch("proxy.find_listeners", return_value={142: "haproxy"}), \
+                    mock.patch("builtins.open", mock.mock_open(read_data=f"0::/system.slice/{unit}.service\n")):
+                self.assertEqual(len(explain_silence()), n_findings)
 
     def test_the_successor_of_an_own_certificate_is_ordered_in_time(self):
         with mock.patch.dict(os.environ, GOOD):
