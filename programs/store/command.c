@@ -173,6 +173,8 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                 "Once fleetd uses this file, units added since the backup stop and units removed since return.\nRun `systemctl restart fleet` on every other machine that uses this store: it touches no unit, and makes\nthem report again.\n");
         (void)printf(
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\nAn Exclusive unit may be stopped, and then starts with the content of the backup.\n");
+        (void)printf(
+                "`fleetctl data list` knows of no later move of local data, so it may list the newest copy as stale.\n");
 }
 
 /* A restart before this message, while the backup is being checked, would go unnoticed. */

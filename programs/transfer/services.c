@@ -155,9 +155,6 @@ pid_t services_thaw_at(const char *id, uint64_t deadline_us) {
 
 /* Holds. fleet-data, which every start of a unit with data waits for, obeys them. */
 
-static const char stale_text[] =
-        "has stale data on this machine, since its data has moved to another one; see: fleetctl data list";
-
 /* Writes the job's holds into the directory, or removes them if `text` is NULL. */
 static int set_holds(const Job *job, const char *directory, const char *text, Diag *diag) {
         json_t *id;
@@ -206,6 +203,8 @@ int services_release(const Job *job, Diag *diag) {
 }
 
 int services_retire(const Job *job, Diag *diag) {
+        char why[256];
+
         FOREACH_IN_ARRAY (const TransferPart, part, job->record.parts, job->record.n_parts) {
                 QuadletName room;
                 const char *service = quadlet_service(part->unit, &room);
@@ -216,7 +215,12 @@ int services_retire(const Job *job, Diag *diag) {
                         (void)run_words(NULL, NULL, "systemctl", "stop", "--no-block", "--",
                                         service, NULL);
         }
-        (void)set_holds(job, state_path(STATE_DATA).text, stale_text, NULL);
+        /* A store that has gone back to a backup no longer knows where the data went. */
+        (void)snprintf(
+                why, sizeof(why),
+                "has stale data on this machine, since its data was moved to machine %s; keep the copy there, even if a restored store lists it as stale",
+                job->record.machine);
+        (void)set_holds(job, state_path(STATE_DATA).text, why, NULL);
         return set_holds(job, DATA_DIRECTORY, NULL, diag);
 }
 

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import rows_transfers
 import tiers
 import way_back
-from harness import ClusterTest, keep_journals_if_failed, let_pass, service, wait_for
+from harness import ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
 from restic_key import weaken_key
@@ -676,3 +676,22 @@ class Interrupted(unittest.TestCase):
         self.addCleanup(keep_journals_if_failed, self, cluster)
         way_back.run_story(cluster, way_back.INTERRUPTIONS.index(("updating", "during", "m2")))
         self.assertEqual(cluster.new_sanitizer_reports(), [])
+
+
+class StoreGoesBack(TransferTest):
+    def test_a_unit_names_the_machine_that_its_data_has_moved_to(self):
+        self.start_db("db")
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.data("move", "db", "--to=m3").ok()
+        self.rows(self.m3, "db").write_text("second")
+        self.assertIn("newest copy as stale", self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok())
+        for machine in self.m2, self.m3:
+            machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+        wait_for(lambda: f"moved to machine {self.m3.id}" in self.cluster.fleetctl("why", "-n", "0", "db").out, WAIT_S)
+        self.assertFalse(self.m2.is_active("db.service"))
+
+        self.cluster.put_unit("db.service", self.cluster.fleetctl("cat", "db").ok() + f"MachineID={self.m3.id}\n")
+        self.cluster.fleetctl("start", "--replace", "--healthy-for=0", "db.service").ok()
+        self.assert_active_once("db.service", self.m3)
+        self.assertEqual(self.rows(self.m3, "db").read_text(), "second")
+        self.assertRegex(self.data("list").ok(), r"db.service\s+m3\s+current")
