@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET cluster shows the record `cluster`; with writable=true, only if the store is not full. PUT
+/* GET cluster shows the record `cluster`; with writable=true, only if the store takes writes. PUT
  * cluster/REVISION replaces the record if it was last changed at REVISION (docs/reference/api.md). */
 
 #include "api/api-private.h"
@@ -22,10 +22,13 @@ static int read_record(ApiCall *call) {
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_read);
 }
 
-/* If etcd denies the status, a refused write may still have shown that it is full. */
+/* The built-in store, which has no version, reports only troubles that keep it from writing. If etcd
+ * denies the status, a refused write may still have shown that it is full. */
 static int on_status(ApiCall *call, int status, const StoreReply *reply) {
-        (void)status;
-        (void)reply;
+        if (status == 0 && !*reply->status.version && *reply->status.troubles)
+                return api_call_error(
+                        call, 412,
+                        "the store accepts no more writes, so the states of units may be out of date; see: fleetctl doctor");
         if (store_space(registry_store(call->api->registry)).is_full)
                 return api_call_error(
                         call, 412,

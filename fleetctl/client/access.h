@@ -36,8 +36,8 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 /* Read the record `cluster`. */
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
-/* Returns -ENOSPC with a message if the store is full, so that no machine can report a state. Otherwise
- * 0, also if that cannot be found out. */
+/* Returns -ENOSPC with a message if the store accepts no writes, so that no machine can report a state.
+ * Otherwise 0, also if that cannot be found out. */
 int client_check_writable(Client *client, Diag *diag);
 
 /* Returns false only if the store is known never to have been restored, so true after an error. */

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/access.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/data.h"
@@ -127,12 +126,8 @@ static int apply_once(Update *update) {
                 intent_print(cli, &intent);
                 return cli_fail_because("Nothing was changed", -EBUSY, &diag);
         }
-        /* Any change would show a full store. */
-        if (changes_are_none(&intent.changes) && client_check_writable(cli->client, &diag) < 0)
-                return cli_fail_because("Cannot confirm that there is nothing to do", -ENOSPC,
-                                        &diag);
         update_name_apply(update, &intent);
-        code = update_begin(update, &intent);
+        code = intent_confirm_unchanged(cli, &intent) ?: update_begin(update, &intent);
         if (code != EXIT_OK)
                 return code;
         intent_print(cli, &intent);

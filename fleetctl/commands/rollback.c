@@ -268,7 +268,7 @@ static int roll_back_once(Update *update) {
         if (r < 0)
                 return cli_fail_because("Nothing was changed", r, &diag);
         if (r == 0 && !cli->options.dry_run)
-                r = update_begin(update, &intent);
+                r = intent_confirm_unchanged(cli, &intent) ?: update_begin(update, &intent);
         if (r != 0)
                 return r;
 

@@ -212,7 +212,9 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
                 return cli_fail_because(
                         "Nothing was changed: cannot stop the update that is in progress", r,
                         &diag);
-        code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
+        code = intent_confirm_unchanged(cli, &scale->intent)
+                       ?: rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy,
+                                      NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 code = await_surplus(cli, scale, i);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/access.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/images.h"
@@ -407,4 +408,13 @@ void intent_choose_canaries(const Cli *cli, Intent *intent) {
                 if (canary_may_be_unsteady(change))
                         change->since_s = since_s(intent, change);
         canaries_choose(changes, cli->options.canary.value);
+}
+
+int intent_confirm_unchanged(const Cli *cli, const Intent *intent) {
+        Diag diag = { 0 };
+
+        if (changes_are_none(&intent->changes) && client_check_writable(cli->client, &diag) < 0)
+                return cli_fail_because("Cannot confirm that there is nothing to do", -ENOSPC,
+                                        &diag);
+        return EXIT_OK;
 }

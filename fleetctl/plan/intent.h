@@ -125,3 +125,8 @@ int plan_file_read(Intent *intent, Diag *diag);
  * Call it after comparing the intent with the cluster. Also finds attached files that have moved.
  * Returns 0, or -ESTALE after printing what is wrong. */
 int plan_file_check(Intent *intent);
+
+/* An intent without changes rests on the reported states, which freeze while the store accepts no
+ * writes. In that case, print why and return EXIT_FAILED; otherwise EXIT_OK. Any change would notice
+ * such a store by itself. */
+int intent_confirm_unchanged(const Cli *cli, const Intent *intent);

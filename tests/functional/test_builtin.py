@@ -172,6 +172,21 @@ class Builtin(unittest.TestCase):
                 self.cluster.wait_active(*UNITS)
                 self.assertEqual(self.pids(), pids)
 
+    def test_nothing_is_confirmed_while_no_state_can_be_stored(self):
+        self.run_fleet()
+        self.up()
+        self.machine.put_unit("web@.service", service(fleet_lines=["Instances=1"]))
+        self.machine.exec("sh", "-ec", "mkdir /root/site; mv /root/units/web@.service /root/site; echo site >/root/site/fleet.set").ok()
+        commands = ["apply", "/root/site"], ["scale", "web@=1"], ["rollback", "--set=site", "--release=1"]
+        for words in commands:
+            self.machine.fleetctl(*words, "--healthy-for=0").ok()
+        self.machine.exec("sh", "-ec", f"rm {STORE}; systemctl kill -s KILL web@1").ok()
+        for words in commands:
+            with self.subTest(words[0]):
+                result = self.machine.fleetctl(*words)
+                self.assertEqual(result.rc, 1, result.out)
+                self.assertIn("the store accepts no more writes", result.err)
+
     def test_a_folder_that_was_put_back_under_fleetd_is_no_sound_store(self):
         self.run_fleet()
         self.up()
