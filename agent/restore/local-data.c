@@ -2,7 +2,7 @@
 
 /* The agent: a unit with local data, whose assignment comes from a backup.
  *
- * The unit may have moved after the backup, and left older data here. So `fleetd restore` marks its
+ * The unit may have moved after the backup, and left older data here. So a restore marks its
  * assignment as unconfirmed. If this machine still has the unit, it says so in its record
  * (found.c), and the leader removes the mark. Otherwise the unit is not loaded here: it waits until
  * another machine reports it, or until the user makes a new request.

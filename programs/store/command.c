@@ -174,7 +174,7 @@ static void print_restored(const char *path, const char *from, const SqliteResto
         (void)printf(
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\nAn Exclusive unit may be stopped, and then starts with the content of the backup.\n");
         (void)printf(
-                "`fleetctl data list` knows of no later move of local data, so it may list the newest copy as stale.\n");
+                "A unit with local data waits if its machine no longer has it. `fleetctl data list` knows of no later move,\nso it may omit the newest copy, or list it as stale.\n");
 }
 
 /* A restart before this message, while the backup is being checked, would go unnoticed. */
@@ -204,6 +204,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         _cleanup_(freep) char *machines = from ? key_prefix(RECORD_MACHINE) : NULL;
         const bool is_own = state_is_path(STATE_STORE, path);
         const Witness witness = read_acknowledged(path).witness;
+        SqliteSummary original = { 0 };
         int r = 0;
 
         if (!copy)
@@ -215,8 +216,8 @@ static int restore_file(const char *path, const char *from, bool waits,
         if (is_own)
                 (void)cluster_record_load(&cluster, NULL);
         (void)unlink(copy);
-        if (!from || cluster.epoch > 0 || witness.base > 0) {
-                r = store_prepare(copy, from, &cluster, witness.base, diag);
+        if (!from || locks || cluster.epoch > 0 || witness.base > 0) {
+                r = store_prepare(copy, from, &cluster, witness.base, &original, diag);
                 from = copy;
         }
         if (r == 0)
@@ -226,6 +227,8 @@ static int restore_file(const char *path, const char *from, bool waits,
                                                         machines },
                                          waits ? print_waiting : NULL, ret_restored, diag);
         (void)unlink(copy);
+        if (r == 0 && original.revision > 0)
+                ret_restored->from_revision = original.revision;
         return r < 0 || !is_own ? r : adopt_file(diag);
 }
 

@@ -80,8 +80,51 @@ static int renumber(const StorePlaceOptions *options, int64_t base, Diag *diag) 
         return r;
 }
 
+typedef struct Homes {
+        BlockingStore *store;
+        StrList keys; /* "MACHINE/UNIT" of the units with local data */
+} Homes;
+
+static int note_home(const Record *record, void *userdata) {
+        if (record->is_bad || !record->placement.home)
+                return 0;
+        return strlist_addf(&((Homes *)userdata)->keys, "%s/%s", record->placement.home,
+                            record->key.unit);
+}
+
+static int mark_assignment(const Record *record, void *userdata) {
+        _cleanup_(freep) char *key = NULL;
+        const Homes *homes = userdata;
+        ScheduleRecord assignment;
+
+        if (record->is_bad)
+                return 0;
+        key = text_format("%s/%s", record->key.machine, record->key.unit);
+        if (!key || !strlist_has(&homes->keys, key))
+                return key ? 0 : -ENOMEM;
+        assignment = record->schedule;
+        assignment.is_unconfirmed = true;
+        return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
+}
+
+/* Only its machine knows whether a unit's data has moved since the backup (agent/restore/local-data.c).
+ * This must be the first change of the copy, so that the assignments stay older than later ones. */
+static int mark_local_data(const StorePlaceOptions *options, Diag *diag) {
+        _cleanup_(store_place_close) StorePlace place = { 0 };
+        Homes homes = { &place.blocking };
+        int r = store_place_open(&place, options, diag);
+
+        r = r ?: blocking_read_closed(homes.store, diag);
+        if (r < 0 || homes.store->closed_at > 0)
+                return r;
+        r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes, diag)
+                    ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
+        strlist_done(&homes.keys);
+        return r ?: blocking_flush(homes.store, diag);
+}
+
 int store_prepare(const char *path, const char *from, const ClusterRecord *cluster, int64_t base,
-                  Diag *diag) {
+                  SqliteSummary *ret_summary, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, NULL, diag);
@@ -91,8 +134,8 @@ int store_prepare(const char *path, const char *from, const ClusterRecord *clust
         /* The witness, from which the caller has `base`, is missing for a moment after each restore. */
         base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
         if (r == 0 && from)
-                r = builtin_file_backup(NULL, from, NULL, path, true, &(SqliteSummary){ 0 }, diag)
-                            ?: renumber(&options, base, diag);
+                r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag)
+                            ?: mark_local_data(&options, diag) ?: renumber(&options, base, diag);
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
         if (r == 0 && cluster->epoch > 0)

@@ -218,7 +218,7 @@ int services_retire(const Job *job, Diag *diag) {
         /* A store that has gone back to a backup no longer knows where the data went. */
         (void)snprintf(
                 why, sizeof(why),
-                "has stale data on this machine, since its data was moved to machine %s; keep the copy there, even if a restored store lists it as stale",
+                "has stale data on this machine, since its data was moved to machine %s, and perhaps on from there; a restored store does not know that",
                 job->record.machine);
         (void)set_holds(job, state_path(STATE_DATA).text, why, NULL);
         return set_holds(job, DATA_DIRECTORY, NULL, diag);

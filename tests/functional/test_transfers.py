@@ -679,19 +679,51 @@ class Interrupted(unittest.TestCase):
 
 
 class StoreGoesBack(TransferTest):
-    def test_a_unit_names_the_machine_that_its_data_has_moved_to(self):
-        self.start_db("db")
+    def why(self, name):
+        return self.cluster.fleetctl("why", "-n", "0", name).out
+
+    def test_no_unit_starts_on_data_that_it_has_left_since(self):
+        names = ["moved", "restored", "changed"]
+        text = service(service_lines=["StateDirectory=%p", "ExecStartPre=sh -c 'echo %H >>%S/%p/starts'"], fleet_lines=["Data=local"])
+        self.start_on_m2({f"{name}.service": text for name in names})
+        back_up(self.cluster, "restored")
+        await_idle(self.cluster)
         self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
-        self.data("move", "db", "--to=m3").ok()
-        self.rows(self.m3, "db").write_text("second")
-        self.assertIn("newest copy as stale", self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok())
+        self.cluster.put_unit("changed.service", text.replace("infinity", "9999"))
+        self.cluster.fleetctl("start", "--replace", "--healthy-for=0", "changed.service").ok()
+        pid = self.m2.main_pid("changed.service")
+        self.data("move", "moved", "--to=m3").ok()
+        self.data("restore", "restored", "--to=m3").ok()
+        wait_for(lambda: not {"moved.service", "restored.service"} & set(self.m2.unit_files()), WAIT_S)
+
+        self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
         for machine in self.m2, self.m3:
             machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
-        wait_for(lambda: f"moved to machine {self.m3.id}" in self.cluster.fleetctl("why", "-n", "0", "db").out, WAIT_S)
-        self.assertFalse(self.m2.is_active("db.service"))
+        for name in "moved", "restored":
+            wait_for(lambda name=name: "newer data may be on another machine" in self.why(name), WAIT_S)
+            self.assertEqual((self.m2.root / f"var/lib/{name}/starts").read_text(), "m2\n")
+        wait_for(lambda: "content differs" in self.why("changed"), WAIT_S)
 
-        self.cluster.put_unit("db.service", self.cluster.fleetctl("cat", "db").ok() + f"MachineID={self.m3.id}\n")
-        self.cluster.fleetctl("start", "--replace", "--healthy-for=0", "db.service").ok()
-        self.assert_active_once("db.service", self.m3)
-        self.assertEqual(self.rows(self.m3, "db").read_text(), "second")
-        self.assertRegex(self.data("list").ok(), r"db.service\s+m3\s+current")
+        self.cluster.fleetctl("start", "--no-block", "moved").ok()
+        wait_for(lambda: f"moved to machine {self.m3.id}" in self.why("moved"), WAIT_S)
+        for name in "moved", "restored":
+            self.cluster.put_unit(f"{name}.service", f"{text}MachineID={self.m3.id}\n")
+            self.cluster.fleetctl("start", "--replace", "--healthy-for=0", f"{name}.service").ok()
+            self.assertEqual((self.m3.root / f"var/lib/{name}/starts").read_text().split(), ["m2", "m3", "m3"])
+            self.assertRegex(self.data("list").ok(), rf"{name}.service\s+m3\s+current")
+        self.assertEqual(self.m2.main_pid("changed.service"), pid)
+
+
+class StoreIsLostAgain(TransferTest):
+    def test_a_restored_store_is_restored_again_if_its_file_is_removed(self):
+        self.start_db("db")
+        self.m1.exec("fleetd", "backup", timeout_s=180).ok()
+        self.m1.exec("fleetd", "restore", "--force", timeout_s=180).ok()
+        self.m1.exec("rm", "/var/lib/fleet/store.db").ok()
+        result = self.m1.exec("fleetd", "restore", timeout_s=180)
+        self.assertNotIn("Unchanged", result.out)
+        if result.rc != 0:  # unless the newest backup has all changes
+            self.assertIn("--force", result.err)
+            self.m1.exec("fleetd", "restore", "--force", timeout_s=180).ok()
+        self.cluster.wait_for_machines(self.machines, WAIT_S)
+        self.cluster.fleetctl("restart", "--healthy-for=0", "db").ok()

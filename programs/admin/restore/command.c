@@ -64,7 +64,7 @@ static int plan_write(const Edit *plan, Diag *diag) {
 /* ---- looking */
 
 /* Should this run continue the plan on disk? Not if it is for another backup, or a later restore has
- * happened. A finished plan is continued only without --force, and while its store answers. */
+ * happened. A finished plan is continued only without --force, and while its store works. */
 static bool resumes(const Setup *setup, Restore *restore) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
         const Edit *plan = &restore->plan;
@@ -82,7 +82,8 @@ static bool resumes(const Setup *setup, Restore *restore) {
                 return false;
         return plan_number(plan, "done") == 0 ||
                (!setup->options.is_forced && service_is_active("fleet.service") &&
-                cluster_get(&stored, NULL) == 0 && stored.epoch == plan_number(plan, "epoch"));
+                local_get("cluster?writable=true", &cluster_record_schema, &stored, 0, NULL) == 0 &&
+                stored.epoch == plan_number(plan, "epoch"));
 }
 
 /* Reads the key without installing it: a restore that is refused must leave no file behind. */
