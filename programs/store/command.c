@@ -174,7 +174,7 @@ static void print_restored(const char *path, const char *from, const SqliteResto
         (void)printf(
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\nAn Exclusive unit may be stopped, and then starts with the content of the backup.\n");
         (void)printf(
-                "A unit with local data waits if its machine no longer has it. `fleetctl data list` knows of no later move,\nso it may omit the newest copy, or list it as stale.\n");
+                "A unit waits if its local data may have moved since. `fleetctl data list` knows of no later move,\nso it may omit the newest copy, or list it as stale.\n");
 }
 
 /* A restart before this message, while the backup is being checked, would go unnoticed. */
@@ -204,6 +204,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         _cleanup_(freep) char *machines = from ? key_prefix(RECORD_MACHINE) : NULL;
         const bool is_own = state_is_path(STATE_STORE, path);
         const Witness witness = read_acknowledged(path).witness;
+        const int64_t seen = witness.file ? witness.revision : 0;
         SqliteSummary original = { 0 };
         int r = 0;
 
@@ -217,14 +218,14 @@ static int restore_file(const char *path, const char *from, bool waits,
                 (void)cluster_record_load(&cluster, NULL);
         (void)unlink(copy);
         if (!from || locks || cluster.epoch > 0 || witness.base > 0) {
-                r = store_prepare(copy, from, &cluster, witness.base, &original, diag);
+                r = store_prepare(copy, from,
+                                  &(StoreReplaced){ path, &cluster, witness.base, seen }, &original,
+                                  diag);
                 from = copy;
         }
         if (r == 0)
                 r = builtin_file_restore(NULL, path, from,
-                                         &(SqliteKept){ witness.file ? witness.revision : 0,
-                                                        { locks, own_locks },
-                                                        machines },
+                                         &(SqliteKept){ seen, { locks, own_locks }, machines },
                                          waits ? print_waiting : NULL, ret_restored, diag);
         (void)unlink(copy);
         if (r == 0 && original.revision > 0)

@@ -80,51 +80,91 @@ static int renumber(const StorePlaceOptions *options, int64_t base, Diag *diag) 
         return r;
 }
 
+/* Both lists have "MACHINE/UNIT" of units with local data. */
 typedef struct Homes {
         BlockingStore *store;
-        StrList keys; /* "MACHINE/UNIT" of the units with local data */
+        StrList in_backup;
+        StrList confirmed; /* by the file that is replaced */
 } Homes;
+
+static void homes_done(Homes *homes) {
+        strlist_done(&homes->in_backup);
+        strlist_done(&homes->confirmed);
+}
 
 static int note_home(const Record *record, void *userdata) {
         if (record->is_bad || !record->placement.home)
                 return 0;
-        return strlist_addf(&((Homes *)userdata)->keys, "%s/%s", record->placement.home,
-                            record->key.unit);
+        return strlist_addf(userdata, "%s/%s", record->placement.home, record->key.unit);
+}
+
+static int note_doubt(const Record *record, void *userdata) {
+        if (!record->is_bad && !record->schedule.is_unconfirmed)
+                return 0;
+        return strlist_addf(userdata, "%s/%s", record->key.machine, record->key.unit);
+}
+
+/* Reads the homes from a copy of the replaced file, which fleetd may still have open. A file that is
+ * unreadable, or has a revision below `revision`, confirms none. */
+static void read_confirmed(StorePlaceOptions options, const char *replaced, int64_t revision,
+                           StrList *ret_homes) {
+        _cleanup_(freep) char *path = text_format("%s.replaced", options.where);
+        _cleanup_(strlist_done) StrList homes = { 0 }, doubts = { 0 };
+        SqliteSummary summary = { 0 };
+        StorePlace place = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (!path || builtin_file_backup(NULL, replaced, NULL, path, true, &summary, &diag) < 0)
+                return;
+        options.where = path;
+        r = summary.revision < revision ? -ESTALE : store_place_open(&place, &options, &diag);
+        r = r ?: blocking_read(&place.blocking, RECORD_PLACEMENT, note_home, &homes, &diag);
+        r = r ?: blocking_read(&place.blocking, RECORD_SCHEDULE, note_doubt, &doubts, &diag);
+        for (size_t i = 0; r == 0 && i < homes.n_items; i++)
+                if (!strlist_has(&doubts, homes.items[i]))
+                        r = strlist_add(ret_homes, homes.items[i]);
+        store_place_close(&place);
+        (void)unlink(path);
 }
 
 static int mark_assignment(const Record *record, void *userdata) {
-        _cleanup_(freep) char *key = NULL;
+        _cleanup_(freep) char *key = text_format("%s/%s", record->key.machine, record->key.unit);
         const Homes *homes = userdata;
         ScheduleRecord assignment;
 
-        if (record->is_bad)
+        if (!key)
+                return -ENOMEM;
+        if (record->is_bad || !strlist_has(&homes->in_backup, key) ||
+            strlist_has(&homes->confirmed, key))
                 return 0;
-        key = text_format("%s/%s", record->key.machine, record->key.unit);
-        if (!key || !strlist_has(&homes->keys, key))
-                return key ? 0 : -ENOMEM;
         assignment = record->schedule;
         assignment.is_unconfirmed = true;
         return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
 }
 
-/* Only its machine knows whether a unit's data has moved since the backup (agent/restore/local-data.c).
- * This must be the first change of the copy, so that the assignments stay older than later ones. */
-static int mark_local_data(const StorePlaceOptions *options, Diag *diag) {
+/* Unless the replaced file shows that a unit's data has not moved since the backup, only its machine
+ * knows (agent/restore/local-data.c). This must be the first change of the copy, so that the
+ * assignments stay older than later ones. */
+static int mark_local_data(const StorePlaceOptions *options, const char *replaced, int64_t revision,
+                           Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
-        Homes homes = { &place.blocking };
-        int r = store_place_open(&place, options, diag);
+        _cleanup_(homes_done) Homes homes = { &place.blocking };
+        int r;
 
-        r = r ?: blocking_read_closed(homes.store, diag);
+        read_confirmed(*options, replaced, revision, &homes.confirmed);
+        r = store_place_open(&place, options, diag) ?: blocking_read_closed(homes.store, diag);
         if (r < 0 || homes.store->closed_at > 0)
                 return r;
-        r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes, diag)
-                    ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
-        strlist_done(&homes.keys);
+        r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
+        r = r ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
         return r ?: blocking_flush(homes.store, diag);
 }
 
-int store_prepare(const char *path, const char *from, const ClusterRecord *cluster, int64_t base,
+int store_prepare(const char *path, const char *from, const StoreReplaced *replaced,
                   SqliteSummary *ret_summary, Diag *diag) {
+        const ClusterRecord *cluster = replaced->cluster;
+        int64_t base = replaced->base;
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, NULL, diag);
@@ -135,7 +175,7 @@ int store_prepare(const char *path, const char *from, const ClusterRecord *clust
         base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
         if (r == 0 && from)
                 r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag)
-                            ?: mark_local_data(&options, diag) ?: renumber(&options, base, diag);
+                            ?: mark_local_data(&options, replaced->path, MAX(replaced->seen, ret_summary->revision), diag) ?: renumber(&options, base, diag);
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
         if (r == 0 && cluster->epoch > 0)

@@ -696,13 +696,16 @@ class StoreGoesBack(TransferTest):
         self.data("restore", "restored", "--to=m3").ok()
         wait_for(lambda: not {"moved.service", "restored.service"} & set(self.m2.unit_files()), WAIT_S)
 
-        self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
-        for machine in self.m2, self.m3:
-            machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
-        for name in "moved", "restored":
-            wait_for(lambda name=name: "newer data may be on another machine" in self.why(name), WAIT_S)
-            self.assertEqual((self.m2.root / f"var/lib/{name}/starts").read_text(), "m2\n")
-        wait_for(lambda: "content differs" in self.why("changed"), WAIT_S)
+        # The replaced file shows the moves; then only the marks of the first restore; then it is lost.
+        waiting = once_waiting("fleetd store restore --wait /root/backup")
+        for command in waiting, waiting, "rm /var/lib/fleet/store.db*; systemctl restart fleet; fleetd store restore /root/backup":
+            self.m1.exec("sh", "-c", command).ok()
+            for machine in self.m2, self.m3:
+                machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+            for name in "moved", "restored":
+                wait_for(lambda name=name: "newer data may be on another machine" in self.why(name), WAIT_S)
+                self.assertEqual((self.m2.root / f"var/lib/{name}/starts").read_text(), "m2\n")
+            wait_for(lambda: "content differs" in self.why("changed"), WAIT_S)
 
         self.cluster.fleetctl("start", "--no-block", "moved").ok()
         wait_for(lambda: f"moved to machine {self.m3.id}" in self.why("moved"), WAIT_S)
@@ -712,6 +715,17 @@ class StoreGoesBack(TransferTest):
             self.assertEqual((self.m3.root / f"var/lib/{name}/starts").read_text().split(), ["m2", "m3", "m3"])
             self.assertRegex(self.data("list").ok(), rf"{name}.service\s+m3\s+current")
         self.assertEqual(self.m2.main_pid("changed.service"), pid)
+
+
+class StoreGoesBackWhileStopped(TransferTest):
+    def test_a_unit_whose_data_has_not_moved_starts(self):
+        self.start_db("db")
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.m2.exec("systemctl", "stop", "fleet.socket", "fleet.service", timeout_s=30).ok()
+        self.assertFalse(self.m2.is_active("db.service"))
+        self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
+        self.m2.begin_daemon()
+        wait_for(lambda: self.m2.is_active("db.service"), WAIT_S)
 
 
 class StoreIsLostAgain(TransferTest):
