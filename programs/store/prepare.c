@@ -7,9 +7,11 @@
 
 #include "programs/store/prepare.h"
 
+#include <stdio.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/builtin-store/maintenance.h"
 #include "programs/store/place.h"
@@ -143,6 +145,24 @@ static int mark_assignment(const Record *record, void *userdata) {
         return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
 }
 
+/* The restored store will not know of these moves. Nor does the unit wait if its former machine was cut
+ * off and still runs it. With --wait, the user can still cancel the restore. */
+static void warn_of_moves(const Homes *homes) {
+        FOREACH_IN_ARRAY (char *const, former, homes->in_backup.items, homes->in_backup.n_items) {
+                const char *unit = strchr(*former, '/');
+
+                for (size_t i = 0; i < homes->confirmed.n_items; i++) {
+                        const char *later = homes->confirmed.items[i], *end = strchr(later, '/');
+
+                        if (streq(end, unit) && !streq(later, *former))
+                                (void)fprintf(
+                                        stderr,
+                                        "warning: %s has moved since the backup. To use its newest data after the restore, give it MachineID=%.*s\n",
+                                        unit + 1, (int)(end - later), later);
+                }
+        }
+}
+
 /* Unless the replaced file shows that a unit's data has not moved since the backup, only its machine
  * knows (agent/restore/local-data.c). This must be the first change of the copy, so that the
  * assignments stay older than later ones. */
@@ -158,6 +178,7 @@ static int mark_local_data(const StorePlaceOptions *options, const char *replace
                 return r;
         r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
         r = r ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
+        warn_of_moves(&homes);
         return r ?: blocking_flush(homes.store, diag);
 }
 
@@ -173,9 +194,13 @@ int store_prepare(const char *path, const char *from, const StoreReplaced *repla
 
         /* The witness, from which the caller has `base`, is missing for a moment after each restore. */
         base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
-        if (r == 0 && from)
-                r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag)
-                            ?: mark_local_data(&options, replaced->path, MAX(replaced->seen, ret_summary->revision), diag) ?: renumber(&options, base, diag);
+        if (r == 0 && from) {
+                r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag);
+                r = r
+                            ?: mark_local_data(&options, replaced->path,
+                                               MAX(replaced->seen, ret_summary->revision), diag);
+                r = r ?: renumber(&options, base, diag);
+        }
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
         if (r == 0 && cluster->epoch > 0)

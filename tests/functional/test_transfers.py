@@ -698,14 +698,17 @@ class StoreGoesBack(TransferTest):
 
         # The replaced file shows the moves; then only the marks of the first restore; then it is lost.
         waiting = once_waiting("fleetd store restore --wait /root/backup")
+        said = []
         for command in waiting, waiting, "rm /var/lib/fleet/store.db*; systemctl restart fleet; fleetd store restore /root/backup":
-            self.m1.exec("sh", "-c", command).ok()
+            result = self.m1.exec("sh", "-c", command)
+            said.append(result.ok() + result.err)
             for machine in self.m2, self.m3:
                 machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
             for name in "moved", "restored":
                 wait_for(lambda name=name: "newer data may be on another machine" in self.why(name), WAIT_S)
                 self.assertEqual((self.m2.root / f"var/lib/{name}/starts").read_text(), "m2\n")
             wait_for(lambda: "content differs" in self.why("changed"), WAIT_S)
+        self.assertEqual(re.findall(r"warning: (\w+).service has moved.*MachineID=(\w+)", "".join(said)), [("moved", self.m3.id), ("restored", self.m3.id)])
 
         self.cluster.fleetctl("start", "--no-block", "moved").ok()
         wait_for(lambda: f"moved to machine {self.m3.id}" in self.why("moved"), WAIT_S)
