@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
@@ -97,7 +98,7 @@ def is_foreign(pid: int) -> bool:
     """The entry's own processes have the ports also while it starts, reloads or stops."""
     try:
         with open(f"/proc/{pid}/cgroup") as groups:
-            return not any(line.endswith("/entry.service\n") for line in groups)
+            return not re.search(r"/(entry|fleet-entry-temporary-\d+)\.service$", groups.read(), re.MULTILINE)
     except (FileNotFoundError, ProcessLookupError):
         return False
 

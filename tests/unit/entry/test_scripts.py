@@ -148,7 +148,7 @@ class Scripts(unittest.TestCase):
             self.assertEqual(update_proxy()[0], ["the proxy cannot start or reload: cannot open /etc/lost"])
 
     def test_the_proxy_is_not_blamed_for_its_own_ports(self):
-        for unit, n_findings in ("entry", 0), ("nginx", 2):
+        for unit, n_findings in ("entry", 0), ("fleet-entry-temporary-320", 0), ("nginx", 2):
             with mock.patch("sync.run", return_value=b"activating\n"), mock.patch("proxy.find_listeners", return_value={142: "haproxy"}), \
                     mock.patch("builtins.open", mock.mock_open(read_data=f"0::/system.slice/{unit}.service\n")):
                 self.assertEqual(len(explain_silence()), n_findings)
