@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import tiers
 from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate, make_chain
-from harness import BUSY, PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
+from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
 from joined import JoinedTest
 
 RATE = 40
@@ -534,8 +534,7 @@ class Connections(OwnCertificateTest):
         self.assertEqual(outcome["failures"], [])
         self.assertNotEqual(entry.processes_of("entry"), before)
         wait_for(lambda: self.units_on_port(443) == {"entry.service"}, what="the temporary proxy has given up the port")
-        # A connection may keep it for FINISH_S of handover.py, which is 90 s.
-        wait_for(lambda: not self.door.exec("systemctl", "list-units", "--no-legend", "fleet-entry-temporary-*").ok(), 100 / BUSY, "it has ended")
+        wait_for(lambda: not self.door.exec("systemctl", "list-units", "--no-legend", "fleet-entry-temporary-*").ok(), what="the temporary proxy has ended")
 
     def units_on_port(self, port):
         pids = re.findall(r"pid=(\d+)", self.door.exec("ss", "-Htlnp", f"sport = :{port}").ok())
