@@ -217,6 +217,7 @@ static int restore_file(const char *path, const char *from, bool waits,
         if (is_own)
                 (void)cluster_record_load(&cluster, NULL);
         (void)unlink(copy);
+        /* Without `locks`, the configuration is unreadable, and so the keys are not known. */
         if (!from || locks || cluster.epoch > 0 || witness.base > 0) {
                 r = store_prepare(copy, from,
                                   &(StoreReplaced){ path, &cluster, witness.base, seen }, &original,
