@@ -174,7 +174,8 @@ static void kill_and_restart(void) {
         before = revision;
         etcd_process_kill(&server);
         etcd_process_restart(&server);
-        back_us = await_answers(1);
+        /* Answers to the pending writes may still come from before the kill. */
+        back_us = await_answers(CLIENTS * IN_FLIGHT + 1);
         if (back_us > longest_us)
                 longest_us = back_us;
         if (revision <= before)
