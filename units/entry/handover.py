@@ -55,9 +55,12 @@ def serve_temporarily() -> None:
     """systemd ends HAProxy when this returns."""
     former, deadline = proxy.current_worker(), time.monotonic() + SERVE_S
     haproxy = subprocess.Popen(make_command("-db"))
-    while haproxy.poll() is None and time.monotonic() < deadline and expects_successor() and proxy.current_worker() in (former, haproxy.pid, None):
+    # A successor sends the signal itself. If HAProxy 2.6 gets a second one while it exits, one of its threads loops for ever.
+    while haproxy.poll() is None and proxy.current_worker() in (former, haproxy.pid, None):
+        if time.monotonic() >= deadline or not expects_successor():
+            haproxy.send_signal(signal.SIGUSR1)
+            break
         time.sleep(PAUSE_S)
-    haproxy.send_signal(signal.SIGUSR1)
     with contextlib.suppress(subprocess.TimeoutExpired):
         haproxy.wait(FINISH_S)
 

@@ -184,6 +184,14 @@ class Scripts(unittest.TestCase):
                 start()
             self.assertIn("--property=IgnoreOnIsolate=yes", run.call_args.args)
 
+    def test_the_temporary_proxy_gets_one_signal_to_stop(self):
+        for workers, is_expected, n_signals in ([1, 1, 2, None, 3], True, 0), ([1, 2], False, 1):
+            haproxy = mock.Mock(pid=2, poll=lambda: None)
+            with mock.patch("subprocess.Popen", return_value=haproxy), mock.patch("proxy.current_worker", side_effect=workers), \
+                    mock.patch.multiple(handover, make_command=mock.DEFAULT, expects_successor=mock.Mock(return_value=is_expected)):
+                handover.serve_temporarily()
+            self.assertEqual(haproxy.send_signal.call_count, n_signals)
+
     def test_no_frontend_has_the_name_of_another_section(self):
         """HAProxy 3.3 refuses that."""
         names = re.findall(r"^(?:frontend|backend|defaults) (\S+)", (FOLDER / "haproxy.cfg").read_text(), re.MULTILINE)
