@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "agent/queries.h"
+#include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/log.h"
@@ -172,10 +173,12 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                              registry_retry_us(followers->agent->registry, RETRY_US));
 }
 
+/* Also while found.c may yet claim a unit that has stopped: it must not start on older data first. */
 static bool has_exclusive_units(const Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (unit->bar == AGENT_BAR_STOP ||
-                    (unit->bar == AGENT_BAR_NONE && agent_is_exclusive_here(unit)))
+                    (unit->bar == AGENT_BAR_NONE && agent_is_exclusive_here(unit)) ||
+                    (!agent_unit_is_running(unit) && agent_unassigned_copy(unit).id != 0))
                         return true;
         return false;
 }

@@ -20,11 +20,14 @@
  *
  * The leader may ignore a claim without saying so, for example for a global unit. So a claim
  * expires after 30 s.
+ *
+ * A unit with local data is found after any kind of restore, and even if it has stopped. The age of its
+ * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released.
  */
 
 #include "agent/moves/wait.h"
 #include "agent/queries.h"
-#include "agent/restore/restore.h"
+#include "agent/restore/copy-age.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
@@ -47,7 +50,10 @@ typedef struct Found {
         uint64_t generation; /* of the unit's record; 0 = there is no record */
         uint64_t request;    /* the record's last generation that changed more than the content */
         bool is_wanted;      /* the record's desired state is loaded or launched */
+        bool is_listed;      /* the last list has the record */
         bool was_destroyed;
+        LocalCopy copy;
+        StoredHome home; /* only if there is such a copy */
         AgentObject object;
 } Found;
 
@@ -99,11 +105,28 @@ static bool has_request_of_backup(const Found *found) {
         return found->generation < (uint64_t)registry_epoch_base(found->unit->agent->registry);
 }
 
+static CopyAge age_of(const Found *found) {
+        return copy_age(&found->copy, &found->home, found->generation,
+                        (uint64_t)registry_epoch_base(found->unit->agent->registry));
+}
+
+/* Has the unit been running or loaded here since before a `fleetd restore`? */
+static bool outlasts_restore(AgentUnit *unit) {
+        return unit->bar == AGENT_BAR_NONE && agent_unit_is_present(unit) &&
+               agent_note_predates_restore(unit) &&
+               (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
+}
+
 static FoundState found_judge(const Found *found) {
         const Registry *registry = found->unit->agent->registry;
         const bool is_from_backup = has_request_of_backup(found);
 
-        if (found->state == FOUND_RELEASED || found->was_destroyed)
+        if (found->state == FOUND_RELEASED || found->was_destroyed || age_of(found) == COPY_STALE)
+                return FOUND_RELEASED;
+        if (age_of(found) == COPY_NEWER)
+                return found->state == FOUND_DECLINED ? FOUND_DECLINED : FOUND_CLAIMED;
+        /* The records may show that a claim was granted before the assignment arrives. */
+        if (!outlasts_restore(found->unit) && (found->state == FOUND_ASKING || !found->is_wanted))
                 return FOUND_RELEASED;
         if (!found->is_wanted)
                 return is_from_backup ? FOUND_LACKING : FOUND_RELEASED;
@@ -118,15 +141,31 @@ static FoundState found_judge(const Found *found) {
                        : FOUND_RELEASED;
 }
 
-static void on_record(RegistryFollow *follow, const Record *record) {
+static void take_request(Found *found, const Record *record) {
+        found->was_destroyed |= record->is_deleted;
+        found->is_listed = true;
+        if (record->is_deleted || record->is_bad)
+                return;
+        found->generation = record->unit.generation;
+        found->request = record->unit.keeps ?: record->unit.generation;
+        found->is_wanted = record->unit.desired != JOB_STATE_INACTIVE;
+}
+
+static void on_reset(RegistryFollow *follow) {
         Found *found = container_of(follow, Found, follow);
 
-        found->was_destroyed |= record->is_deleted;
-        if (!record->is_deleted && !record->is_bad) {
-                found->generation = record->unit.generation;
-                found->request = record->unit.keeps ?: record->unit.generation;
-                found->is_wanted = record->unit.desired != JOB_STATE_INACTIVE;
-        }
+        found->is_listed = false;
+}
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        Found *found = container_of(follow, Found, follow);
+        const Agent *agent = found->unit->agent;
+
+        if (record->key.kind == RECORD_UNIT)
+                take_request(found, record);
+        else
+                stored_home_take(&found->home, record, &found->copy, agent->machine,
+                                 registry_base(agent->registry));
         if (registry_follow_is_synced(follow))
                 found_set(found, found_judge(found));
 }
@@ -134,14 +173,16 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 static void on_synced(RegistryFollow *follow) {
         Found *found = container_of(follow, Found, follow);
 
-        found->was_destroyed |= found->generation > 0 && registry_follow_is_empty(follow);
+        found->was_destroyed |= found->generation > 0 && !found->is_listed;
         found_set(found, found_judge(found));
 }
 
 static void on_claim_over(LoopTimer *timer) {
         Found *found = container_of(timer, Found, timer);
+        const bool is_kept = age_of(found) == COPY_NEWER ||
+                             (has_request_of_backup(found) && outlasts_restore(found->unit));
 
-        found_set(found, has_request_of_backup(found) ? FOUND_DECLINED : FOUND_RELEASED);
+        found_set(found, is_kept ? FOUND_DECLINED : FOUND_RELEASED);
 }
 
 /* ---- the unit */
@@ -157,25 +198,32 @@ static void found_close(AgentUnit *unit) {
 }
 
 static void found_begin(AgentUnit *unit) {
-        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
-        const RegistryFollowKey key = { .key = { .kind = RECORD_UNIT, .unit = unit->name } };
+        static const RegistryFollowFns fns = { .on_reset = on_reset,
+                                               .on_record = on_record,
+                                               .on_synced = on_synced };
+        const RegistryFollowKey keys[] = {
+                { .key = { .kind = RECORD_UNIT, .unit = unit->name } },
+                { .key = { .kind = RECORD_DATA, .unit = unit->name } },
+                { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name } },
+        };
         Found *found = calloc(1, sizeof(*found));
 
         if (!found)
                 return;
-        *found = (Found){ .unit = unit, .timer.fn = on_claim_over };
-        if (registry_follow_start(unit->agent->registry, &found->follow, &key, 1, &fns) < 0)
+        *found = (Found){ .unit = unit,
+                          .timer.fn = on_claim_over,
+                          .copy = agent_unassigned_copy(unit) };
+        if (registry_follow_start(unit->agent->registry, &found->follow, keys,
+                                  found->copy.id != 0 ? ELEMENTSOF(keys) : 1, &fns) < 0)
                 free(found);
         else
                 found_attach(unit, found);
 }
 
 static bool is_found(AgentUnit *unit) {
-        if (unit->assignment_state != AGENT_ASSIGNMENT_NONE || unit->bar != AGENT_BAR_NONE ||
-            unit->agent->stay != AGENT_STAYS || !agent_unit_is_present(unit))
-                return false;
-        return agent_note_predates_restore(unit) &&
-               (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
+        return unit->assignment_state == AGENT_ASSIGNMENT_NONE &&
+               unit->agent->stay == AGENT_STAYS &&
+               (outlasts_restore(unit) || agent_unassigned_copy(unit).id != 0);
 }
 
 /* Can this idle unit, which the restored store does not have here, be released? Not while any other
@@ -189,11 +237,25 @@ static bool is_of_no_use(const AgentUnit *idle) {
         return true;
 }
 
+/* Removes what makes the unit a found one, as far as its state has no more use for that. */
+static void found_settle(const Found *found) {
+        AgentUnit *unit = found->unit;
+
+        if (unit->assignment_state != AGENT_ASSIGNMENT_NONE)
+                return;
+        if (found->state == FOUND_RELEASED || found->state == FOUND_LACKING ||
+            (found->state == FOUND_DECLINED && !agent_unit_is_running(unit)))
+                agent_forget_copy(unit);
+        if ((found->state == FOUND_RELEASED || is_of_no_use(unit)) &&
+            agent_note_predates_restore(unit))
+                agent_note_adopt_epoch(unit);
+}
+
 static bool found_update(AgentUnit *unit) {
         const bool was_found = found_of(unit);
 
-        if (was_found && (found_of(unit)->state == FOUND_RELEASED || is_of_no_use(unit)))
-                agent_note_adopt_epoch(unit);
+        if (was_found)
+                found_settle(found_of(unit));
         if (is_found(unit)) {
                 if (!was_found)
                         found_begin(unit);
@@ -229,11 +291,16 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
 /* Adds the found units that are in this state. If the list is full or memory runs out, the rest are
  * left out until a unit leaves the list and it is built again. */
 static void list_add(Agent *agent, FoundState state) {
-        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                if (found_of(unit) && found_of(unit)->state == state &&
-                    refusals_set(&list_of(agent)->units, unit->name,
-                                 state == FOUND_LACKING ? 0 : found_of(unit)->generation, "") < 0)
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
+                const Found *found = found_of(unit);
+
+                if (found && found->state == state &&
+                    refusals_put(&list_of(agent)->units,
+                                 &(Refusal){ unit->name, "",
+                                             state == FOUND_LACKING ? 0 : found->generation,
+                                             age_of(found) == COPY_NEWER }) < 0)
                         return;
+        }
 }
 
 /* These entries claim no unit: they only say that it is here. */

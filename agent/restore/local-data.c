@@ -9,12 +9,17 @@
  *
  * Some units belong here without being on the host: an Exclusive one leaves it while the store is away,
  * and a boot without the store does not load jobs. A symbolic link in the folder of requests tells the
- * next run of the daemon about these.
+ * next run of the daemon about these. Every unit with local data has one, too. Its target is a
+ * LocalCopy ("4711 17 950"), by which found.c tells a newer copy of the data from a stale one.
  */
+
+#include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/model/health.h"
 
 static const char assigned_prefix[] = "="; /* of the names of those symbolic links */
@@ -26,24 +31,76 @@ typedef enum DataVerdict {
 } DataVerdict;
 
 DEFINE_UNIT_STATE(verdict_of, uint8_t /* DataVerdict */, local_data_feature)
+DEFINE_AGENT_STATE(has_read_links, bool, local_data_feature)
 
 bool agent_confirms_data(const AgentUnit *unit) {
         return *verdict_of(unit) == DATA_CONFIRMED;
+}
+
+LocalCopy agent_unassigned_copy(const AgentUnit *unit) {
+        char target[NOTE_LINK_BYTES], *rest;
+        LocalCopy copy = { 0 };
+
+        if (unit->assignment_state != AGENT_ASSIGNMENT_NONE ||
+            !agent_link_read(unit, assigned_prefix, target))
+                return copy;
+        copy.id = (uint32_t)strtoul(target, &rest, 10);
+        copy.generation = strtoull(rest, &rest, 10);
+        copy.written = strtoull(rest, &rest, 10);
+        return copy;
+}
+
+void agent_forget_copy(const AgentUnit *unit) {
+        agent_link_write(unit, assigned_prefix, NULL);
+}
+
+static void note_copy(const AgentUnit *unit) {
+        char target[NOTE_LINK_BYTES];
+
+        (void)snprintf(target, sizeof(target), "%" PRIu32 " %" PRIu64 " %" PRId64,
+                       unit->assignment.data_id, unit->assignment.generation,
+                       registry_base(unit->agent->registry) + unit->assignment_revision);
+        agent_link_write(unit, assigned_prefix, target);
+}
+
+/* Neither the host nor a restored store may know a unit whose link an earlier run has left. */
+static void data_turn(Agent *agent) {
+        _cleanup_(directory_closep) DIR *folder = NULL;
+
+        if (*has_read_links(agent) || !agent->requests_path)
+                return;
+        *has_read_links(agent) = true;
+        folder = opendir(agent->requests_path);
+        for (const struct dirent *entry; folder && (entry = readdir(folder));) {
+                AgentUnit *unit;
+
+                if (entry->d_name[0] != *assigned_prefix)
+                        continue;
+                unit = agent_unit(agent, entry->d_name + 1);
+                if (unit)
+                        agent_mark(unit);
+                else
+                        *has_read_links(agent) = false;
+        }
 }
 
 static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const ScheduleRecord *assignment = agent_assignment(unit);
         const bool is_from_disk = registry_awaits_epoch(unit->agent->registry);
 
-        (void)former;
         if (unit->assignment.is_unconfirmed)
                 return;
         if (agent_confirms_data(unit))
                 agent_found_outdated(unit->agent);
         *verdict_of(unit) = DATA_UNDECIDED;
-        agent_link_write(unit, assigned_prefix,
-                         assignment && (assignment->exclusive_s > 0 || is_from_disk) ? "assigned"
-                                                                                     : NULL);
+
+        /* An assignment that is only missing from a list may be missing because of a restore. */
+        if (former->data_id != 0 && unit->assignment_revision == 0 && !assignment)
+                return;
+        if (assignment && (assignment->data_id != 0 || assignment->exclusive_s > 0 || is_from_disk))
+                note_copy(unit);
+        else
+                agent_forget_copy(unit);
 }
 
 static bool data_update(AgentUnit *unit) {
@@ -51,7 +108,7 @@ static bool data_update(AgentUnit *unit) {
 
         /* Remove the link: after this machine has left, the unit may move without our knowing. */
         if (unit->agent->stay != AGENT_STAYS)
-                agent_link_write(unit, assigned_prefix, NULL);
+                agent_forget_copy(unit);
         if (!unit->assignment.is_unconfirmed || *verdict_of(unit) != DATA_UNDECIDED)
                 return true;
 
@@ -79,7 +136,9 @@ static void data_report(const AgentUnit *unit, StateRecord *state) {
 
 const AgentFeature local_data_feature = {
         .unit_bytes = sizeof(uint8_t),
+        .agent_bytes = sizeof(bool),
         .on_assignment = data_on_assignment,
+        .turn = data_turn,
         .update = data_update,
         .describe = data_describe,
         .report = data_report,

@@ -17,3 +17,16 @@ void agent_found_outdated(Agent *agent);
 
 /* Is the unit's assignment unconfirmed, and did this machine have the unit up to the restore? */
 bool agent_confirms_data(const AgentUnit *unit);
+
+/* The last assignment that a unit with local data has had here. */
+typedef struct LocalCopy {
+        uint32_t id;         /* ScheduleRecord.data_id; 0 = there is no such copy */
+        uint64_t generation; /* of the assignment */
+        uint64_t written;    /* its revision, plus the store's base */
+} LocalCopy;
+
+/* If the unit has lost that assignment, and this machine has not seen it being deleted, returns it. */
+LocalCopy agent_unassigned_copy(const AgentUnit *unit);
+
+/* Make agent_unassigned_copy() return none. */
+void agent_forget_copy(const AgentUnit *unit);

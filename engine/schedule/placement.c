@@ -757,7 +757,9 @@ static void found_make_room(Cluster *cluster, const ClusterUnit *unit, ClusterMa
  * fit. */
 static int place_as_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                           const Refusal *found) {
-        const bool is_from_backup = unit->record.generation < cluster->restored_below;
+        const bool is_from_backup = unit->record.generation < cluster->restored_below ||
+                                    (found->has_newer_data &&
+                                     found->generation == unit->record.generation);
         int r;
 
         if (found->generation == 0 && !list_is_empty(&unit->assignments))
@@ -781,7 +783,8 @@ static int place_as_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *m
 }
 
 /* After a restore, units run on other machines than the backup says. Those machines report them
- * (MachineRecord.found), and dirty units are moved there, so that they keep their processes. */
+ * (MachineRecord.found), and dirty units are moved there, so that they keep their processes. An
+ * Exclusive unit has stopped, so only its data is a reason to move it. */
 static int place_found(Cluster *cluster) {
         int r = 0;
 
@@ -792,7 +795,7 @@ static int place_found(Cluster *cluster) {
 
                         if (unit && list_node_is_linked(&unit->dirty_node) && unit->is_known &&
                             !unit->is_bad && unit->requirements && !unit->requirements->global &&
-                            !unit->requirements->exclusive)
+                            (!unit->requirements->exclusive || found->has_newer_data))
                                 r = place_as_found(cluster, unit, machine, found);
                 }
         return r;

@@ -417,6 +417,111 @@ START_TEST(test_data_that_has_not_moved_is_confirmed_for_good) {
 }
 END_TEST
 
+/* As `data restore --to` does: the unit gets another copy of its data, without a request. */
+static void switch_data(Sim *sim, size_t from, size_t to) {
+        const char *former = strstr(rig_get(&sim->rig, "data/a.service"), "\"id\":");
+        char json[256];
+
+        (void)snprintf(json, sizeof(json),
+                       "{\"id\":%zu,\"left\":[{\"id\":%lu,\"machine\":\"%s\"}],"
+                       "\"machine\":\"%s\",\"switched\":true}",
+                       100 + to, strtoul(former + strlen("\"id\":"), NULL, 10),
+                       sim->machines[from].id, sim->machines[to].id);
+        rig_set(&sim->rig, "data/a.service", json);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(fake_machine_unit_is_active(sim->machines[to].fake, "a.service"));
+}
+
+/* The unit is on machine 0, and machine 1 is up. */
+static Sim *start_with_data(Scene *scene, bool is_exclusive) {
+        Sim *sim = scene_init(scene);
+        char text[256];
+
+        (void)snprintf(text, sizeof(text), "%sTimeoutStopSec=1\n[X-Fleet]\nData=local\n%s", plain,
+                       is_exclusive ? "Exclusive=true\n" : "");
+        sim_submit(sim, "a.service", text, LAUNCHED);
+        sim_wait_copies(sim, "a.service", 1, 10000);
+        follow(sim, 1);
+        back_up(scene);
+        return sim;
+}
+
+static void follow_all(Sim *sim, size_t first) {
+        for (size_t k = 0; k < MACHINES; k++) {
+                follow(sim, (first + k) % MACHINES);
+                rig_run_ms(&sim->rig, 10000);
+        }
+        rig_run_ms(&sim->rig, 100000);
+}
+
+/* Machine 0 may have been cut off, so that it takes its copy for the current one. The epoch 0 stands for
+ * `fleetd store restore`, which cannot make an Exclusive unit wait for a late machine. */
+START_TEST(test_the_newest_data_wins_whatever_the_backup_knows) {
+        for (unsigned i = 0; i < 32; i++) {
+                const bool is_exclusive = i & 1, is_cut = i & 2, is_backup_later = i & 4;
+                const uint64_t epoch = i & 8 ? future : 0;
+                Scene scene;
+                Sim *sim = start_with_data(&scene, is_exclusive);
+                unsigned n_changes;
+
+                sim_cut(sim, 0, is_cut);
+                switch_data(sim, 0, 1);
+                if (is_backup_later)
+                        back_up(&scene);
+                restore(&scene, epoch);
+                mark_unconfirmed(sim, is_backup_later);
+                n_changes = sim->machines[0].n_changes;
+                follow_all(sim, i / 16);
+
+                ck_assert_msg(runs_only_on(sim, 1, "a.service"), "case %u", i);
+                ck_assert_msg(is_exclusive || starts(sim, 1, "a.service") == 1, "case %u", i);
+                ck_assert_msg(sim->machines[0].n_changes - n_changes == (is_cut && !is_exclusive) ||
+                                      (is_exclusive && is_cut && epoch == 0),
+                              "case %u", i);
+                ck_assert_ptr_nonnull(strstr(rig_get(&sim->rig, "data/a.service"), "\"left\""));
+                sim_power_off(sim, 1);
+                rig_run_ms(&sim->rig, 300000);
+                ck_assert_msg(sim_running(sim, "a.service") == 0, "case %u", i);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+/* The list of former copies has a limit, so it alone does not show which copy is newer. */
+START_TEST(test_a_copy_that_is_not_listed_is_not_newer_without_a_restore) {
+        Scene scene;
+        Sim *sim = start_with_data(&scene, false);
+        char json[128];
+
+        sim_cut(sim, 0, true);
+        switch_data(sim, 0, 1);
+        (void)snprintf(json, sizeof(json), "{\"id\":101,\"machine\":\"%s\"}", sim->machines[1].id);
+        rig_set(&sim->rig, "data/a.service", json);
+        sim_cut(sim, 0, false);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_late_machine_does_not_undo_a_later_choice_of_data) {
+        Scene scene;
+        Sim *sim = start_with_data(&scene, false);
+
+        switch_data(sim, 0, 1);
+        restore(&scene, env_wall_us(loop_env(sim->rig.loop)) / US_PER_S);
+        mark_unconfirmed(sim, 0);
+        follow(sim, 0);
+        follow(sim, 2);
+        switch_data(sim, 0, 2);
+        follow(sim, 1);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 2, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
 START_TEST(test_data_of_a_unit_that_the_backup_has_as_inactive_stays) {
         Scene scene;
         Sim *sim = scene_init(&scene);
@@ -614,6 +719,9 @@ int main(void) {
                 test_a_unit_stays_with_the_data_that_has_moved,
                 test_no_copy_starts_on_older_data_until_it_is_requested,
                 test_data_that_has_not_moved_is_confirmed_for_good,
+                test_the_newest_data_wins_whatever_the_backup_knows,
+                test_a_copy_that_is_not_listed_is_not_newer_without_a_restore,
+                test_a_late_machine_does_not_undo_a_later_choice_of_data,
                 test_data_of_a_unit_that_the_backup_has_as_inactive_stays,
                 test_a_unit_stays_where_the_backup_does_not_allow_it_until_a_request,
                 test_a_copy_of_a_global_unit_stays_until_a_request,

@@ -7,6 +7,7 @@
 
 static const Field refusal_fields[] = {
         { "generation", MEMBER(Refusal, generation), FIELD_ALWAYS },
+        { "newerData", MEMBER(Refusal, has_newer_data) },
         { "unit", MEMBER(Refusal, unit), FIELD_REQUIRED },
         { "why", MEMBER(Refusal, why), FIELD_NOT_NULL },
 };
@@ -83,20 +84,23 @@ static Refusal *find(const Refusals *refusals, const char *unit) {
         return NULL;
 }
 
-int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why) {
-        const Refusal refusal = { unit, why, generation };
-        Refusal *former = find(refusals, unit), copy;
+int refusals_put(Refusals *refusals, const Refusal *refusal) {
+        Refusal *former = find(refusals, refusal->unit), copy;
 
         if (!former && refusals->n_entries >= REFUSALS_MAX)
                 return -ENOSPC;
         if (!former)
-                return schema_add_copy(&refusal_schema, &refusal, &refusals->entries,
+                return schema_add_copy(&refusal_schema, refusal, &refusals->entries,
                                        &refusals->n_entries);
-        if (schema_copy(&refusal_schema, &refusal, &copy) < 0)
+        if (schema_copy(&refusal_schema, refusal, &copy) < 0)
                 return -ENOMEM;
         schema_done(&refusal_schema, former);
         *former = copy;
         return 0;
+}
+
+int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why) {
+        return refusals_put(refusals, &(Refusal){ unit, why, generation });
 }
 
 const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation) {
@@ -109,7 +113,7 @@ int refusals_copy(const Refusals *refusals, Refusals *ret_copy) {
         Refusals copy = { 0 };
 
         FOREACH_IN_ARRAY (const Refusal, from, refusals->entries, refusals->n_entries) {
-                int r = refusals_set(&copy, from->unit, from->generation, from->why);
+                int r = refusals_put(&copy, from);
 
                 if (r < 0) {
                         refusals_done(&copy);

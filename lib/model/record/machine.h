@@ -18,6 +18,7 @@ typedef struct Refusal {
         const char *unit;    /* owned: its name */
         const char *why;     /* owned: the reason, as text for people */
         uint64_t generation; /* of the request that was refused; a later one may try again */
+        bool has_newer_data; /* only in MachineRecord.found */
 } Refusal;
 
 /* A list of refusals; a zeroed one is empty. */
@@ -32,6 +33,9 @@ void refusals_done(Refusals *refusals);
 /* Add a refusal, replacing an earlier one for the unit. Returns 0, -ENOMEM, or -ENOSPC if the list is
  * full. */
 int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why);
+
+/* The same, for a copy of a whole entry. */
+int refusals_put(Refusals *refusals, const Refusal *refusal);
 
 /* Returns the reason if this request for the unit was refused, else NULL. Borrowed. */
 const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation);
@@ -54,7 +58,7 @@ typedef struct MachineRecord {
         /* After a restore: the units that this machine has without an assignment. The leader places
          * each here if the unit's record has the entry's generation, or if the unit has no machine. An
          * entry with generation 0 also confirms an assignment to this machine
-         * (ScheduleRecord.is_unconfirmed). */
+         * (ScheduleRecord.is_unconfirmed). One with `has_newer_data` overrules the unit's home. */
         Refusals found;
         bool is_leaving;       /* it is leaving the cluster and handing over its units */
         bool has_store;        /* it has the built-in store */

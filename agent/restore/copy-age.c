@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "agent/restore/copy-age.h"
+
+void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
+                      const char *machine, int64_t base) {
+        if (record->is_deleted || record->is_bad)
+                return;
+        if (record->key.kind == RECORD_PLACEMENT) {
+                home->moved_s = streq_optional(record->placement.home, machine)
+                                        ? 0
+                                        : record->placement.moved_s;
+                return;
+        }
+        home->written = (uint64_t)(base + record->mod_revision);
+        home->is_here = streq(record->data.machine, machine);
+        home->has_left = false;
+        FOREACH_IN_ARRAY (const DataCopy, left, record->data.left, record->data.n_left)
+                home->has_left |= left->id == copy->id && streq(left->machine, machine);
+}
+
+CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
+                 uint64_t epoch_base) {
+        /* `fleetd restore` raises all revisions. The other restores keep those of the records. */
+        const bool predates_epoch = copy->written < epoch_base;
+        const bool has_gone_back = predates_epoch || home->written < copy->written;
+
+        if (copy->id == 0 || generation == 0 || home->is_here)
+                return COPY_UNKNOWN;
+        /* The restored store cannot list the copy, but an admin has chosen another one since. */
+        if (predates_epoch && home->moved_s >= epoch_base / REGISTRY_EPOCH_REVISIONS)
+                return COPY_STALE;
+        if (has_gone_back && copy->generation > generation)
+                return COPY_NEWER;
+        if (home->has_left)
+                return COPY_STALE;
+
+        /* `data move` and `data restore` make no request. The list of copies may be incomplete, so a
+         * copy that it lacks is newer only if the store has gone back. */
+        return has_gone_back && copy->generation == generation && home->written > 0 ? COPY_NEWER
+                                                                                    : COPY_UNKNOWN;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* A unit with local data has lost its assignment here without this machine seeing it. Either the
+ * machine was away while the unit was given another copy of its data, or the store has gone back to a
+ * time before the unit came here. These pure functions tell the two apart. */
+
+#include "agent/restore/restore.h"
+
+/* What the unit's records data/ and placement/ say of a LocalCopy. Zeroed if there are none. */
+typedef struct StoredHome {
+        uint64_t written; /* the revision of data/, plus the store's base */
+        uint64_t moved_s; /* when the unit last moved, if that was to another machine; else 0 */
+        bool is_here;     /* data/ names this machine */
+        bool has_left;    /* it lists the copy among those that the unit has left */
+} StoredHome;
+
+/* Take in one of those records. `machine` is this machine's ID, and `base` that of the store. */
+void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
+                      const char *machine, int64_t base);
+
+typedef enum CopyAge {
+        COPY_UNKNOWN, /* also if there is no copy, or the store has the unit's data here */
+        COPY_STALE,   /* the unit was given another copy later */
+        COPY_NEWER,   /* the store has gone back, and names an older one */
+} CopyAge;
+
+/* `generation` is that of the unit's record, or 0 without one. `epoch_base` is that of
+ * registry_epoch_base(). */
+CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
+                 uint64_t epoch_base);
