@@ -82,16 +82,18 @@ static int renumber(const StorePlaceOptions *options, int64_t base, Diag *diag) 
         return r;
 }
 
-/* Both lists have "MACHINE/UNIT" of units with local data. */
+/* The first two lists have "MACHINE/UNIT" of units with local data. */
 typedef struct Homes {
         BlockingStore *store;
         StrList in_backup;
         StrList confirmed; /* by the file that is replaced */
+        DataList later;    /* that file's records; `has_unit` if the backup has one, too */
 } Homes;
 
 static void homes_done(Homes *homes) {
         strlist_done(&homes->in_backup);
         strlist_done(&homes->confirmed);
+        data_list_done(&homes->later);
 }
 
 static int note_home(const Record *record, void *userdata) {
@@ -106,10 +108,17 @@ static int note_doubt(const Record *record, void *userdata) {
         return strlist_addf(userdata, "%s/%s", record->key.machine, record->key.unit);
 }
 
+static int note_later_data(const Record *record, void *userdata) {
+        DataRecord data = record->data;
+
+        data.unit = record->key.unit;
+        return record->is_bad ? 0 : data_list_add(userdata, &data);
+}
+
 /* Reads the homes from a copy of the replaced file, which fleetd may still have open. A file that is
  * unreadable, or has a revision below `revision`, confirms none. */
 static void read_confirmed(StorePlaceOptions options, const char *replaced, int64_t revision,
-                           StrList *ret_homes) {
+                           Homes *known) {
         _cleanup_(freep) char *path = text_format("%s.replaced", options.where);
         _cleanup_(strlist_done) StrList homes = { 0 }, doubts = { 0 };
         SqliteSummary summary = { 0 };
@@ -123,9 +132,10 @@ static void read_confirmed(StorePlaceOptions options, const char *replaced, int6
         r = summary.revision < revision ? -ESTALE : store_place_open(&place, &options, &diag);
         r = r ?: blocking_read(&place.blocking, RECORD_PLACEMENT, note_home, &homes, &diag);
         r = r ?: blocking_read(&place.blocking, RECORD_SCHEDULE, note_doubt, &doubts, &diag);
+        r = r ?: blocking_read(&place.blocking, RECORD_DATA, note_later_data, &known->later, &diag);
         for (size_t i = 0; r == 0 && i < homes.n_items; i++)
                 if (!strlist_has(&doubts, homes.items[i]))
-                        r = strlist_add(ret_homes, homes.items[i]);
+                        r = strlist_add(&known->confirmed, homes.items[i]);
         store_place_close(&place);
         (void)unlink(path);
 }
@@ -145,8 +155,32 @@ static int mark_assignment(const Record *record, void *userdata) {
         return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
 }
 
-/* The restored store will not know of these moves. Nor does the unit wait if its former machine was cut
- * off and still runs it. With --wait, the user can still cancel the restore. */
+static int note_restored_data(const Record *record, void *userdata) {
+        DataRecord *later = (DataRecord *)data_list_find(userdata, record->key.unit);
+
+        if (later)
+                later->has_unit = true;
+        return 0;
+}
+
+/* Data that the backup does not know stays on its disk. Without its record, a unit that is applied
+ * again would begin empty anywhere. A renamed unit finds its data by the record of its former name. */
+static int keep_later_data(const Homes *homes) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < homes->later.n_items; i++) {
+                DataRecord data = homes->later.items[i];
+                const char *unit = TAKE(data.unit);
+
+                data.is_switched = !data.is_in_doubt && !data_record_way_back(&data);
+                if (!data.has_unit && !data.from)
+                        r = blocking_queue_record(homes->store, RECORD_DATA, unit, &data);
+        }
+        return r;
+}
+
+/* Only a machine that still has the unit tells the restored store of such a move
+ * (agent/restore/found.c). With --wait, the user can still cancel the restore. */
 static void warn_of_moves(const Homes *homes) {
         FOREACH_IN_ARRAY (char *const, former, homes->in_backup.items, homes->in_backup.n_items) {
                 const char *unit = strchr(*former, '/');
@@ -157,7 +191,7 @@ static void warn_of_moves(const Homes *homes) {
                         if (streq(end, unit) && !streq(later, *former))
                                 (void)fprintf(
                                         stderr,
-                                        "warning: %s has moved since the backup. To use its newest data after the restore, give it MachineID=%.*s\n",
+                                        "warning: %s has moved since the backup. If it does not stay on the machine with its newest data, give it MachineID=%.*s\n",
                                         unit + 1, (int)(end - later), later);
                 }
         }
@@ -172,12 +206,14 @@ static int mark_local_data(const StorePlaceOptions *options, const char *replace
         _cleanup_(homes_done) Homes homes = { &place.blocking };
         int r;
 
-        read_confirmed(*options, replaced, revision, &homes.confirmed);
+        read_confirmed(*options, replaced, revision, &homes);
         r = store_place_open(&place, options, diag) ?: blocking_read_closed(homes.store, diag);
         if (r < 0 || homes.store->closed_at > 0)
                 return r;
         r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
         r = r ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
+        r = r ?: blocking_read(homes.store, RECORD_DATA, note_restored_data, &homes.later, diag);
+        r = r ?: keep_later_data(&homes);
         warn_of_moves(&homes);
         return r ?: blocking_flush(homes.store, diag);
 }

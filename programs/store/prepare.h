@@ -19,7 +19,8 @@ typedef struct StoreReplaced {
 /* Make a store's file at `path` from the file `from`, or an empty one if that is NULL. It gets the
  * epoch and the origin of the replaced store. Otherwise the machines would refuse a backup from before
  * a `fleetd restore` or a move. Units whose local data may have moved since become unconfirmed, and
- * those that are known to have moved get a warning on standard error.
+ * those that are known to have moved get a warning on standard error. The records of data that only the
+ * replaced store has are kept.
  * `ret_summary` describes `from`, if that is given. Returns 0, or a negative errno with a message. */
 int store_prepare(const char *path, const char *from, const StoreReplaced *replaced,
                   SqliteSummary *ret_summary, Diag *diag);

@@ -678,6 +678,46 @@ class Interrupted(unittest.TestCase):
         self.assertEqual(cluster.new_sanitizer_reports(), [])
 
 
+def restore_after_loss(then):
+    return f"cd /var/lib/fleet; rm store.db*; {then}; systemctl restart fleet; fleetd store restore /root/backup"
+
+
+class StoreGoesBackDuringCut(TransferTest):
+    def test_the_newer_copy_stays_and_that_of_the_machine_that_was_cut_off_stops(self):
+        self.start_db("db")
+        back_up(self.cluster, "db")
+        await_idle(self.cluster)
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.m2.cut()
+        self.addCleanup(self.m2.heal)
+        self.cluster.wait_for_machines([self.m1, self.m3], WAIT_S)
+        self.data("restore", "db", "--to=m3").ok()
+        pid = self.m3.main_pid("db.service")
+
+        for command in once_waiting("fleetd store restore --wait /root/backup"), restore_after_loss("true"):
+            self.m1.exec("sh", "-c", command).ok()
+            self.m2.heal()
+            for machine in self.m2, self.m3:
+                machine.exec("systemctl", "restart", "fleet.service", timeout_s=30).ok()
+            wait_for(lambda: re.search(r"db.service\s+m3\s+current.*\ndb.service\s+m2\s+stale", self.data("list").out), WAIT_S)
+            wait_for(lambda: "db.service" not in self.m2.unit_files(), WAIT_S)
+            self.assertEqual(self.m3.main_pid("db.service"), pid)
+        self.cluster.fleetctl("restart", "--healthy-for=0", "db").ok()
+        self.assertNotIn(self.m3.main_pid("db.service"), (0, pid))
+
+
+class StoreGoesBackBeforeUnit(TransferTest):
+    def test_a_unit_that_is_started_again_gets_its_data(self):
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.start_db("db")
+        self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup")).ok()
+        wait_for(lambda: "db.service" not in self.m2.unit_files(), WAIT_S)
+        self.cluster.start({"busy.service": service(fleet_lines=[f"MachineID={self.m2.id}"])}).ok()
+        self.cluster.fleetctl("start", "db.service").ok()
+        self.assertTrue(self.m2.is_active("db.service"))
+        self.assertEqual(self.rows(self.m2, "db").read_text(), "first")
+
+
 class StoreGoesBack(TransferTest):
     def why(self, name):
         return self.cluster.fleetctl("why", "-n", "0", name).out
@@ -696,10 +736,12 @@ class StoreGoesBack(TransferTest):
         self.data("restore", "restored", "--to=m3").ok()
         wait_for(lambda: not {"moved.service", "restored.service"} & set(self.m2.unit_files()), WAIT_S)
 
-        # The replaced file shows the moves; then only the marks of the first restore; then it is lost.
+        self.m3.exec("systemctl", "stop", "fleet.socket", "fleet.service", timeout_s=30).ok()
+
+        # The replaced file shows the moves; then only the marks of the first restore; then it is lost, corrupt, and out of date.
         waiting = once_waiting("fleetd store restore --wait /root/backup")
         said = []
-        for command in waiting, waiting, "rm /var/lib/fleet/store.db*; systemctl restart fleet; fleetd store restore /root/backup":
+        for command in waiting, waiting, *map(restore_after_loss, ("true", "echo broken >store.db", "cp /root/backup store.db")):
             result = self.m1.exec("sh", "-c", command)
             said.append(result.ok() + result.err)
             for machine in self.m2, self.m3:
