@@ -33,6 +33,11 @@ static int on_status(ApiCall *call, int status, const StoreReply *reply) {
                 return api_call_error(
                         call, 412,
                         "the store is full, so the states of units may be out of date; see: fleetctl doctor");
+        if ((status == 0 && reply->status.was_full) ||
+            store_was_full(registry_store(call->api->registry)))
+                return api_call_error(
+                        call, 409,
+                        "the store has refused writes until a moment ago, so the states of units may be out of date; try again");
         return read_record(call);
 }
 

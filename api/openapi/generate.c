@@ -140,7 +140,8 @@ static const OpenApiParameter openapi_parameters[] = {
         { "units", "string", "Names, separated by commas" },
         { "untilMs", "integer", "Nothing after this time, in milliseconds since the epoch" },
         { "version", "integer", "This version of the secret" },
-        { "writable", "boolean", "Answer 412 if the store accepts no writes" },
+        { "writable", "boolean",
+          "Answer 412 if the store accepts no writes, and 409 just after that" },
         { 0 },
 };
 

@@ -5,7 +5,7 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { ELECTION_MS = 10000 };
+enum { ELECTION_MS = 10000, CATCH_UP_MS = 15000 };
 
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
         int r;
@@ -89,9 +89,18 @@ int client_check_writable(Client *client, Diag *diag) {
         ClientCall call = { "GET", "cluster", .query = "?writable=true" };
 
         (void)call_run(client, &call, &(Diag){ 0 });
-        return call.status == HTTP_STATUS_PRECONDITION_FAILED
-                       ? diag_set(diag, -ENOSPC, "%s", call.refusal.message)
-                       : 0;
+        if (call.status != HTTP_STATUS_PRECONDITION_FAILED && call.status != HTTP_STATUS_CONFLICT)
+                return 0;
+        return diag_set(diag, call.status == HTTP_STATUS_CONFLICT ? -EINPROGRESS : -ENOSPC, "%s",
+                        call.refusal.message);
+}
+
+void client_await_reports(Client *client) {
+        const Deadline deadline = deadline_begin(CATCH_UP_MS);
+
+        while (client_check_writable(client, &(Diag){ 0 }) == -EINPROGRESS &&
+               deadline_pause(&deadline))
+                ;
 }
 
 bool client_may_be_restored(Client *client) {

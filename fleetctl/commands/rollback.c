@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/access.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/secrets.h"
@@ -244,6 +245,7 @@ static int find_destination(Update *update, Intent *intent, Diag *diag) {
         _cleanup_(found_done) Found found = { 0 };
         int r;
 
+        client_await_reports(cli->client);
         intent_read_updates(cli->client, intent);
         if (cli->options.set) {
                 r = rollback_find_set(cli, intent, diag);

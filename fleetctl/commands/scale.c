@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/access.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/release/gates.h"
@@ -235,6 +236,7 @@ static int run(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
+        client_await_reports(cli->client);
         r = update_await_deployments(cli->client, &scale.templates, &diag);
         if (r >= 0)
                 r = find_changes(cli->client, &scale, &diag);

@@ -315,6 +315,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
+        client_await_reports(cli->client);
         if (may_be_saved)
                 intent_read_updates(cli->client, ret_intent);
         r = read_cluster(cli->client, ret_intent, is_saved);

@@ -21,6 +21,7 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/access.h"
 #include "fleetctl/release/deployment.h"
 #include "fleetctl/rollout/left-down.h"
 #include "fleetctl/update/update.h"
@@ -44,6 +45,7 @@ static int plan(Update *update, Deployment *deployment,
         int r;
 
         update_beat_while_reading(update, true);
+        client_await_reports(update->cli->client);
         r = deployment_read(deployment, diag) ?: find(deployment, diag);
         update_beat_while_reading(update, false);
         return r;

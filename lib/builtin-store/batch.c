@@ -269,7 +269,8 @@ static int batch_dispatch(SqliteBatch *batch, SqliteCall *call) {
                 call->store = (StoreStatus){ .version = "",
                                              .troubles = builtin->trouble,
                                              .has_leader = true,
-                                             .is_full = builtin->is_full };
+                                             .is_full = builtin->is_full,
+                                             .was_full = builtin_state(builtin).was_full };
                 builtin_size(builtin, &call->store.size_bytes, &call->store.used_bytes);
                 return 0;
         }
@@ -392,6 +393,8 @@ static void batch_succeed(SqliteBatch *batch) {
 
         batch_settle_leases(batch, true);
         if (batch->writes) {
+                if (*builtin->trouble)
+                        builtin->room_us = loop_now_us(builtin->loop);
                 builtin_note_trouble(builtin, NULL);
                 builtin->is_full = false;
                 builtin->busy_us = 0;

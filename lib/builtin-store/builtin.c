@@ -10,6 +10,7 @@
  * watch.c; and, in a module, sqlite-*.c, the only files that know SQLite (sqlite-engine.h). */
 
 #include "lib/builtin-store/builtin.h"
+#include "lib/store/space.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -331,6 +332,8 @@ SqliteState builtin_state(Builtin *builtin) {
                 return state;
 
         state.is_open = true;
+        state.was_full = builtin->room_us > 0 &&
+                         loop_now_us(builtin->loop) - builtin->room_us < STORE_CATCH_UP_US;
         state.revision = builtin->engine->revision(builtin->file);
         state.compacted = builtin->engine->compacted(builtin->file);
         return state;

@@ -42,6 +42,7 @@ struct Builtin {
         bool is_full; /* the last write failed because the disk was full */
         bool is_unverified; /* the engine's `verify` has failed last */
         uint64_t busy_us;   /* since when another process has blocked writing; 0 = not blocked */
+        uint64_t room_us;   /* when it was last found to accept writes again; 0 = never */
         char trouble[512];  /* the problem that was reported last; empty = none */
 };
 

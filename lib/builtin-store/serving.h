@@ -89,6 +89,7 @@ typedef struct SqliteState {
         /* Why the file cannot be used or written, for people; "" = no problem; borrowed until the
          * loop's next turn. */
         const char *why;
+        bool was_full;     /* as in StoreStatus */
         uint64_t identity; /* the file's ID: chosen at random at its creation, and never changed */
         int64_t revision;  /* of the last commit; at least 1 */
         int64_t compacted; /* history below it has been dropped; 0 = none has */

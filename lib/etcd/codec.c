@@ -386,6 +386,7 @@ static int read_status(const void *decoded, EtcdReply *out) {
                 .quota_bytes = response->db_size_quota,
                 .has_leader = response->leader != 0,
                 .is_full = is_ours ? *troubles != 0 : strstr(troubles, "alarm:NOSPACE") != NULL,
+                .was_full = is_ours && strstr(response->version, STORE_WAS_FULL_MARK),
                 .is_corrupt = strstr(troubles, "alarm:CORRUPT"),
         };
         return 0;

@@ -16,6 +16,9 @@
 /* A built-in store has this in the version it reports, after the version of etcd's API. */
 #define STORE_SERVED_MARK "+fleet-"
 
+/* Its version ends with this for StoreStatus.was_full. An error would mean "full" to older clients. */
+#define STORE_WAS_FULL_MARK ".was-full"
+
 enum {
         /* A call that times out with a timeout shorter than this is not the member's fault. */
         ETCD_TIMEOUT_US = 1 * US_PER_S,

@@ -21,7 +21,8 @@ void serve_on_status(GrpcServerCall *call, GrpcMessage *message, void *service) 
                 return;
 
         response.header = &header;
-        response.version = etcd_lend_text(SERVED_VERSION);
+        response.version = etcd_lend_text(state.was_full ? SERVED_VERSION STORE_WAS_FULL_MARK
+                                                         : SERVED_VERSION);
         builtin_size(serve->builtin, &response.db_size, &response.db_size_in_use);
         response.leader = header.member_id;
         response.raft_term = header.raft_term;

@@ -70,6 +70,7 @@ struct Store {
                 StoreSpace known;
                 StoreRequest request;    /* the status request of store_space_refresh() */
                 uint64_t asked_us;       /* when `request` was last started; 0 = never */
+                uint64_t freed_us;       /* when `is_full` was last cleared; 0 = never */
                 uint64_t denied_at;      /* 1 + stats.n_connections at the last denial; 0 = none */
                 const StoreRequest *put; /* a write in flight; success clears `is_full` */
         } space;

@@ -6,6 +6,9 @@
 
 #include "lib/store/store.h"
 
+/* Once a store accepts writes again, all machines of a small cluster retry theirs within this time. */
+enum { STORE_CATCH_UP_US = 3 * US_PER_S };
+
 /* The store's last known size. Sizes are 0 before the first status, or if etcd denies that request. */
 typedef struct StoreSpace {
         int64_t size_bytes;
@@ -20,6 +23,9 @@ int64_t store_status_quota(const StoreStatus *status);
 
 /* Returns the last known figures, without asking the store. */
 StoreSpace store_space(const Store *store);
+
+/* Has the store been known as full until so recently that refused writes may still be missing? */
+bool store_was_full(const Store *store);
 
 /* Ask for a status in the background, unless that was done in the last `max_age_us`, or the store is
  * not connected, or has denied it on this connection. Cheap enough for every turn of the loop. */

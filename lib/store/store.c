@@ -6,6 +6,7 @@
  */
 
 #include "lib/store/store.h"
+#include "lib/store/load.h"
 
 #include <assert.h>
 
@@ -96,6 +97,11 @@ StoreSpace store_space(const Store *store) {
         return store->space.known;
 }
 
+bool store_was_full(const Store *store) {
+        return store->space.freed_us > 0 && loop_now_us(store->loop) - store->space.freed_us <
+                                                    store_timeout_us(store, STORE_CATCH_UP_US);
+}
+
 static void store_space_note_txn(Store *store, const StoreRequest *request, const StoreTxn *txn) {
         for (size_t i = 0; store->space.known.is_full && !store->space.put && i < txn->n_ops; i++)
                 if (txn->ops[i].kind == STORE_OP_PUT)
@@ -105,6 +111,7 @@ static void store_space_note_txn(Store *store, const StoreRequest *request, cons
 static void store_space_note_end(Store *store, const StoreRequest *request, int status,
                                  const StoreReply *reply) {
         StoreSpace *known = &store->space.known;
+        const bool was_full = known->is_full;
 
         if (status == STORE_E_NO_SPACE)
                 known->is_full = true;
@@ -114,6 +121,8 @@ static void store_space_note_end(Store *store, const StoreRequest *request, int 
                                        .is_full = reply->status.is_full };
         else if (status == 0 && request == store->space.put && reply->succeeded)
                 known->is_full = false;
+        if (was_full && !known->is_full)
+                store->space.freed_us = loop_now_us(store->loop);
         if (request == store->space.put)
                 store->space.put = NULL;
 }

@@ -109,6 +109,22 @@ class StoreFile(unittest.TestCase):
         self.sh(f"rm -f {STATE}/filler").ok()
         self.goes_on()
 
+    def test_no_command_trusts_the_reports_from_before_a_full_disk(self):
+        text = service(service_lines=["Environment=V={{V}}"], fleet_lines=["Instances=1", "HealthyFor=0"])
+        self.machine.exec("sh", "-ec", "mkdir /root/site; cd /root/site; printf 'site\\nV=1\\nDeploy=V\\n' >fleet.set; cat >web@.service", stdin=text).ok()
+        self.machine.fleetctl("apply", "/root/site").ok()
+        self.addCleanup(self.machine.fleetctl, "destroy", "web@1", "web@")
+        self.addCleanup(self.sh, f"rm -f {STATE}/filler")
+        for words in "apply /root/site", "deploy --set=site V=1":
+            self.sh(f"cat /dev/zero >{STATE}/filler")
+            wait_for(lambda: self.put().status >= 500 or self.remove() >= 500, 20, "a change is refused")
+            self.sh("systemctl kill -s KILL web@1").ok()
+            let_pass(3)  # the agent's retries reach their longest delay
+            self.sh(f"rm {STATE}/filler").ok()
+            self.goes_on()
+            self.machine.fleetctl(*words.split()).ok()
+            self.assertTrue(self.machine.is_active("web@1.service"), words)
+
     def test_a_read_only_disk(self):
         # This makes the file system read-only, as after a disk error, and not just the mount, since the service has its own mount. That fails
         # while a file is open for writing, so the daemon is killed, and the remount repeated until it succeeds before the daemon is back.
