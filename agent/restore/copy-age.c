@@ -13,6 +13,7 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
                 return;
         }
         home->written = (uint64_t)(base + record->mod_revision);
+        home->id = record->data.id;
         home->is_here = streq(record->data.machine, machine);
         home->has_left = false;
         FOREACH_IN_ARRAY (const DataCopy, left, record->data.left, record->data.n_left)
@@ -21,9 +22,11 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
 
 CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
                  uint64_t epoch_base) {
-        /* `fleetd restore` raises all revisions. The other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
-        const bool has_gone_back = predates_epoch || home->written < copy->written;
+        /* `fleetd restore` raises all revisions; the other restores keep those of the records. Another
+         * cluster may have lower ones, too, and a unit of the same name. */
+        const bool has_gone_back = (predates_epoch || home->written < copy->written) &&
+                                   data_ids_are_related(copy->id, home->id);
 
         if (copy->id == 0 || generation == 0 || home->is_here)
                 return COPY_UNKNOWN;
@@ -37,6 +40,5 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generat
 
         /* `data move` and `data restore` make no request. The list of copies may be incomplete, so a
          * copy that it lacks is newer only if the store has gone back. */
-        return has_gone_back && copy->generation == generation && home->written > 0 ? COPY_NEWER
-                                                                                    : COPY_UNKNOWN;
+        return has_gone_back && copy->generation == generation ? COPY_NEWER : COPY_UNKNOWN;
 }

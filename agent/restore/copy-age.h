@@ -11,6 +11,7 @@
 typedef struct StoredHome {
         uint64_t written; /* the revision of data/, plus the store's base */
         uint64_t moved_s; /* when the unit last moved, if that was to another machine; else 0 */
+        uint32_t id;      /* of the copy that data/ has as the current one */
         bool is_here;     /* data/ names this machine */
         bool has_left;    /* it lists the copy among those that the unit has left */
 } StoredHome;

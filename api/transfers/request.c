@@ -49,8 +49,9 @@ static int write_request(ApiCall *call) {
 
         api_call_author(call, author);
         for (size_t i = 0; transfer_switches(asked) && i < asked->n_parts; i++)
-                asked->parts[i].new_id =
-                        (uint32_t)env_random_below(loop_env(api_call_loop(call)), INT32_MAX) + 1;
+                asked->parts[i].new_id = data_id_next(
+                        asked->parts[i].id,
+                        env_random_below(loop_env(api_call_loop(call)), UINT64_MAX));
         call->logged = (LogSubject){ .action = actions[asked->verb],
                                      .unit = asked->parts[0].unit,
                                      .machine = asked->machine };

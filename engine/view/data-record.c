@@ -18,7 +18,7 @@ static uint32_t new_id(const ClusterUnit *unit, const char *machine, uint32_t fo
 
         digest = text_digest(digest, &unit->record.generation, sizeof(unit->record.generation));
         digest = text_digest(digest, machine, strlen(machine));
-        return (uint32_t)(digest % INT32_MAX) + 1;
+        return data_id_next(former, digest);
 }
 
 DataIdentity data_identity_on(const ClusterUnit *unit, const char *machine) {

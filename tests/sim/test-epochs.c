@@ -418,18 +418,28 @@ START_TEST(test_data_that_has_not_moved_is_confirmed_for_good) {
 END_TEST
 
 /* As `data restore --to` does: the unit gets another copy of its data, without a request. */
-static void switch_data(Sim *sim, size_t from, size_t to) {
-        const char *former = strstr(rig_get(&sim->rig, "data/a.service"), "\"id\":");
+static uint32_t switch_data(Sim *sim, size_t from, size_t to) {
+        const char *member = strstr(rig_get(&sim->rig, "data/a.service"), "\"id\":");
+        const uint32_t former = (uint32_t)strtoul(member + strlen("\"id\":"), NULL, 10);
+        const uint32_t id = data_id_next(former, (uint64_t)to << 32);
         char json[256];
 
         (void)snprintf(json, sizeof(json),
-                       "{\"id\":%zu,\"left\":[{\"id\":%lu,\"machine\":\"%s\"}],"
+                       "{\"id\":%u,\"left\":[{\"id\":%u,\"machine\":\"%s\"}],"
                        "\"machine\":\"%s\",\"switched\":true}",
-                       100 + to, strtoul(former + strlen("\"id\":"), NULL, 10),
-                       sim->machines[from].id, sim->machines[to].id);
+                       id, former, sim->machines[from].id, sim->machines[to].id);
         rig_set(&sim->rig, "data/a.service", json);
         rig_run_ms(&sim->rig, 60000);
         ck_assert(fake_machine_unit_is_active(sim->machines[to].fake, "a.service"));
+        return id;
+}
+
+static void set_data(Sim *sim, size_t i, uint32_t id) {
+        char json[128];
+
+        (void)snprintf(json, sizeof(json), "{\"id\":%u,\"machine\":\"%s\"}", id,
+                       sim->machines[i].id);
+        rig_set(&sim->rig, "data/a.service", json);
 }
 
 /* The unit is on machine 0, and machine 1 is up. */
@@ -491,16 +501,27 @@ END_TEST
 START_TEST(test_a_copy_that_is_not_listed_is_not_newer_without_a_restore) {
         Scene scene;
         Sim *sim = start_with_data(&scene, false);
-        char json[128];
 
         sim_cut(sim, 0, true);
-        switch_data(sim, 0, 1);
-        (void)snprintf(json, sizeof(json), "{\"id\":101,\"machine\":\"%s\"}", sim->machines[1].id);
-        rig_set(&sim->rig, "data/a.service", json);
+        set_data(sim, 1, switch_data(sim, 0, 1));
         sim_cut(sim, 0, false);
         rig_run_ms(&sim->rig, 100000);
         ck_assert(runs_only_on(sim, 1, "a.service"));
         ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
+        scene_done(&scene);
+}
+END_TEST
+
+/* To machine 1, the other cluster looks like its own with lower revisions. */
+START_TEST(test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name) {
+        Scene scene;
+        Sim *sim = start_with_data(&scene, false);
+        const uint32_t id = switch_data(sim, 0, 1);
+
+        restore(&scene, 0);
+        set_data(sim, 0, id ^ (1U << 20));
+        follow_all(sim, 0);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
         scene_done(&scene);
 }
 END_TEST
@@ -721,6 +742,7 @@ int main(void) {
                 test_data_that_has_not_moved_is_confirmed_for_good,
                 test_the_newest_data_wins_whatever_the_backup_knows,
                 test_a_copy_that_is_not_listed_is_not_newer_without_a_restore,
+                test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name,
                 test_a_late_machine_does_not_undo_a_later_choice_of_data,
                 test_data_of_a_unit_that_the_backup_has_as_inactive_stays,
                 test_a_unit_stays_where_the_backup_does_not_allow_it_until_a_request,

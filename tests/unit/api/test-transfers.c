@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/model/level.h"
 #include "tests/unit/api/fixture.h"
@@ -137,6 +138,22 @@ START_TEST(test_a_backup_of_data_is_overdue_after_an_hour) {
 }
 END_TEST
 
+START_TEST(test_a_new_copy_of_data_gets_another_id_that_is_related) {
+        static const uint32_t formers[] = { 1, 65535, 65536, INT32_MAX };
+        static const uint64_t randoms[] = { 0, UINT64_C(65533) << 32, UINT64_MAX };
+
+        FOREACH_IN_ARRAY (const uint64_t, random, randoms, ELEMENTSOF(randoms)) {
+                ck_assert(data_id_next(0, *random) > 0 && data_id_next(0, *random) <= INT32_MAX);
+                FOREACH_IN_ARRAY (const uint32_t, former, formers, ELEMENTSOF(formers)) {
+                        const uint32_t id = data_id_next(*former, *random);
+
+                        ck_assert(id != *former && data_ids_are_related(id, *former));
+                }
+        }
+        ck_assert(!data_ids_are_related(65535, 65536) && !data_ids_are_related(0, 1));
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_bad_request_for_a_transfer_is_refused,
@@ -145,6 +162,7 @@ int main(void) {
                 test_a_start_that_hangs_does_not_bar_the_way_back,
                 test_old_transfers_make_room,
                 test_a_backup_of_data_is_overdue_after_an_hour,
+                test_a_new_copy_of_data_gets_another_id_that_is_related,
         };
 
         return tests_run("api transfers", tests, ELEMENTSOF(tests));

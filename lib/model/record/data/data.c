@@ -51,6 +51,19 @@ static const Field list_fields[] = { { "data", MEMBER_ARRAY(DataList, items, n_i
 const Schema data_list_schema = { SCHEMA(DataList, list_fields),
                                   LINKS({ "data", .element = &data_record_schema }) };
 
+enum { ID_COPIES = 1 << 16 }; /* an ID's low bits name the copy; its successors keep the others */
+
+uint32_t data_id_next(uint32_t former, uint64_t random) {
+        const uint32_t step = (uint32_t)(random >> 32) % (ID_COPIES - 2) + 1;
+        const uint32_t from = former ?: (uint32_t)random & INT32_MAX;
+
+        return from - from % ID_COPIES + (from % ID_COPIES + step - 1) % (ID_COPIES - 1) + 1;
+}
+
+bool data_ids_are_related(uint32_t a, uint32_t b) {
+        return a != 0 && b != 0 && a / ID_COPIES == b / ID_COPIES;
+}
+
 int data_record_add_left(DataRecord *record, const DataCopy *copy) {
         const int r = schema_add_copy(&data_copy_schema, copy, &record->left, &record->n_left);
 

@@ -96,6 +96,14 @@ typedef struct DataList {
 } DataList;
 DECLARE_RECORD(DataList, data_list)
 
+/* Returns the ID of a copy that replaces the copy `former`, or that is the first if `former` is 0. It
+ * is from 1 to INT32_MAX, and depends only on the arguments. */
+uint32_t data_id_next(uint32_t former, uint64_t random);
+
+/* Has one of these copies replaced the other, directly or not? Wrongly true for one pair in 32,768, and
+ * false if a daemon before 2.4.0 has made a copy between them. */
+bool data_ids_are_related(uint32_t a, uint32_t b);
+
 /* Append a copy to `left`, or to the list. Return 0 or -ENOMEM. */
 int data_record_add_left(DataRecord *record, const DataCopy *copy);
 int data_list_add(DataList *list, const DataRecord *record);
