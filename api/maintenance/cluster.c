@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET cluster shows the record `cluster`; with writable=true, only if the store takes writes. PUT
- * cluster/REVISION replaces the record if it was last changed at REVISION (docs/reference/api.md). */
+/* GET cluster shows the record `cluster`; with writable=true, only if the store takes writes, and with
+ * current=true, only if no report of a machine is held up by refused writes. PUT cluster/REVISION
+ * replaces the record if it was last changed at REVISION (docs/reference/api.md). */
 
 #include "api/api-private.h"
 #include "api/list.h"
@@ -22,22 +23,35 @@ static int read_record(ApiCall *call) {
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_read);
 }
 
+static int reply_full(ApiCall *call, const char *trouble) {
+        return api_call_error(
+                call, 412,
+                "the store %s, so the states of units may be out of date; see: fleetctl doctor",
+                trouble);
+}
+
 /* The built-in store, which has no version, reports only troubles that keep it from writing. If etcd
  * denies the status, a refused write may still have shown that it is full. */
-static int on_status(ApiCall *call, int status, const StoreReply *reply) {
+static int on_writable(ApiCall *call, int status, const StoreReply *reply) {
         if (status == 0 && !*reply->status.version && *reply->status.troubles)
-                return api_call_error(
-                        call, 412,
-                        "the store accepts no more writes, so the states of units may be out of date; see: fleetctl doctor");
+                return reply_full(call, "accepts no more writes");
         if (store_space(registry_store(call->api->registry)).is_full)
-                return api_call_error(
-                        call, 412,
-                        "the store is full, so the states of units may be out of date; see: fleetctl doctor");
-        if ((status == 0 && reply->status.was_full) ||
-            store_was_full(registry_store(call->api->registry)))
+                return reply_full(call, "is full");
+        return read_record(call);
+}
+
+/* The built-in store counts as full until a write succeeds, but it knows when it last refused one. A
+ * machine with a report to make keeps trying. Of etcd, only this daemon's own experience is known. */
+static int on_current(ApiCall *call, int status, const StoreReply *reply) {
+        const Store *store = registry_store(call->api->registry);
+        const bool is_builtin = status == 0 && !*reply->status.version;
+
+        if (!is_builtin && store_space(store).is_full)
+                return reply_full(call, "is full");
+        if (is_builtin ? reply->status.was_full : store_was_full(store))
                 return api_call_error(
                         call, 409,
-                        "the store has refused writes until a moment ago, so the states of units may be out of date; try again");
+                        "the store has just refused writes, so the states of units may be out of date");
         return read_record(call);
 }
 
@@ -46,12 +60,15 @@ static int get_start(ApiCall *call) {
         Store *store = registry_store(call->api->registry);
         int r;
 
-        if (!list_parameter_is(call->exchange, "writable", "true"))
+        if (list_parameter_is(call->exchange, "writable", "true"))
+                call->request_then = on_writable;
+        else if (list_parameter_is(call->exchange, "current", "true"))
+                call->request_then = on_current;
+        else
                 return read_record(call);
-        call->request_then = on_status;
         r = store_status(store, &call->request, store_timeout_us(store, STORE_CALL_TIMEOUT_US),
                          api_call_on_request);
-        return r < 0 ? on_status(call, r, NULL) : 0;
+        return r < 0 ? call->request_then(call, r, NULL) : 0;
 }
 
 const ApiHandler api_cluster_get = { get_start };

@@ -94,7 +94,8 @@ static const OpenApiParameter openapi_parameters[] = {
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
         { "contents", "integer", "Add the contents of the release with this number" },
-        { "current", "boolean", "With order=machine: add currentState" },
+        { "current", "boolean",
+          "With order=machine: add currentState. For cluster: fail if the store may have refused reports" },
         { "event", "string", "Only events of this kind" },
         { "facts", "boolean",
           "Add a machine's facts, version, level and api, or the facts of a state" },
@@ -140,8 +141,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "units", "string", "Names, separated by commas" },
         { "untilMs", "integer", "Nothing after this time, in milliseconds since the epoch" },
         { "version", "integer", "This version of the secret" },
-        { "writable", "boolean",
-          "Answer 412 if the store accepts no writes, and 409 just after that" },
+        { "writable", "boolean", "Answer 412 if the store accepts no writes" },
         { 0 },
 };
 

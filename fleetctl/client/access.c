@@ -5,7 +5,7 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { ELECTION_MS = 10000, CATCH_UP_MS = 15000 };
+enum { ELECTION_MS = 10000, CATCH_UP_MS = 5000 };
 
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
         int r;
@@ -89,18 +89,21 @@ int client_check_writable(Client *client, Diag *diag) {
         ClientCall call = { "GET", "cluster", .query = "?writable=true" };
 
         (void)call_run(client, &call, &(Diag){ 0 });
-        if (call.status != HTTP_STATUS_PRECONDITION_FAILED && call.status != HTTP_STATUS_CONFLICT)
-                return 0;
-        return diag_set(diag, call.status == HTTP_STATUS_CONFLICT ? -EINPROGRESS : -ENOSPC, "%s",
-                        call.refusal.message);
+        return call.status == HTTP_STATUS_PRECONDITION_FAILED
+                       ? diag_set(diag, -ENOSPC, "%s", call.refusal.message)
+                       : 0;
 }
 
-void client_await_reports(Client *client) {
+bool client_await_reports(Client *client) {
         const Deadline deadline = deadline_begin(CATCH_UP_MS);
+        ClientCall call;
 
-        while (client_check_writable(client, &(Diag){ 0 }) == -EINPROGRESS &&
-               deadline_pause(&deadline))
-                ;
+        do {
+                call = (ClientCall){ "GET", "cluster", .query = "?current=true" };
+                (void)call_run(client, &call, &(Diag){ 0 });
+        } while (call.status == HTTP_STATUS_CONFLICT && deadline_pause(&deadline));
+        return call.status != HTTP_STATUS_CONFLICT &&
+               call.status != HTTP_STATUS_PRECONDITION_FAILED;
 }
 
 bool client_may_be_restored(Client *client) {

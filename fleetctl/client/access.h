@@ -37,11 +37,12 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
 /* Returns -ENOSPC with a message if the store accepts no writes, so that no machine can report a state.
- * For some seconds after that, returns -EINPROGRESS. Otherwise 0, also if that cannot be found out. */
+ * Otherwise 0, also if that cannot be found out. */
 int client_check_writable(Client *client, Diag *diag);
 
-/* Wait for the end of those seconds. Call it before states are read for a plan. */
-void client_await_reports(Client *client);
+/* Call this before states are read for a plan. If the store has just refused writes, it waits some
+ * seconds for the machines to repeat their reports. Returns false if these may still be missing. */
+bool client_await_reports(Client *client);
 
 /* Returns false only if the store is known never to have been restored, so true after an error. */
 bool client_may_be_restored(Client *client);

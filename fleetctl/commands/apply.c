@@ -127,7 +127,7 @@ static int apply_once(Update *update) {
                 return cli_fail_because("Nothing was changed", -EBUSY, &diag);
         }
         update_name_apply(update, &intent);
-        code = intent_confirm_unchanged(cli, &intent) ?: update_begin(update, &intent);
+        code = intent_confirm_states(cli, &intent) ?: update_begin(update, &intent);
         if (code != EXIT_OK)
                 return code;
         intent_print(cli, &intent);

@@ -245,7 +245,7 @@ static int find_destination(Update *update, Intent *intent, Diag *diag) {
         _cleanup_(found_done) Found found = { 0 };
         int r;
 
-        client_await_reports(cli->client);
+        intent->has_old_states = !client_await_reports(cli->client);
         intent_read_updates(cli->client, intent);
         if (cli->options.set) {
                 r = rollback_find_set(cli, intent, diag);
@@ -270,7 +270,7 @@ static int roll_back_once(Update *update) {
         if (r < 0)
                 return cli_fail_because("Nothing was changed", r, &diag);
         if (r == 0 && !cli->options.dry_run)
-                r = intent_confirm_unchanged(cli, &intent) ?: update_begin(update, &intent);
+                r = intent_confirm_states(cli, &intent) ?: update_begin(update, &intent);
         if (r != 0)
                 return r;
 

@@ -213,7 +213,7 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
                 return cli_fail_because(
                         "Nothing was changed: cannot stop the update that is in progress", r,
                         &diag);
-        code = intent_confirm_unchanged(cli, &scale->intent)
+        code = intent_confirm_states(cli, &scale->intent)
                        ?: rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy,
                                       NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
@@ -236,7 +236,7 @@ static int run(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
-        client_await_reports(cli->client);
+        scale.intent.has_old_states = !client_await_reports(cli->client);
         r = update_await_deployments(cli->client, &scale.templates, &diag);
         if (r >= 0)
                 r = find_changes(cli->client, &scale, &diag);

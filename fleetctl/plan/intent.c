@@ -315,7 +315,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
-        client_await_reports(cli->client);
+        ret_intent->has_old_states = !client_await_reports(cli->client);
         if (may_be_saved)
                 intent_read_updates(cli->client, ret_intent);
         r = read_cluster(cli->client, ret_intent, is_saved);
@@ -411,11 +411,19 @@ void intent_choose_canaries(const Cli *cli, Intent *intent) {
         canaries_choose(changes, cli->options.canary.value);
 }
 
-int intent_confirm_unchanged(const Cli *cli, const Intent *intent) {
+int intent_confirm_states(const Cli *cli, const Intent *intent) {
+        const bool is_unchanged = changes_are_none(&intent->changes);
         Diag diag = { 0 };
+        int r = is_unchanged || intent->has_old_states ? client_check_writable(cli->client, &diag)
+                                                       : 0;
 
-        if (changes_are_none(&intent->changes) && client_check_writable(cli->client, &diag) < 0)
-                return cli_fail_because("Cannot confirm that there is nothing to do", -ENOSPC,
-                                        &diag);
-        return EXIT_OK;
+        if (r == 0 && intent->has_old_states)
+                r = diag_set(
+                        &diag, -ENOSPC,
+                        "the store has just refused writes, so the states of units may be out of date; try again");
+        if (r == 0)
+                return EXIT_OK;
+        return cli_fail_because(is_unchanged ? "Cannot confirm that there is nothing to do"
+                                             : "Nothing was changed",
+                                r, &diag);
 }

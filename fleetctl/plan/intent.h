@@ -24,7 +24,8 @@ typedef struct Intent {
         bool is_cluster_old;   /* the cluster is too old to store updates */
         StrList kept_by_units; /* "UNIT keeps NAME=VALUE", where that is not the set's value */
         Snapshot cluster;
-        DataList data; /* the records of data, if the changes can concern them */
+        bool has_old_states; /* client_await_reports() has failed before `cluster` was read */
+        DataList data;       /* the records of data, if the changes can concern them */
         Changes changes;
 } Intent;
 
@@ -127,6 +128,6 @@ int plan_file_read(Intent *intent, Diag *diag);
 int plan_file_check(Intent *intent);
 
 /* An intent without changes rests on the reported states, which freeze while the store accepts no
- * writes. In that case, print why and return EXIT_FAILED; otherwise EXIT_OK. Any change would notice
- * such a store by itself. */
-int intent_confirm_unchanged(const Cli *cli, const Intent *intent);
+ * writes. In that case, and with `has_old_states`, print why and return EXIT_FAILED; otherwise EXIT_OK.
+ */
+int intent_confirm_states(const Cli *cli, const Intent *intent);

@@ -45,7 +45,7 @@ static int plan(Update *update, Deployment *deployment,
         int r;
 
         update_beat_while_reading(update, true);
-        client_await_reports(update->cli->client);
+        (void)client_await_reports(update->cli->client);
         r = deployment_read(deployment, diag) ?: find(deployment, diag);
         update_beat_while_reading(update, false);
         return r;

@@ -393,8 +393,6 @@ static void batch_succeed(SqliteBatch *batch) {
 
         batch_settle_leases(batch, true);
         if (batch->writes) {
-                if (*builtin->trouble)
-                        builtin->room_us = loop_now_us(builtin->loop);
                 builtin_note_trouble(builtin, NULL);
                 builtin->is_full = false;
                 builtin->busy_us = 0;
@@ -447,6 +445,7 @@ static void batch_note_failure(SqliteBatch *batch, int r) {
         } else if (r == -ENOSPC || r == -ESTALE) {
                 builtin_note_trouble(builtin, batch->diag.message);
                 builtin->is_full = r == -ENOSPC;
+                builtin->refused_us = loop_now_us(builtin->loop);
                 builtin_wake(builtin);
         } else {
                 builtin_lose(builtin, r, &batch->diag);

@@ -332,8 +332,8 @@ SqliteState builtin_state(Builtin *builtin) {
                 return state;
 
         state.is_open = true;
-        state.was_full = builtin->room_us > 0 &&
-                         loop_now_us(builtin->loop) - builtin->room_us < STORE_CATCH_UP_US;
+        state.was_full = builtin->refused_us > 0 &&
+                         loop_now_us(builtin->loop) - builtin->refused_us < STORE_CATCH_UP_US;
         state.revision = builtin->engine->revision(builtin->file);
         state.compacted = builtin->engine->compacted(builtin->file);
         return state;

@@ -40,10 +40,10 @@ struct Builtin {
         int64_t mark; /* the revision when the timer `history` was set; it compacts up to here */
         bool has_due; /* leases have expired */
         bool is_full; /* the last write failed because the disk was full */
-        bool is_unverified; /* the engine's `verify` has failed last */
-        uint64_t busy_us;   /* since when another process has blocked writing; 0 = not blocked */
-        uint64_t room_us;   /* when it was last found to accept writes again; 0 = never */
-        char trouble[512];  /* the problem that was reported last; empty = none */
+        bool is_unverified;  /* the engine's `verify` has failed last */
+        uint64_t busy_us;    /* since when another process has blocked writing; 0 = not blocked */
+        uint64_t refused_us; /* when it last refused a write; 0 = never */
+        char trouble[512];   /* the problem that was reported last; empty = none */
 };
 
 /* A client. */

@@ -113,16 +113,16 @@ class StoreFile(unittest.TestCase):
         text = service(service_lines=["Environment=V={{V}}"], fleet_lines=["Instances=1", "HealthyFor=0"])
         self.machine.exec("sh", "-ec", "mkdir /root/site; cd /root/site; printf 'site\\nV=1\\nDeploy=V\\n' >fleet.set; cat >web@.service", stdin=text).ok()
         self.machine.fleetctl("apply", "/root/site").ok()
-        self.addCleanup(self.machine.fleetctl, "destroy", "web@1", "web@")
+        self.addCleanup(self.machine.fleetctl, "destroy", "web@1", "web@", "new")
         self.addCleanup(self.sh, f"rm -f {STATE}/filler")
-        for words in "apply /root/site", "deploy --set=site V=1":
+        # Only the first has a change to make.
+        (self.machine.root / "root/site/new.service").write_text(service())
+        for words in "apply /root/site", "apply /root/site", "deploy --set=site V=1":
             self.sh(f"cat /dev/zero >{STATE}/filler")
             wait_for(lambda: self.put().status >= 500 or self.remove() >= 500, 20, "a change is refused")
             self.sh("systemctl kill -s KILL web@1").ok()
             let_pass(3)  # the agent's retries reach their longest delay
-            self.sh(f"rm {STATE}/filler").ok()
-            self.goes_on()
-            self.machine.fleetctl(*words.split()).ok()
+            self.sh(f"rm {STATE}/filler; fleetctl {words}").ok()
             self.assertTrue(self.machine.is_active("web@1.service"), words)
 
     def test_a_read_only_disk(self):
