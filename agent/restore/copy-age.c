@@ -13,6 +13,7 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
                 return;
         }
         home->written = (uint64_t)(base + record->mod_revision);
+        home->claimed = record->data.claimed;
         home->id = record->data.id;
         home->is_here = streq(record->data.machine, machine);
         home->has_left = false;
@@ -22,23 +23,22 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
 
 CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
                  uint64_t epoch_base) {
+        /* `fleetd restore` raises all revisions; the other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
-        /* `fleetd restore` raises all revisions; the other restores keep those of the records. Another
-         * cluster may have lower ones, too, and a unit of the same name. */
-        const bool has_gone_back = (predates_epoch || home->written < copy->written) &&
-                                   data_ids_are_related(copy->id, home->id);
+        const bool has_gone_back = predates_epoch || home->written < copy->written;
+        const CopyAge newer = copy->generation >= generation ? COPY_NEWER : COPY_FORKED;
 
-        if (copy->id == 0 || generation == 0 || home->is_here)
-                return COPY_UNKNOWN;
+        /* Another cluster may have lower revisions, too, and a unit of the same name. */
+        if (generation == 0 || home->is_here || !data_ids_are_related(copy->id, home->id))
+                return home->has_left && !home->is_here ? COPY_STALE : COPY_UNKNOWN;
+        if (home->claimed > 0)
+                return copy->written > home->claimed ? newer : COPY_STALE;
         /* The restored store cannot list the copy, but an admin has chosen another one since. */
         if (predates_epoch && home->moved_s >= epoch_base / REGISTRY_EPOCH_REVISIONS)
                 return COPY_STALE;
-        if (has_gone_back && copy->generation > generation)
-                return COPY_NEWER;
-        if (home->has_left)
+        /* A move by MachineID= that was undone later returns to a copy that is listed. */
+        if (home->has_left && copy->generation <= generation)
                 return COPY_STALE;
-
-        /* `data move` and `data restore` make no request. The list of copies may be incomplete, so a
-         * copy that it lacks is newer only if the store has gone back. */
-        return has_gone_back && copy->generation == generation ? COPY_NEWER : COPY_UNKNOWN;
+        /* The list may be incomplete, so a copy that it lacks is newer only after a restore. */
+        return has_gone_back ? newer : COPY_UNKNOWN;
 }

@@ -10,6 +10,7 @@
 /* What the unit's records data/ and placement/ say of a LocalCopy. Zeroed if there are none. */
 typedef struct StoredHome {
         uint64_t written; /* the revision of data/, plus the store's base */
+        uint64_t claimed; /* as in DataRecord */
         uint64_t moved_s; /* when the unit last moved, if that was to another machine; else 0 */
         uint32_t id;      /* of the copy that data/ has as the current one */
         bool is_here;     /* data/ names this machine */
@@ -23,7 +24,8 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
 typedef enum CopyAge {
         COPY_UNKNOWN, /* also if there is no copy, or the store has the unit's data here */
         COPY_STALE,   /* the unit was given another copy later */
-        COPY_NEWER,   /* the store has gone back, and names an older one */
+        COPY_FORKED, /* as the next, but the unit has had a new request with the older copy since */
+        COPY_NEWER,  /* the store has gone back, and names an older one */
 } CopyAge;
 
 /* `generation` is that of the unit's record, or 0 without one. `epoch_base` is that of

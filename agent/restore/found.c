@@ -22,7 +22,8 @@
  * expires after 30 s.
  *
  * A unit with local data is found after any kind of restore, and even if it has stopped. The age of its
- * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released.
+ * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released. If
+ * the unit has had a new request with older data, only a user can choose, so this copy keeps running.
  */
 
 #include "agent/moves/wait.h"
@@ -89,12 +90,24 @@ bool agent_is_found_differing(const AgentUnit *unit) {
 
 /* ---- watching the unit's record */
 
+static CopyAge age_of(const Found *found) {
+        return copy_age(&found->copy, &found->home, found->generation,
+                        (uint64_t)registry_epoch_base(found->unit->agent->registry));
+}
+
 static void found_set(Found *found, FoundState state) {
         AgentUnit *unit = found->unit;
 
-        if (why_differs(state) && found->state != state)
+        if (state == FOUND_DECLINED && found->state != state && age_of(found) == COPY_FORKED)
+                log_unit(
+                        LOG_WARNING, unit->name,
+                        "%s has local data here that the restored store does not know; to use it, give the unit MachineID=%s",
+                        unit->name, unit->agent->machine);
+        else if (why_differs(state) && found->state != state)
                 log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why_differs(state));
-        if (state == FOUND_CLAIMED && found->state != state)
+        if (state != FOUND_CLAIMED)
+                timer_clear(&found->timer);
+        else if (found->state != state)
                 timer_set_in(unit->agent->loop, &found->timer, CLAIM_US);
         found->state = state;
         list_of(unit->agent)->is_outdated = true;
@@ -103,11 +116,6 @@ static void found_set(Found *found, FoundState state) {
 
 static bool has_request_of_backup(const Found *found) {
         return found->generation < (uint64_t)registry_epoch_base(found->unit->agent->registry);
-}
-
-static CopyAge age_of(const Found *found) {
-        return copy_age(&found->copy, &found->home, found->generation,
-                        (uint64_t)registry_epoch_base(found->unit->agent->registry));
 }
 
 /* Has the unit been running or loaded here since before a `fleetd restore`? */
@@ -125,6 +133,8 @@ static FoundState found_judge(const Found *found) {
                 return FOUND_RELEASED;
         if (age_of(found) == COPY_NEWER)
                 return found->state == FOUND_DECLINED ? FOUND_DECLINED : FOUND_CLAIMED;
+        if (age_of(found) == COPY_FORKED && found->is_wanted)
+                return FOUND_DECLINED;
         /* The records may show that a claim was granted before the assignment arrives. */
         if (!outlasts_restore(found->unit) && (found->state == FOUND_ASKING || !found->is_wanted))
                 return FOUND_RELEASED;
@@ -243,8 +253,8 @@ static void found_settle(const Found *found) {
 
         if (unit->assignment_state != AGENT_ASSIGNMENT_NONE)
                 return;
-        if (found->state == FOUND_RELEASED || found->state == FOUND_LACKING ||
-            (found->state == FOUND_DECLINED && !agent_unit_is_running(unit)))
+        if (found->state == FOUND_RELEASED ||
+            (why_differs(found->state) && !agent_unit_is_running(unit)))
                 agent_forget_copy(unit);
         if ((found->state == FOUND_RELEASED || is_of_no_use(unit)) &&
             agent_note_predates_restore(unit))
@@ -298,7 +308,8 @@ static void list_add(Agent *agent, FoundState state) {
                     refusals_put(&list_of(agent)->units,
                                  &(Refusal){ unit->name, "",
                                              state == FOUND_LACKING ? 0 : found->generation,
-                                             age_of(found) == COPY_NEWER }) < 0)
+                                             age_of(found) == COPY_NEWER ? found->copy.written
+                                                                         : 0 }) < 0)
                         return;
         }
 }

@@ -47,14 +47,14 @@ static void differing_on_assignment(AgentUnit *unit, const ScheduleRecord *forme
 }
 
 /* Does the assignment come from a backup? An older generation alone does not prove that: a global unit
- * that is reverted gets its old generation back. */
+ * that is reverted gets its old generation back. One with local data is not global. */
 static bool assignment_is_restored(AgentUnit *unit, uint64_t request, uint64_t written) {
         const RequestNote note = agent_note(unit);
 
         if (note.mark == NOTE_DIFFERS)
                 return request <= note.request;
-        return request < note.request &&
-               (written < note.written || agent_note_predates_restore(unit));
+        return request < note.request && (written < note.written || unit->assignment.data_id != 0 ||
+                                          agent_note_predates_restore(unit));
 }
 
 /* Does the unit run differently from what the restored store says: with other content, or because it
@@ -87,7 +87,10 @@ static void update_note(AgentUnit *unit) {
                 return;
         }
         if (!assignment) {
-                if (note.mark == NOTE_DIFFERS || (note.mark == NOTE_RAN && !predates))
+                /* After a second restore, the same request may come again. The content is later. */
+                if (note.mark == NOTE_DIFFERS)
+                        agent_note_write(unit, (RequestNote){ note.request + 1, note.written });
+                else if (note.mark == NOTE_RAN && !predates)
                         agent_note_write(unit, plain);
                 return;
         }

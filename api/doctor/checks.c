@@ -98,7 +98,7 @@ static void check_stray(Findings *findings, const DoctorStray *stray) {
                         "stop it on that machine, and fleet removes it. If it has RefuseManualStop=, run there: systemd-run --property=Conflicts=UNIT true";
         else if (stray->kind == STRAY_LACKING)
                 remedy =
-                        "to keep it, give its unit file to fleetctl start, or apply its folder, since the store lacks the file; to end it, systemctl stop it on that machine";
+                        "to keep it, give its unit file to fleetctl start, or apply its folder, since the store lacks the file (if it has local data, with that machine in MachineID=); to end it, systemctl stop it on that machine";
         else if (remedies[i].deletes)
                 remedy = deletion = with_deletion(findings, remedies[i].remedy, "", stray->key);
         else

@@ -37,6 +37,7 @@
 #include "engine/schedule/switched-data.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
+#include "engine/view/data-record.h"
 
 /* The state of one call of placement_plan(). */
 typedef struct Round {
@@ -758,10 +759,12 @@ static void found_make_room(Cluster *cluster, const ClusterUnit *unit, ClusterMa
 static int place_as_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                           const Refusal *found) {
         const bool is_from_backup = unit->record.generation < cluster->restored_below ||
-                                    (found->has_newer_data &&
+                                    (found->newer_data > 0 &&
                                      found->generation == unit->record.generation);
         int r;
 
+        if (found->newer_data > 0 && !data_claim_is_newest(unit, found))
+                return 0;
         if (found->generation == 0 && !list_is_empty(&unit->assignments))
                 return pair_try_idle(cluster, unit, machine);
         if (fit_is_on(unit, machine) ||
@@ -795,7 +798,7 @@ static int place_found(Cluster *cluster) {
 
                         if (unit && list_node_is_linked(&unit->dirty_node) && unit->is_known &&
                             !unit->is_bad && unit->requirements && !unit->requirements->global &&
-                            (!unit->requirements->exclusive || found->has_newer_data))
+                            (!unit->requirements->exclusive || found->newer_data > 0))
                                 r = place_as_found(cluster, unit, machine, found);
                 }
         return r;

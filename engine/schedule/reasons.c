@@ -455,7 +455,7 @@ static void write_companion(Reason *reason, Text *out) {
 /* An instance has no own file for MachineID=. After `destroy`, it prefers the recorded machine. */
 static void append_doubt(DataAffinity home, Text *out) {
         APPENDF(out,
-                ", unless a leader before 2.4.0 has moved it; name the right machine, as in MachineID=%s",
+                ", unless a leader before 2.4.0 has moved it, or a restored store has missed a move; name the right machine, as in MachineID=%s",
                 home.machine);
         if (home.owner->family && streq(home.recorded, home.owner->name))
                 APPENDF(out, "; or to accept this one, destroy %s and add it again", home.recorded);

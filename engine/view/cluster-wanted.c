@@ -281,6 +281,19 @@ static const char *file_on(const ClusterUnit *unit, const ClusterMachine *machin
                        : unit->record.file;
 }
 
+/* A request ends the wait for data that may have moved, unless it is an update that names no machine:
+ * whoever applies a new version has not chosen the data. */
+static bool stays_unconfirmed(const ClusterAssignment *assignment) {
+        const ClusterSchedule *stored = assignment->stored, *wanted = &assignment->wanted;
+        const Requirements *requirements = assignment->unit->requirements;
+
+        if (!stored->is_unconfirmed ||
+            refusals_get(&assignment->machine->found, assignment->unit->name, 0))
+                return false;
+        return stored->generation == wanted->generation ||
+               (!streq(stored->file, wanted->file) && !(requirements && requirements->machine_id));
+}
+
 /* Copies what the unit's record says for this machine. A full list of restarts on single machines drops
  * its oldest entries, which would lower the numbers here and look like a new request. So the assignment
  * then keeps its higher numbers, unless the machine gets other content. */
@@ -315,10 +328,7 @@ static void assignment_set_wanted(ClusterAssignment *assignment, AssignmentRole 
             !cluster_placement_former(cluster_placement(assignment->unit)))
                 wanted->has_trial_group = false;
         assignment_set_options(assignment, generation_before);
-        wanted->is_unconfirmed = assignment->stored->is_unconfirmed &&
-                                 assignment->stored->generation == wanted->generation &&
-                                 !refusals_get(&assignment->machine->found, assignment->unit->name,
-                                               0);
+        wanted->is_unconfirmed = stays_unconfirmed(assignment);
         if (assignment->unit->requirements)
                 wanted->exclusive_s = assignment->unit->requirements->exclusive
                                               ? assignment->unit->file->stop_s

@@ -93,6 +93,19 @@ static bool may_return(const ClusterUnit *unit, const DataRecord *former, const 
                !affinity_returns_to(unit, machine);
 }
 
+/* Another machine may come later with a copy that is newer still. */
+static uint64_t claim_of(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const Refusal *found = machine ? refusals_find(&machine->found, unit->name) : NULL;
+
+        return found ? found->newer_data : 0;
+}
+
+bool data_claim_is_newest(const ClusterUnit *unit, const Refusal *found) {
+        const ClusterData *data = unit->extra->data;
+
+        return !data || found->newer_data > (data->written ?: &data->record)->claimed;
+}
+
 static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRecord *ret_record) {
         const ClusterData *own = unit->extra->data;
         const char *home = unit->wanted->home;
@@ -113,6 +126,7 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
                 next.hostname = former->hostname;
         if (former && former->id == next.id)
                 next.backup = former->backup;
+        next.claimed = former && former->id == next.id ? former->claimed : claim_of(unit, machine);
         next.may_return = may_return(unit, former, &next, machine);
         return data_record_copy(&next, ret_record) ?: leave_all(ret_record, &own->record);
 }
@@ -168,6 +182,8 @@ static int confirm_last_home(const ClusterUnit *unit, DataChange *change) {
             (placed && !next.is_switched && !streq(placed, next.machine)))
                 return 0;
         next.is_dropped = true;
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
+                next.is_in_doubt |= !unit->is_known && assignment->stored->is_unconfirmed;
         return data_record_copy(&next, &change->record);
 }
 

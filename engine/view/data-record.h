@@ -15,6 +15,9 @@ typedef struct DataIdentity {
 /* The identity of the unit's data, if the unit is on this machine. It must have requirements. */
 DataIdentity data_identity_on(const ClusterUnit *unit, const char *machine);
 
+/* Is the copy of this entry of MachineRecord.found newer than any that was granted before? */
+bool data_claim_is_newest(const ClusterUnit *unit, const Refusal *found);
+
 /* What a commit must write for one unit. */
 typedef struct DataChange {
         DataRecord record;   /* zeroed if there is nothing to write */

@@ -156,6 +156,35 @@ static bool warn_of_content(const Changes *changes, const UnitState *state) {
         return false;
 }
 
+static bool names_machine(const Change *change) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        must(requirements_new(&requirements, change->file, change->name));
+        return requirements->machine_id;
+}
+
+static bool shares_data(const Change *heir, const Change *pruned) {
+        _cleanup_(strlist_done) StrList names = { 0 }, taken = { 0 };
+
+        must(unit_data_list(pruned->current->options, pruned->name, &names));
+        must(unit_data_list(heir->file, heir->name, &taken));
+        return unit_data_overlaps(&names, &taken);
+}
+
+/* For a unit that waits because its data may have moved: would the command wait for it, or start it or
+ * a renamed unit on the backup's machine, although the user has not chosen that machine? */
+static bool ignores_doubt(const Changes *changes, const Change *change) {
+        if (change->kind == CHANGE_AWAIT || !change->current || !change->current->options)
+                return change->kind == CHANGE_AWAIT;
+        if (change->kind == CHANGE_CONTENT)
+                return change->desired != JOB_STATE_INACTIVE && !names_machine(change);
+        FOREACH_IN_ARRAY (const Change, heir, changes->items, changes->n_items)
+                if (change->kind == CHANGE_PRUNE && heir->kind == CHANGE_CREATE &&
+                    shares_data(heir, change) && !names_machine(heir))
+                        return true;
+        return false;
+}
+
 static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         ServiceName warned = { 0 };
 
@@ -166,11 +195,13 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
                 if (!state->is_differing || !state->name)
                         continue;
                 change = changes_search(changes, state->name);
-                if (change && change->kind == CHANGE_AWAIT && !unit_state_is_newer(state))
+                if (change && !unit_state_is_newer(state) && ignores_doubt(changes, change))
                         return diag_set(
                                 diag, -ESTALE,
-                                "%s %s. Name that machine in MachineID=; or to use the data of the backup's machine, run: fleetctl start %s",
-                                state->name, health_why_data_in_doubt, state->name);
+                                "%s %s. Name that machine in MachineID=; or to use the data of the backup's machine, run: fleetctl %s %s%s",
+                                state->name, health_why_data_in_doubt,
+                                change->kind == CHANGE_AWAIT ? "start" : "stop", state->name,
+                                change->kind == CHANGE_AWAIT ? "" : ", and repeat this command");
                 if (change && change->current && unit_state_is_newer(state) &&
                     newer_leaves_data(change, change->current->options, state->machine_id))
                         cli_warn(

@@ -7,6 +7,7 @@
 
 #include "programs/store/prepare.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -183,16 +184,22 @@ static int keep_later_data(const Homes *homes) {
  * (agent/restore/found.c). With --wait, the user can still cancel the restore. */
 static void warn_of_moves(const Homes *homes) {
         FOREACH_IN_ARRAY (char *const, former, homes->in_backup.items, homes->in_backup.n_items) {
-                const char *unit = strchr(*former, '/');
+                const char *unit = strchr(*former, '/') + 1;
 
-                for (size_t i = 0; i < homes->confirmed.n_items; i++) {
-                        const char *later = homes->confirmed.items[i], *end = strchr(later, '/');
+                FOREACH_IN_ARRAY (const DataRecord, data, homes->later.items,
+                                  homes->later.n_items) {
+                        char home[PATH_MAX];
 
-                        if (streq(end, unit) && !streq(later, *former))
+                        if (!streq(data->unit, unit) &&
+                            (data->has_unit || !streq_optional(data->from, unit)))
+                                continue;
+                        (void)snprintf(home, sizeof(home), "%s/%s", data->machine, data->unit);
+                        if (strncmp(home, *former, (size_t)(unit - *former)) != 0 &&
+                            strlist_has(&homes->confirmed, home))
                                 (void)fprintf(
                                         stderr,
-                                        "warning: %s has moved since the backup. If it does not stay on the machine with its newest data, give it MachineID=%.*s\n",
-                                        unit + 1, (int)(end - later), later);
+                                        "warning: %s has moved since the backup. If it does not stay on the machine with its newest data, give it MachineID=%s\n",
+                                        unit, data->machine);
                 }
         }
 }

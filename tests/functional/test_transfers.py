@@ -762,6 +762,47 @@ class StoreGoesBack(TransferTest):
         self.assertEqual(self.m2.main_pid("changed.service"), pid)
 
 
+class StoreGoesBackBeforeRename(TransferTest):
+    def apply(self, name, *lines):
+        text = service(service_lines=["StateDirectory=db", "ExecStartPre=sh -c 'echo %H >>%S/db/starts'"], fleet_lines=["Data=local", *lines])
+        self.m1.exec("sh", "-ec", f"mkdir -p /root/site; cd /root/site; echo site >fleet.set; rm -f *.service; cat >{name}.service", stdin=text).ok()
+        return self.m1.fleetctl("apply", "--prune=all", "--healthy-for=0", "/root/site")
+
+    def go_back(self):
+        result = self.m1.exec("sh", "-c", once_waiting("fleetd store restore --wait /root/backup"))
+        wait_for(lambda: "newer data may be on another machine" in self.cluster.fleetctl("why", "-n", "0", "db").out, WAIT_S)
+        return result.ok() + result.err
+
+    def test_only_a_choice_of_the_machine_ends_the_wait(self):
+        self.cluster.fleetctl("drain", "m1", "m3").ok()
+        self.apply("db").ok()
+        self.cluster.fleetctl("undrain", "m3").ok()
+        back_up(self.cluster, "db")
+        await_idle(self.cluster)
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.data("restore", "db", "--to=m3").ok()
+        self.apply("renamed").ok()
+
+        self.assertRegex(self.go_back(), f"db.service has moved.*MachineID={self.m3.id}")
+        for name in "db", "renamed":
+            self.assertIn("Name that machine in MachineID=", self.apply(name, "HealthyFor=0").err)
+        self.apply("renamed", f"MachineID={self.m3.id}").ok()
+        self.assertTrue(self.m3.is_active("renamed.service"))
+
+        # The doubt outlasts the unit.
+        self.go_back()
+        self.m1.exec("sh", "-ec", "cd /root/site; rm *.service; cat >other.service", stdin=service()).ok()
+        self.m1.fleetctl("apply", "--prune=all", "--healthy-for=0", "/root/site").ok()
+        self.assertIn("a restored store has missed a move", str(self.apply("db")))
+        self.assertEqual((self.m2.root / "var/lib/db/starts").read_text(), "m2\n")
+
+        self.go_back()
+        self.assertIn("fleetctl stop db.service, and repeat", self.apply("db", "HealthyFor=0").err)
+        self.cluster.fleetctl("stop", "db").ok()
+        self.apply("db", "HealthyFor=0").ok()
+        self.assertTrue(self.m2.is_active("db.service"))
+
+
 class StoreGoesBackWhileStopped(TransferTest):
     def test_a_unit_whose_data_has_not_moved_starts(self):
         self.start_db("db")

@@ -388,6 +388,22 @@ START_TEST(test_no_copy_starts_on_older_data_until_it_is_requested) {
 }
 END_TEST
 
+START_TEST(test_an_update_does_not_choose_the_older_data) {
+        Scene scene;
+        Sim *sim = move_data_after_backup(&scene, "Data=local\n");
+
+        sim_power_off(sim, 1);
+        follow(sim, 0);
+        rig_set_unit(&sim->rig, "a.service", "[Service]\nExecStart=/b\n[X-Fleet]\nData=local\n",
+                     LAUNCHED,
+                     future * REGISTRY_EPOCH_REVISIONS + (uint64_t)rig_revision(&sim->rig) + 1);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
+        ck_assert(says(sim, 0, "a.service", "newer data may be on another machine"));
+        scene_done(&scene);
+}
+END_TEST
+
 /* An Exclusive unit has left the host by then, because the store was away. */
 START_TEST(test_data_that_has_not_moved_is_confirmed_for_good) {
         static const char *const options[] = { "Data=local\n", "Data=local\nExclusive=true\n" };
@@ -523,6 +539,64 @@ START_TEST(test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name) 
         follow_all(sim, 0);
         ck_assert(runs_only_on(sim, 0, "a.service"));
         scene_done(&scene);
+}
+END_TEST
+
+/* Machine 1 was cut off when the unit left it, so two machines have a copy that the backup lacks. */
+START_TEST(test_the_last_of_two_moves_wins) {
+        for (unsigned i = 0; i < 6; i++) {
+                Scene scene;
+                Sim *sim = start_with_data(&scene, false);
+
+                follow(sim, 2);
+                switch_data(sim, 0, 1);
+                sim_cut(sim, 1, true);
+                switch_data(sim, 1, 2);
+                restore(&scene, i % 2 ? env_wall_us(loop_env(sim->rig.loop)) / US_PER_S : 0);
+                mark_unconfirmed(sim, 0);
+                follow_all(sim, i / 2);
+                ck_assert_msg(runs_only_on(sim, 2, "a.service"), "case %u", i);
+                ck_assert_uint_eq(starts(sim, 2, "a.service"), 1);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+START_TEST(test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request) {
+        Scene scene;
+        Sim *sim = start_with_data(&scene, false);
+
+        switch_data(sim, 0, 1);
+        restore(&scene, 0);
+        follow(sim, 0);
+        sim_restart(sim, "a.service", NULL);
+        follow(sim, 1);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 2);
+        ck_assert(says(sim, 1, "a.service", "\"differs\":true"));
+
+        submit_for(sim, 1, "Data=local\n", LAUNCHED);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_newer_content_outlasts_two_restores_of_either_kind) {
+        for (uint64_t epoch = 0; epoch <= future; epoch += future) {
+                Scene scene;
+                Sim *sim = start_with_data(&scene, false);
+
+                submit_for(sim, 1, "Data=local\n", LAUNCHED);
+                for (uint64_t k = 0; k < 2; k++) {
+                        restore(&scene, epoch ? epoch + k : 0);
+                        mark_unconfirmed(sim, 0);
+                        follow_all(sim, 0);
+                        ck_assert(runs_only_on(sim, 1, "a.service"));
+                        ck_assert(says(sim, 1, "a.service", "content differs"));
+                }
+                scene_done(&scene);
+        }
 }
 END_TEST
 
@@ -743,6 +817,10 @@ int main(void) {
                 test_the_newest_data_wins_whatever_the_backup_knows,
                 test_a_copy_that_is_not_listed_is_not_newer_without_a_restore,
                 test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name,
+                test_an_update_does_not_choose_the_older_data,
+                test_the_last_of_two_moves_wins,
+                test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
+                test_newer_content_outlasts_two_restores_of_either_kind,
                 test_a_late_machine_does_not_undo_a_later_choice_of_data,
                 test_data_of_a_unit_that_the_backup_has_as_inactive_stays,
                 test_a_unit_stays_where_the_backup_does_not_allow_it_until_a_request,

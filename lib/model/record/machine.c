@@ -7,7 +7,7 @@
 
 static const Field refusal_fields[] = {
         { "generation", MEMBER(Refusal, generation), FIELD_ALWAYS },
-        { "newerData", MEMBER(Refusal, has_newer_data) },
+        { "newerData", MEMBER(Refusal, newer_data) },
         { "unit", MEMBER(Refusal, unit), FIELD_REQUIRED },
         { "why", MEMBER(Refusal, why), FIELD_NOT_NULL },
 };
@@ -77,7 +77,7 @@ void refusals_done(Refusals *refusals) {
         *refusals = (Refusals){ 0 };
 }
 
-static Refusal *find(const Refusals *refusals, const char *unit) {
+Refusal *refusals_find(const Refusals *refusals, const char *unit) {
         for (size_t i = 0; i < refusals->n_entries; i++)
                 if (streq(refusals->entries[i].unit, unit))
                         return &refusals->entries[i];
@@ -85,7 +85,7 @@ static Refusal *find(const Refusals *refusals, const char *unit) {
 }
 
 int refusals_put(Refusals *refusals, const Refusal *refusal) {
-        Refusal *former = find(refusals, refusal->unit), copy;
+        Refusal *former = refusals_find(refusals, refusal->unit), copy;
 
         if (!former && refusals->n_entries >= REFUSALS_MAX)
                 return -ENOSPC;
@@ -104,7 +104,7 @@ int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, cons
 }
 
 const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation) {
-        const Refusal *refusal = find(refusals, unit);
+        const Refusal *refusal = refusals_find(refusals, unit);
 
         return refusal && refusal->generation == generation ? refusal->why : NULL;
 }

@@ -18,7 +18,9 @@ typedef struct Refusal {
         const char *unit;    /* owned: its name */
         const char *why;     /* owned: the reason, as text for people */
         uint64_t generation; /* of the request that was refused; a later one may try again */
-        bool has_newer_data; /* only in MachineRecord.found */
+        /* Only in MachineRecord.found, for a copy of local data that is newer than the store's: the
+         * revision, plus the store's base, at which the unit last had an assignment with it. */
+        uint64_t newer_data;
 } Refusal;
 
 /* A list of refusals; a zeroed one is empty. */
@@ -36,6 +38,9 @@ int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, cons
 
 /* The same, for a copy of a whole entry. */
 int refusals_put(Refusals *refusals, const Refusal *refusal);
+
+/* Returns the unit's entry, or NULL. Borrowed. */
+Refusal *refusals_find(const Refusals *refusals, const char *unit);
 
 /* Returns the reason if this request for the unit was refused, else NULL. Borrowed. */
 const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation);
@@ -58,7 +63,7 @@ typedef struct MachineRecord {
         /* After a restore: the units that this machine has without an assignment. The leader places
          * each here if the unit's record has the entry's generation, or if the unit has no machine. An
          * entry with generation 0 also confirms an assignment to this machine
-         * (ScheduleRecord.is_unconfirmed). One with `has_newer_data` overrules the unit's home. */
+         * (ScheduleRecord.is_unconfirmed). One with `newer_data` overrules the unit's home. */
         Refusals found;
         bool is_leaving;       /* it is leaving the cluster and handing over its units */
         bool has_store;        /* it has the built-in store */

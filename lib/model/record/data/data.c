@@ -25,6 +25,7 @@ static const Field data_fields[] = {
         { "backupFault", MEMBER(DataRecord, backup.fault) },
         { "backupMade", MEMBER(DataRecord, backup.made_s) },
         { "backupTried", MEMBER(DataRecord, backup.tried_s) },
+        { "claimed", MEMBER(DataRecord, claimed) },
         { "destroyed", MEMBER(DataRecord, destroyed) },
         { "dropped", MEMBER(DataRecord, is_dropped) },
         { "forgotten", MEMBER(DataRecord, is_forgotten) },

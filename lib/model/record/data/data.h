@@ -61,6 +61,8 @@ typedef struct DataRecord {
          * when the unit moves or its data is forgotten. */
         uint32_t id;
         DataUse use;
+        /* Refusal.newer_data, if a machine has claimed the unit for this copy after a restore. */
+        uint64_t claimed;
         const char *from; /* the unit that had the data before a rename, or NULL */
         /* A MachineID= that a revert has brought back, and that leads to older data; or NULL. */
         const char *overruled;
@@ -71,8 +73,9 @@ typedef struct DataRecord {
         /* No unit uses the data for now: its container mounts none, or the leader has seen the unit's
          * removal, and has confirmed that `machine` was its last home. */
         bool is_dropped;
-        /* An older leader has removed the unit, and may have moved it before. No unit goes by this
-         * record until a person has chosen the machine. */
+        /* An older leader has removed the unit, and may have moved it before; or it was removed while
+         * it was unconfirmed after a restore. No unit goes by this record until a person has
+         * chosen the machine. */
         bool is_in_doubt;
         /* MachineID= took the unit here from the last of `left`. It can return while DATA_UNUSED. */
         bool may_return;
