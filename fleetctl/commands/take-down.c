@@ -13,6 +13,7 @@
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/lost.h"
 #include "fleetctl/units/pulled.h"
@@ -291,6 +292,7 @@ static int take_down(Cli *cli, const TakeDown *how) {
 
         if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
+        newer_warn_of_doubt(cli->client, found.units, found.n_units);
         /* A template never runs, so there is nothing to take down. */
         for (size_t i = 0; i < found.n_units; i++)
                 if (!found.is_match[i] && unit_name_is_template(found.units[i].name))
@@ -382,6 +384,7 @@ static int run_destroy(Cli *cli) {
 
         if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
+        newer_warn_of_doubt(cli->client, found.units, found.n_units);
         if (found.n_units == 0)
                 return check_missing(cli, &found, found_fail_empty());
         if (!cli->options.no_block)

@@ -215,6 +215,27 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
         return 0;
 }
 
+void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
+        const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page page = { 0 };
+
+        FOREACH_IN_ARRAY (const Unit, unit, units, n_units)
+                if (unit->options && unit->machine_id &&
+                    streq(unit->current_state ?: inactive, inactive) &&
+                    unit_data_is_local(unit->options))
+                        xstrlist_add(&names, unit->name);
+        if (names.n_items == 0 || client_list(client, LIST_STATES, (ListScope){ .units = &names },
+                                              &page, &(Diag){ 0 }) < 0)
+                return;
+        FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
+                if (state->name && state->is_differing && !unit_state_is_newer(state) &&
+                    strlist_has(&names, state->name))
+                        cli_warn(
+                                "%s %s. This command ends that wait: without MachineID=, its next start uses the data of the backup's machine",
+                                state->name, health_why_data_in_doubt);
+}
+
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         _cleanup_(snapshot_done) Snapshot own = { 0 };
         int r = 0;

@@ -13,6 +13,10 @@
  * user to choose which machine's data to use; or as snapshot_read(). */
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);
 
+/* Before the units are stopped, unloaded or destroyed: warn of each that waits because its data may
+ * have moved, since the request ends that wait. */
+void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units);
+
 /* Does the change replace the content of a unit that has local data? */
 bool newer_has_data(const Change *change);
 

@@ -798,7 +798,7 @@ class StoreGoesBackBeforeRename(TransferTest):
 
         self.go_back()
         self.assertIn("fleetctl stop db.service, and repeat", self.apply("db", "HealthyFor=0").err)
-        self.cluster.fleetctl("stop", "db").ok()
+        self.assertIn("This command ends that wait", self.cluster.fleetctl("stop", "db").err)
         self.apply("db", "HealthyFor=0").ok()
         self.assertTrue(self.m2.is_active("db.service"))
 
