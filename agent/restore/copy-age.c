@@ -6,6 +6,12 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
                       const char *machine, int64_t base) {
         if (record->is_deleted || record->is_bad)
                 return;
+        if (record->key.kind == RECORD_UNIT) {
+                home->generation = record->unit.generation;
+                home->requested = (uint64_t)(base + record->mod_revision);
+                home->request_s = record->unit.at_s;
+                return;
+        }
         if (record->key.kind == RECORD_PLACEMENT) {
                 home->moved_s = streq_optional(record->placement.home, machine)
                                         ? 0
@@ -21,15 +27,22 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
                 home->has_left |= left->id == copy->id && streq(left->machine, machine);
 }
 
-CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
-                 uint64_t epoch_base) {
+/* A restored store uses the lost generations again, so a lower one does not rule that out. */
+static bool has_later_request(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+        if (home->generation > copy->generation)
+                return true;
+        return copy->written < epoch_base ? home->request_s >= epoch_base / REGISTRY_EPOCH_REVISIONS
+                                          : home->requested > copy->written;
+}
+
+CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
         /* `fleetd restore` raises all revisions; the other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
         const bool has_gone_back = predates_epoch || home->written < copy->written;
-        const CopyAge newer = copy->generation >= generation ? COPY_NEWER : COPY_FORKED;
+        const CopyAge newer = has_later_request(copy, home, epoch_base) ? COPY_FORKED : COPY_NEWER;
 
         /* Another cluster may have lower revisions, too, and a unit of the same name. */
-        if (generation == 0 || home->is_here || !data_ids_are_related(copy->id, home->id))
+        if (home->generation == 0 || home->is_here || !data_ids_are_related(copy->id, home->id))
                 return home->has_left && !home->is_here ? COPY_STALE : COPY_UNKNOWN;
         if (home->claimed > 0)
                 return copy->written > home->claimed ? newer : COPY_STALE;
@@ -37,7 +50,7 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generat
         if (predates_epoch && home->moved_s >= epoch_base / REGISTRY_EPOCH_REVISIONS)
                 return COPY_STALE;
         /* A move by MachineID= that was undone later returns to a copy that is listed. */
-        if (home->has_left && copy->generation <= generation)
+        if (home->has_left && copy->generation <= home->generation)
                 return COPY_STALE;
         /* The list may be incomplete, so a copy that it lacks is newer only after a restore. */
         return has_gone_back ? newer : COPY_UNKNOWN;

@@ -7,14 +7,18 @@
 
 #include "agent/restore/restore.h"
 
-/* What the unit's records data/ and placement/ say of a LocalCopy. Zeroed if there are none. */
+/* What the records unit/, data/ and placement/ say of a LocalCopy. Zeroed if there are none. Revisions
+ * include the store's base. */
 typedef struct StoredHome {
-        uint64_t written; /* the revision of data/, plus the store's base */
-        uint64_t claimed; /* as in DataRecord */
-        uint64_t moved_s; /* when the unit last moved, if that was to another machine; else 0 */
-        uint32_t id;      /* of the copy that data/ has as the current one */
-        bool is_here;     /* data/ names this machine */
-        bool has_left;    /* it lists the copy among those that the unit has left */
+        uint64_t generation; /* of the unit's record */
+        uint64_t requested;  /* its revision */
+        uint64_t request_s;  /* its time */
+        uint64_t written;    /* the revision of data/ */
+        uint64_t claimed;    /* as in DataRecord */
+        uint64_t moved_s;    /* when the unit last moved, if that was to another machine; else 0 */
+        uint32_t id;         /* of the copy that data/ has as the current one */
+        bool is_here;        /* data/ names this machine */
+        bool has_left;       /* it lists the copy among those that the unit has left */
 } StoredHome;
 
 /* Take in one of those records. `machine` is this machine's ID, and `base` that of the store. */
@@ -28,7 +32,5 @@ typedef enum CopyAge {
         COPY_NEWER,  /* the store has gone back, and names an older one */
 } CopyAge;
 
-/* `generation` is that of the unit's record, or 0 without one. `epoch_base` is that of
- * registry_epoch_base(). */
-CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t generation,
-                 uint64_t epoch_base);
+/* `epoch_base` is that of registry_epoch_base(). */
+CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);

@@ -178,7 +178,7 @@ static bool has_exclusive_units(const Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (unit->bar == AGENT_BAR_STOP ||
                     (unit->bar == AGENT_BAR_NONE && agent_is_exclusive_here(unit)) ||
-                    (!agent_unit_is_running(unit) && agent_unassigned_copy(unit).id != 0))
+                    (!agent_unit_is_running(unit) && agent_may_claim_data(unit)))
                         return true;
         return false;
 }

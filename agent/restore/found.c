@@ -24,6 +24,8 @@
  * A unit with local data is found after any kind of restore, and even if it has stopped. The age of its
  * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released. If
  * the unit has had a new request with older data, only a user can choose, so this copy keeps running.
+ * If the store has no record of the data, the unit is UNRECORDED: it stops, but stays listed, so that
+ * it is placed here when it is created again.
  */
 
 #include "agent/moves/wait.h"
@@ -40,6 +42,7 @@ typedef enum FoundState {
         FOUND_LACKING,
         FOUND_CLAIMED,
         FOUND_DECLINED,
+        FOUND_UNRECORDED,
         FOUND_RELEASED,
 } FoundState;
 
@@ -88,10 +91,18 @@ bool agent_is_found_differing(const AgentUnit *unit) {
         return found_of(unit) && why_differs(found_of(unit)->state);
 }
 
+static bool is_unrecorded(const AgentUnit *unit) {
+        return found_of(unit) && found_of(unit)->state == FOUND_UNRECORDED;
+}
+
+bool agent_may_claim_data(const AgentUnit *unit) {
+        return !is_unrecorded(unit) && agent_unassigned_copy(unit).id != 0;
+}
+
 /* ---- watching the unit's record */
 
 static CopyAge age_of(const Found *found) {
-        return copy_age(&found->copy, &found->home, found->generation,
+        return copy_age(&found->copy, &found->home,
                         (uint64_t)registry_epoch_base(found->unit->agent->registry));
 }
 
@@ -133,10 +144,13 @@ static FoundState found_judge(const Found *found) {
                 return FOUND_RELEASED;
         if (age_of(found) == COPY_NEWER)
                 return found->state == FOUND_DECLINED ? FOUND_DECLINED : FOUND_CLAIMED;
-        if (age_of(found) == COPY_FORKED && found->is_wanted)
-                return FOUND_DECLINED;
+        if (age_of(found) == COPY_FORKED)
+                return found->is_wanted ? FOUND_DECLINED : FOUND_RELEASED;
+        if (found->copy.id != 0 && found->home.id == 0 && !outlasts_restore(found->unit))
+                return FOUND_UNRECORDED;
         /* The records may show that a claim was granted before the assignment arrives. */
-        if (!outlasts_restore(found->unit) && (found->state == FOUND_ASKING || !found->is_wanted))
+        if (!outlasts_restore(found->unit) &&
+            (found->state == FOUND_ASKING || found->state == FOUND_UNRECORDED || !found->is_wanted))
                 return FOUND_RELEASED;
         if (!found->is_wanted)
                 return is_from_backup ? FOUND_LACKING : FOUND_RELEASED;
@@ -173,7 +187,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 
         if (record->key.kind == RECORD_UNIT)
                 take_request(found, record);
-        else
+        if (found->copy.id != 0)
                 stored_home_take(&found->home, record, &found->copy, agent->machine,
                                  registry_base(agent->registry));
         if (registry_follow_is_synced(follow))
@@ -285,11 +299,11 @@ static bool found_update(AgentUnit *unit) {
 }
 
 static void found_describe(const AgentUnit *unit, AgentSituation *situation) {
-        situation->is_differing |= !!found_of(unit);
+        situation->is_differing |= found_of(unit) && !is_unrecorded(unit);
 }
 
 static void found_report(const AgentUnit *unit, StateRecord *state) {
-        if (!found_of(unit))
+        if (!found_of(unit) || is_unrecorded(unit))
                 return;
         state->is_differing = agent_is_found_differing(unit);
         state->waits = why_differs(found_of(unit)->state)
@@ -298,18 +312,25 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
 
 /* ---- the list for the machine's record */
 
+static Refusal entry_of(const Found *found) {
+        const bool claims = found->state == FOUND_CLAIMED || found->state == FOUND_DECLINED;
+        const bool has_newer_data = found->state == FOUND_UNRECORDED || age_of(found) == COPY_NEWER;
+
+        return (Refusal){ found->unit->name, "", claims ? found->generation : 0,
+                          has_newer_data ? found->copy.written : 0 };
+}
+
 /* Adds the found units that are in this state. If the list is full or memory runs out, the rest are
  * left out until a unit leaves the list and it is built again. */
 static void list_add(Agent *agent, FoundState state) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                const Found *found = found_of(unit);
+                Refusal entry;
 
-                if (found && found->state == state &&
-                    refusals_put(&list_of(agent)->units,
-                                 &(Refusal){ unit->name, "",
-                                             state == FOUND_LACKING ? 0 : found->generation,
-                                             age_of(found) == COPY_NEWER ? found->copy.written
-                                                                         : 0 }) < 0)
+                if (!found_of(unit) || found_of(unit)->state != state ||
+                    age_of(found_of(unit)) == COPY_FORKED)
+                        continue;
+                entry = entry_of(found_of(unit));
+                if (refusals_put(&list_of(agent)->units, &entry) < 0)
                         return;
         }
 }
@@ -334,6 +355,7 @@ static void found_turn(Agent *agent) {
         list_add_confirmed(agent);
         list_add(agent, FOUND_DECLINED);
         list_add(agent, FOUND_LACKING);
+        list_add(agent, FOUND_UNRECORDED);
         if (agent->on_refused)
                 agent->on_refused(agent->userdata);
 }

@@ -10,6 +10,9 @@
 /* Does the unit keep running here, although the restored store does not have it on this machine? */
 bool agent_is_found_differing(const AgentUnit *unit);
 
+/* Has this machine yet to settle with the leader whether its copy of the unit's data is the newest? */
+bool agent_may_claim_data(const AgentUnit *unit);
+
 /* Have the list of agent_found() rebuilt in the next turn. */
 void agent_found_outdated(Agent *agent);
 

@@ -465,7 +465,7 @@ MUTATIONS = [
      "FOUND_RELEASED || found->was_destroyed", "FOUND_RELEASED || !found->was_destroyed",
      "tests/sim/simulate", "units keep their processes through a restore"),
     ("stale-data-is-claimed", "agent/restore/copy-age.c",
-     "if (home->has_left && copy->generation <= generation)", "if (false)",
+     "if (home->has_left && copy->generation <= home->generation)", "if (false)",
      "tests/sim/test-epochs", "a machine that was cut off does not take a unit back to its stale data"),
     ("foreign-data-is-claimed", "agent/restore/copy-age.c",
      "data_ids_are_related(copy->id, home->id)", "true",

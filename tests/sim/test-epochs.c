@@ -562,23 +562,32 @@ START_TEST(test_the_last_of_two_moves_wins) {
 }
 END_TEST
 
+/* The request gets a generation that the copy on machine 1 has had, too. */
 START_TEST(test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request) {
-        Scene scene;
-        Sim *sim = start_with_data(&scene, false);
+        /* The time of a request has 32 bits. */
+        for (uint64_t epoch = 0; epoch <= UINT32_MAX; epoch += UINT32_MAX) {
+                Scene scene;
+                Sim *sim = start_with_data(&scene, false);
+                char json[256];
+                int64_t lost;
 
-        switch_data(sim, 0, 1);
-        restore(&scene, 0);
-        follow(sim, 0);
-        sim_restart(sim, "a.service", NULL);
-        follow(sim, 1);
-        rig_run_ms(&sim->rig, 100000);
-        ck_assert_uint_eq(sim_running(sim, "a.service"), 2);
-        ck_assert(says(sim, 1, "a.service", "\"differs\":true"));
+                (void)snprintf(json, sizeof(json), "{\"at\":%u,%s", UINT32_MAX,
+                               rig_get(&sim->rig, "unit/a.service") + 1);
+                switch_data(sim, 0, 1);
+                lost = rig_revision(&sim->rig);
+                restore(&scene, epoch);
+                while (rig_revision(&sim->rig) <= lost)
+                        rig_set(&sim->rig, "unit/a.service", json);
+                rig_set(&sim->rig, "unit/a.service", json);
+                follow_all(sim, 0);
+                ck_assert_uint_eq(sim_running(sim, "a.service"), 2);
+                ck_assert(says(sim, 1, "a.service", "\"differs\":true"));
 
-        submit_for(sim, 1, "Data=local\n", LAUNCHED);
-        rig_run_ms(&sim->rig, 100000);
-        ck_assert(runs_only_on(sim, 1, "a.service"));
-        scene_done(&scene);
+                submit_for(sim, 1, "Data=local\n", LAUNCHED);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert(runs_only_on(sim, 1, "a.service"));
+                scene_done(&scene);
+        }
 }
 END_TEST
 
@@ -595,6 +604,33 @@ START_TEST(test_newer_content_outlasts_two_restores_of_either_kind) {
                         ck_assert(runs_only_on(sim, 1, "a.service"));
                         ck_assert(says(sim, 1, "a.service", "content differs"));
                 }
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+START_TEST(test_a_unit_that_the_backup_lacks_returns_to_its_data) {
+        static const char text[] =
+                "[Service]\nExecStart=/a\nTimeoutStopSec=1\n[X-Fleet]\nData=local\nExclusive=true\n";
+
+        for (uint64_t epoch = 0; epoch <= future; epoch += future) {
+                Scene scene;
+                Sim *sim = scene_init(&scene);
+
+                follow(sim, 1);
+                back_up(&scene);
+                submit_for(sim, 1, "Data=local\nExclusive=true\n", LAUNCHED);
+                restore(&scene, epoch);
+                follow_all(sim, 0);
+                ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
+
+                for (JobState desired = JOB_STATE_INACTIVE; desired <= LAUNCHED; desired++) {
+                        rig_set_unit(&sim->rig, "a.service", text, desired,
+                                     epoch * REGISTRY_EPOCH_REVISIONS +
+                                             (uint64_t)rig_revision(&sim->rig) + 1);
+                        rig_run_ms(&sim->rig, 60000);
+                }
+                ck_assert(runs_only_on(sim, 1, "a.service"));
                 scene_done(&scene);
         }
 }
@@ -818,6 +854,7 @@ int main(void) {
                 test_a_copy_that_is_not_listed_is_not_newer_without_a_restore,
                 test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name,
                 test_an_update_does_not_choose_the_older_data,
+                test_a_unit_that_the_backup_lacks_returns_to_its_data,
                 test_the_last_of_two_moves_wins,
                 test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
                 test_newer_content_outlasts_two_restores_of_either_kind,
