@@ -47,6 +47,7 @@ agent = static_library('agent', [
     'restore/found.c',
     'restore/held-secrets.c',
     'restore/local-data.c',
+    'restore/record-data.c',
     'units/announce.c',
     'units/data-check.c',
     'units/data-use.c',

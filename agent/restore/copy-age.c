@@ -21,6 +21,7 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
         home->written = (uint64_t)(base + record->mod_revision);
         home->claimed = record->data.claimed;
         home->id = record->data.id;
+        home->is_unused = record->data.use == DATA_UNUSED && record->data.n_left == 0;
         home->is_here = streq(record->data.machine, machine);
         home->has_left = false;
         FOREACH_IN_ARRAY (const DataCopy, left, record->data.left, record->data.n_left)
@@ -35,12 +36,26 @@ static bool has_later_request(const LocalCopy *copy, const StoredHome *home, uin
                                           : home->requested > copy->written;
 }
 
+/* Was the unit created again after a `fleetd restore`, on another machine, before this one could tell
+ * of its data? */
+static bool has_begun_again(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+        return copy->id != 0 && copy->written < epoch_base && home->generation >= epoch_base &&
+               home->id != 0 && !home->is_here && !data_ids_are_related(copy->id, home->id);
+}
+
+bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+        return (copy->id != 0 && home->id == 0) ||
+               (home->is_unused && has_begun_again(copy, home, epoch_base));
+}
+
 CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
         /* `fleetd restore` raises all revisions; the other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
         const bool has_gone_back = predates_epoch || home->written < copy->written;
         const CopyAge newer = has_later_request(copy, home, epoch_base) ? COPY_FORKED : COPY_NEWER;
 
+        if (has_begun_again(copy, home, epoch_base))
+                return home->is_unused ? COPY_UNKNOWN : COPY_FORKED;
         /* Another cluster may have lower revisions, too, and a unit of the same name. */
         if (home->generation == 0 || home->is_here || !data_ids_are_related(copy->id, home->id))
                 return home->has_left && !home->is_here ? COPY_STALE : COPY_UNKNOWN;

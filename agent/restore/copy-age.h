@@ -17,6 +17,7 @@ typedef struct StoredHome {
         uint64_t claimed;    /* as in DataRecord */
         uint64_t moved_s;    /* when the unit last moved, if that was to another machine; else 0 */
         uint32_t id;         /* of the copy that data/ has as the current one */
+        bool is_unused;      /* no unit has been active on that copy yet */
         bool is_here;        /* data/ names this machine */
         bool has_left;       /* it lists the copy among those that the unit has left */
 } StoredHome;
@@ -34,3 +35,7 @@ typedef enum CopyAge {
 
 /* `epoch_base` is that of registry_epoch_base(). */
 CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);
+
+/* Does the store know no data of the unit: none at all, or only a copy that it has chosen after a
+ * `fleetd restore` and that is still empty? */
+bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);

@@ -24,8 +24,10 @@
  * A unit with local data is found after any kind of restore, and even if it has stopped. The age of its
  * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released. If
  * the unit has had a new request with older data, only a user can choose, so this copy keeps running.
- * If the store has no record of the data, the unit is UNRECORDED: it stops, but stays listed, so that
- * it is placed here when it is created again.
+ *
+ * If the store has no record of the data, the unit must return here when it is created again. After a
+ * `fleetd restore`, the agent writes that record (record-data.c). Otherwise a user may have removed it,
+ * so the unit is only UNRECORDED: it stops, but stays listed.
  */
 
 #include "agent/moves/wait.h"
@@ -57,7 +59,8 @@ typedef struct Found {
         bool is_listed;      /* the last list has the record */
         bool was_destroyed;
         LocalCopy copy;
-        StoredHome home; /* only if there is such a copy */
+        int64_t data_revision; /* of data/<unit>, even if that is damaged; 0 = there is none */
+        StoredHome home;       /* only if there is such a copy */
         AgentObject object;
 } Found;
 
@@ -91,19 +94,29 @@ bool agent_is_found_differing(const AgentUnit *unit) {
         return found_of(unit) && why_differs(found_of(unit)->state);
 }
 
+static uint64_t epoch_base(const Found *found) {
+        return (uint64_t)registry_epoch_base(found->unit->agent->registry);
+}
+
 static bool is_unrecorded(const AgentUnit *unit) {
         return found_of(unit) && found_of(unit)->state == FOUND_UNRECORDED;
 }
 
+static bool must_record_data(const Found *found) {
+        return found->state != FOUND_ASKING && found->state != FOUND_RELEASED &&
+               found->copy.written < epoch_base(found) &&
+               copy_is_unrecorded(&found->copy, &found->home, epoch_base(found));
+}
+
 bool agent_may_claim_data(const AgentUnit *unit) {
-        return !is_unrecorded(unit) && agent_unassigned_copy(unit).id != 0;
+        return is_unrecorded(unit) ? must_record_data(found_of(unit))
+                                   : agent_unassigned_copy(unit).id != 0;
 }
 
 /* ---- watching the unit's record */
 
 static CopyAge age_of(const Found *found) {
-        return copy_age(&found->copy, &found->home,
-                        (uint64_t)registry_epoch_base(found->unit->agent->registry));
+        return copy_age(&found->copy, &found->home, epoch_base(found));
 }
 
 static void found_set(Found *found, FoundState state) {
@@ -126,7 +139,7 @@ static void found_set(Found *found, FoundState state) {
 }
 
 static bool has_request_of_backup(const Found *found) {
-        return found->generation < (uint64_t)registry_epoch_base(found->unit->agent->registry);
+        return found->generation < epoch_base(found);
 }
 
 /* Has the unit been running or loaded here since before a `fleetd restore`? */
@@ -146,8 +159,12 @@ static FoundState found_judge(const Found *found) {
                 return found->state == FOUND_DECLINED ? FOUND_DECLINED : FOUND_CLAIMED;
         if (age_of(found) == COPY_FORKED)
                 return found->is_wanted ? FOUND_DECLINED : FOUND_RELEASED;
-        if (found->copy.id != 0 && found->home.id == 0 && !outlasts_restore(found->unit))
-                return FOUND_UNRECORDED;
+        if (copy_is_unrecorded(&found->copy, &found->home, epoch_base(found))) {
+                if (!outlasts_restore(found->unit))
+                        return FOUND_UNRECORDED;
+                if (found->home.id != 0 && found->is_wanted)
+                        return FOUND_DECLINED;
+        }
         /* The records may show that a claim was granted before the assignment arrives. */
         if (!outlasts_restore(found->unit) &&
             (found->state == FOUND_ASKING || found->state == FOUND_UNRECORDED || !found->is_wanted))
@@ -187,6 +204,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 
         if (record->key.kind == RECORD_UNIT)
                 take_request(found, record);
+        if (record->key.kind == RECORD_DATA)
+                found->data_revision = record->is_deleted ? 0 : record->mod_revision;
         if (found->copy.id != 0)
                 stored_home_take(&found->home, record, &found->copy, agent->machine,
                                  registry_base(agent->registry));
@@ -285,6 +304,9 @@ static bool found_update(AgentUnit *unit) {
                         found_begin(unit);
                 if (!found_of(unit))
                         agent_retry_later(unit);
+                else if (must_record_data(found_of(unit)))
+                        agent_record_data(unit, &found_of(unit)->copy,
+                                          found_of(unit)->data_revision);
                 return found_of(unit);
         }
         if (!was_found)

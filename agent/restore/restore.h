@@ -33,3 +33,9 @@ LocalCopy agent_unassigned_copy(const AgentUnit *unit);
 
 /* Make agent_unassigned_copy() return none. */
 void agent_forget_copy(const AgentUnit *unit);
+
+/* record-data.c */
+
+/* Begin to write data/<unit> so that it names this copy, if the record still has this revision (0 =
+ * there is none). Does nothing while such a write is pending. A failure marks the unit later. */
+void agent_record_data(AgentUnit *unit, const LocalCopy *copy, int64_t revision);

@@ -468,7 +468,7 @@ MUTATIONS = [
      "if (home->has_left && copy->generation <= home->generation)", "if (false)",
      "tests/sim/test-epochs", "a machine that was cut off does not take a unit back to its stale data"),
     ("foreign-data-is-claimed", "agent/restore/copy-age.c",
-     "data_ids_are_related(copy->id, home->id)", "true",
+     "home->is_here || !data_ids_are_related(copy->id, home->id)", "home->is_here",
      "tests/sim/test-epochs", "a machine from another cluster does not take over a unit of the same name"),
     ("any-copy-is-newer", "agent/restore/copy-age.c",
      "predates_epoch || home->written < copy->written", "true",

@@ -636,6 +636,48 @@ START_TEST(test_a_unit_that_the_backup_lacks_returns_to_its_data) {
 }
 END_TEST
 
+/* The unit is applied while its machine is away: after it has followed, or before. */
+START_TEST(test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed) {
+        for (unsigned i = 0; i < 4; i++) {
+                const bool is_exclusive = i & 1, has_followed = i & 2;
+                const char *more = is_exclusive ? "Data=local\nExclusive=true\n" : "Data=local\n";
+                Scene scene;
+                Sim *sim = scene_init(&scene);
+                char text[256];
+
+                follow(sim, 1);
+                back_up(&scene);
+                submit_for(sim, 1, more, LAUNCHED);
+                restore(&scene, future);
+                follow(sim, 0);
+                follow(sim, 2);
+                if (has_followed) {
+                        follow(sim, 1);
+                        rig_run_ms(&sim->rig, 10000);
+                        sim_stop(sim, 1);
+                        rig_run_ms(&sim->rig, 60000);
+                }
+                (void)snprintf(text, sizeof(text), "%sTimeoutStopSec=1\n[X-Fleet]\n%s", plain,
+                               more);
+                rig_set_unit(&sim->rig, "a.service", text, LAUNCHED,
+                             future * REGISTRY_EPOCH_REVISIONS + (uint64_t)rig_revision(&sim->rig) +
+                                     1);
+                rig_run_ms(&sim->rig, 60000);
+                follow(sim, 1);
+                rig_run_ms(&sim->rig, 100000);
+
+                if (i == 0) /* nothing could keep it from starting elsewhere */
+                        ck_assert(says(sim, 1, "a.service", "\"differs\":true"));
+                else {
+                        ck_assert_msg(runs_only_on(sim, 1, "a.service"), "case %u", i);
+                        ck_assert_uint_eq(sim->machines[0].n_changes + sim->machines[2].n_changes,
+                                          0);
+                }
+                scene_done(&scene);
+        }
+}
+END_TEST
+
 START_TEST(test_a_late_machine_does_not_undo_a_later_choice_of_data) {
         Scene scene;
         Sim *sim = start_with_data(&scene, false);
@@ -855,6 +897,7 @@ int main(void) {
                 test_a_machine_from_another_cluster_claims_no_unit_of_the_same_name,
                 test_an_update_does_not_choose_the_older_data,
                 test_a_unit_that_the_backup_lacks_returns_to_its_data,
+                test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed,
                 test_the_last_of_two_moves_wins,
                 test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
                 test_newer_content_outlasts_two_restores_of_either_kind,
