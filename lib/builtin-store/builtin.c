@@ -208,6 +208,8 @@ static void builtin_open(Builtin *builtin) {
                 return;
         }
 
+        if (*builtin->trouble)
+                builtin->refused_us = loop_now_us(builtin->loop);
         builtin_note_trouble(builtin, NULL);
         sqlite_report_connection(builtin);
         builtin_resume_watches(builtin);

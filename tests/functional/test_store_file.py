@@ -109,6 +109,18 @@ class StoreFile(unittest.TestCase):
         self.sh(f"rm -f {STATE}/filler").ok()
         self.goes_on()
 
+    def test_a_restart_on_a_disk_that_another_program_keeps_full(self):
+        fill, drop_in = f"cat /dev/zero >>{STATE}/filler", "/run/systemd/system/fleet.service.d/fill.conf"
+        self.addCleanup(self.sh, f"rm -f {drop_in} {STATE}/filler; systemctl daemon-reload")
+        self.sh("systemctl restart fleet").ok()  # the next checkpoint needs no space
+        wait_for(self.is_up, 10, "the API answers")
+        self.sh(f'mkdir -p $(dirname {drop_in}); echo "$1" >{drop_in}; systemctl daemon-reload; {fill}; systemctl restart fleet',
+                f"[Service]\nExecStartPre=-sh -c '{fill}'").ok()
+        self.daemon = self.machine.daemon_pid()
+        wait_for(lambda: self.machine.api("GET", "/fleet/v1/units").status == 200, 10, "the units can be listed")
+        self.sh(f"rm {STATE}/filler").ok()
+        self.goes_on()
+
     def test_no_command_trusts_the_reports_from_before_a_full_disk(self):
         text = service(service_lines=["Environment=V={{V}}"], fleet_lines=["Instances=1", "HealthyFor=0"])
         self.machine.exec("sh", "-ec", "mkdir /root/site; cd /root/site; printf 'site\\nV=1\\nDeploy=V\\n' >fleet.set; cat >web@.service", stdin=text).ok()
