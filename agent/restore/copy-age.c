@@ -44,6 +44,8 @@ static bool has_begun_again(const LocalCopy *copy, const StoredHome *home, uint6
 }
 
 bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+        if (home->generation == 0 && home->claimed > 0)
+                return !home->is_here && copy->written > home->claimed;
         return (copy->id != 0 && home->id == 0) ||
                (home->is_unused && has_begun_again(copy, home, epoch_base));
 }

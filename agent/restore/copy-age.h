@@ -36,6 +36,6 @@ typedef enum CopyAge {
 /* `epoch_base` is that of registry_epoch_base(). */
 CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);
 
-/* Does the store know no data of the unit: none at all, or only a copy that it has chosen after a
- * `fleetd restore` and that is still empty? */
+/* Does the store know no data of the unit: none at all, only an older copy that another machine has
+ * recorded, or only one that it has chosen after a `fleetd restore` and that is still empty? */
 bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);

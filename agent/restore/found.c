@@ -149,6 +149,14 @@ static bool outlasts_restore(AgentUnit *unit) {
                (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
 }
 
+/* Until the unit is created again, a second restore may lose the record that we have written. */
+static bool awaits_unit(const Found *found) {
+        return found->copy.id != 0 && found->generation == 0 &&
+               found->copy.written < epoch_base(found) &&
+               (found->home.is_here ||
+                copy_is_unrecorded(&found->copy, &found->home, epoch_base(found)));
+}
+
 static FoundState found_judge(const Found *found) {
         const Registry *registry = found->unit->agent->registry;
         const bool is_from_backup = has_request_of_backup(found);
@@ -165,6 +173,8 @@ static FoundState found_judge(const Found *found) {
                 if (found->home.id != 0 && found->is_wanted)
                         return FOUND_DECLINED;
         }
+        if (awaits_unit(found) && !outlasts_restore(found->unit))
+                return FOUND_UNRECORDED;
         /* The records may show that a claim was granted before the assignment arrives. */
         if (!outlasts_restore(found->unit) &&
             (found->state == FOUND_ASKING || found->state == FOUND_UNRECORDED || !found->is_wanted))
@@ -281,17 +291,20 @@ static bool is_of_no_use(const AgentUnit *idle) {
 }
 
 /* Removes what makes the unit a found one, as far as its state has no more use for that. */
-static void found_settle(const Found *found) {
+static void found_settle(Found *found) {
         AgentUnit *unit = found->unit;
+        const bool is_released = found->state == FOUND_RELEASED || is_of_no_use(unit);
 
         if (unit->assignment_state != AGENT_ASSIGNMENT_NONE)
                 return;
-        if (found->state == FOUND_RELEASED ||
-            (why_differs(found->state) && !agent_unit_is_running(unit)))
-                agent_forget_copy(unit);
-        if ((found->state == FOUND_RELEASED || is_of_no_use(unit)) &&
-            agent_note_predates_restore(unit))
+        if (is_released && agent_note_predates_restore(unit))
                 agent_note_adopt_epoch(unit);
+        if (found->state == FOUND_LACKING && awaits_unit(found)) {
+                if (!outlasts_restore(unit))
+                        found_set(found, FOUND_UNRECORDED);
+        } else if (found->state == FOUND_RELEASED ||
+                   (why_differs(found->state) && !agent_unit_is_running(unit)))
+                agent_forget_copy(unit);
 }
 
 static bool found_update(AgentUnit *unit) {

@@ -636,6 +636,28 @@ START_TEST(test_a_unit_that_the_backup_lacks_returns_to_its_data) {
 }
 END_TEST
 
+/* Machine 1 was cut off with an older copy, and follows first. */
+START_TEST(test_the_newest_copy_is_recorded_after_each_restore) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        follow(sim, 1);
+        follow(sim, 2);
+        back_up(&scene);
+        submit_for(sim, 1, "Data=local\nExclusive=true\n", LAUNCHED);
+        sim_cut(sim, 1, true);
+        submit_for(sim, 2, "Data=local\n", JOB_STATE_LOADED);
+        rig_run_ms(&sim->rig, 60000);
+        for (uint64_t k = 0; k < 2; k++) {
+                restore(&scene, future + k);
+                follow_all(sim, 0);
+                ck_assert_ptr_nonnull(
+                        strstr(rig_get(&sim->rig, "data/a.service") ?: "", sim->machines[2].id));
+        }
+        scene_done(&scene);
+}
+END_TEST
+
 /* The unit is applied while its machine is away: after it has followed, or before. */
 START_TEST(test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed) {
         for (unsigned i = 0; i < 4; i++) {
@@ -898,6 +920,7 @@ int main(void) {
                 test_an_update_does_not_choose_the_older_data,
                 test_a_unit_that_the_backup_lacks_returns_to_its_data,
                 test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed,
+                test_the_newest_copy_is_recorded_after_each_restore,
                 test_the_last_of_two_moves_wins,
                 test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
                 test_newer_content_outlasts_two_restores_of_either_kind,
