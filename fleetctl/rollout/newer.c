@@ -5,14 +5,18 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
+#include "fleetctl/client/data.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/health.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
+
+enum { RESTORE_RECENT_S = 30 * 24 * 3600 };
 
 static uint64_t find_held(const char *name, void *userdata) {
         const StrList *pins = userdata;
@@ -215,6 +219,45 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
         return 0;
 }
 
+static bool may_begin_empty(const Change *change) {
+        return is_requested(change) && !(change->current && change->current->machine_id) &&
+               !change->is_global && !unit_name_is_template(change->name) &&
+               unit_data_is_local(change->file) && !names_machine(change);
+}
+
+static bool has_record(const DataList *data, const Change *change) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_data_list(change->file, change->name, &names));
+        FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
+                if (streq(record->unit, change->name) ||
+                    (unit_data_overlaps(&names, &record->names) &&
+                     unit_data_may_be_renamed(record->unit, change->name)))
+                        return true;
+        return false;
+}
+
+/* A restored store knows data that is newer than its backup only if a machine still had the unit. The
+ * epoch is the time of the restore. */
+static void warn_of_unknown_data(Client *client, const Changes *changes) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(data_list_done) DataList data = { 0 };
+        bool has_any = false;
+        Diag diag = { 0 };
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_any |= may_begin_empty(change);
+        if (!has_any || client_get_cluster(client, &cluster, &diag) < 0 ||
+            cluster.epoch + RESTORE_RECENT_S < env_system_wall_s() ||
+            client_list_data(client, &data, &diag) < 0)
+                return;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (may_begin_empty(change) && !has_record(&data, change))
+                        cli_warn(
+                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data since the backup, give it that machine's MachineID=",
+                                change->name);
+}
+
 void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
         const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -245,5 +288,8 @@ int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot
                 snapshot = &own;
         }
         r = r ?: check_secrets(client, changes, snapshot, diag);
-        return r ?: check_states(changes, snapshot, diag);
+        r = r ?: check_states(changes, snapshot, diag);
+        if (r == 0)
+                warn_of_unknown_data(client, changes);
+        return r;
 }

@@ -827,3 +827,5 @@ class StoreIsLostAgain(TransferTest):
             self.m1.exec("fleetd", "restore", "--force", timeout_s=180).ok()
         self.cluster.wait_for_machines(self.machines, WAIT_S)
         self.cluster.fleetctl("restart", "--healthy-for=0", "db").ok()
+        self.cluster.put_unit("new.service", service(fleet_lines=["Data=local"]))
+        self.assertIn("the restored store knows no data of new.service", self.cluster.fleetctl("start", "new.service").err)
