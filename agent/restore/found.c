@@ -109,8 +109,11 @@ static bool must_record_data(const Found *found) {
 }
 
 bool agent_may_claim_data(const AgentUnit *unit) {
-        return is_unrecorded(unit) ? must_record_data(found_of(unit))
-                                   : agent_unassigned_copy(unit).id != 0;
+        const Found *found = found_of(unit);
+
+        return agent_unassigned_copy(unit).id != 0 &&
+               (!found || found->state == FOUND_ASKING || found->state == FOUND_CLAIMED ||
+                must_record_data(found));
 }
 
 /* ---- watching the unit's record */

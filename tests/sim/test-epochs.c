@@ -636,6 +636,24 @@ START_TEST(test_a_unit_that_the_backup_lacks_returns_to_its_data) {
 }
 END_TEST
 
+/* An idle unit stays found for as long as another found unit runs. */
+START_TEST(test_an_idle_unit_with_data_does_not_hold_up_exclusive_units) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+        char key[64];
+
+        back_up(&scene);
+        submit_for(sim, 0, "Data=local\n", JOB_STATE_LOADED);
+        sim_submit(sim, "b.service", plain, LAUNCHED);
+        restore(&scene, future);
+        follow_all(sim, 0);
+        ck_assert(runs_only_on(sim, 0, "b.service"));
+        (void)snprintf(key, sizeof(key), "awaited/%s", sim->machines[0].id);
+        ck_assert(!rig_has(&sim->rig, key));
+        scene_done(&scene);
+}
+END_TEST
+
 /* Machine 1 was cut off with an older copy, and follows first. */
 START_TEST(test_the_newest_copy_is_recorded_after_each_restore) {
         Scene scene;
@@ -921,6 +939,7 @@ int main(void) {
                 test_a_unit_that_the_backup_lacks_returns_to_its_data,
                 test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed,
                 test_the_newest_copy_is_recorded_after_each_restore,
+                test_an_idle_unit_with_data_does_not_hold_up_exclusive_units,
                 test_the_last_of_two_moves_wins,
                 test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
                 test_newer_content_outlasts_two_restores_of_either_kind,
