@@ -208,7 +208,8 @@ static void builtin_open(Builtin *builtin) {
                 return;
         }
 
-        if (*builtin->trouble)
+        /* On a full disk, the former process may have refused writes until a moment ago. */
+        if (*builtin->trouble || !sqlite_has_room(builtin->path))
                 builtin->refused_us = loop_now_us(builtin->loop);
         builtin_note_trouble(builtin, NULL);
         sqlite_report_connection(builtin);

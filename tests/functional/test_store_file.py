@@ -129,12 +129,12 @@ class StoreFile(unittest.TestCase):
         self.addCleanup(self.sh, f"rm -f {STATE}/filler")
         # Only the first has a change to make.
         (self.machine.root / "root/site/new.service").write_text(service())
-        for words in "apply /root/site", "apply /root/site", "deploy --set=site V=1":
+        for before, words in ("true", "apply /root/site"), ("systemctl restart fleet", "apply /root/site"), ("true", "deploy --set=site V=1"):
             self.sh(f"cat /dev/zero >{STATE}/filler")
             wait_for(lambda: self.put().status >= 500 or self.remove() >= 500, 20, "a change is refused")
             self.sh("systemctl kill -s KILL web@1").ok()
             let_pass(3)  # the agent's retries reach their longest delay
-            self.sh(f"rm {STATE}/filler; fleetctl {words}").ok()
+            self.sh(f"{before}; rm {STATE}/filler; fleetctl {words}").ok()
             self.assertTrue(self.machine.is_active("web@1.service"), words)
 
     def test_a_read_only_disk(self):
