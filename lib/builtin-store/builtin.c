@@ -10,11 +10,13 @@
  * watch.c; and, in a module, sqlite-*.c, the only files that know SQLite (sqlite-engine.h). */
 
 #include "lib/builtin-store/builtin.h"
+#include "lib/base/system/file.h"
 #include "lib/store/space.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin-store/private.h"
@@ -186,7 +188,15 @@ static int builtin_check(const Builtin *builtin, Diag *diag) {
                               : 0;
 }
 
+/* The log stays if the former process has crashed, or has closed the file on a full disk. */
+static bool builtin_has_log(const Builtin *builtin) {
+        char path[PATH_MAX];
+
+        return path_format(path, "%s-wal", builtin->path) == 0 && access(path, F_OK) == 0;
+}
+
 static void builtin_open(Builtin *builtin) {
+        const bool may_have_refused = *builtin->trouble || builtin_has_log(builtin);
         Diag diag = { 0 };
         int r;
 
@@ -208,8 +218,7 @@ static void builtin_open(Builtin *builtin) {
                 return;
         }
 
-        /* On a full disk, the former process may have refused writes until a moment ago. */
-        if (*builtin->trouble || !sqlite_has_room(builtin->path))
+        if (may_have_refused)
                 builtin->refused_us = loop_now_us(builtin->loop);
         builtin_note_trouble(builtin, NULL);
         sqlite_report_connection(builtin);

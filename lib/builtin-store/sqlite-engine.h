@@ -18,8 +18,6 @@
  *
  * After a negative errno the caller has to roll back the transaction. */
 
-#include <sys/statvfs.h>
-
 #include "lib/base/diag.h"
 #include "lib/base/system/module.h"
 #include "lib/builtin-store/command.h"
@@ -173,11 +171,3 @@ typedef struct SqliteEngine {
         int (*restore)(const char *path, const char *from, const SqliteKept *kept, bool waits,
                        SqliteRestored *ret_restored, Diag *diag);
 } SqliteEngine;
-
-/* Has the disk of this file a megabyte of free space? True if that cannot be found out. */
-static inline bool sqlite_has_room(const char *path) {
-        struct statvfs disk;
-
-        return statvfs(path, &disk) < 0 || (uint64_t)disk.f_bfree * disk.f_frsize >= UINT64_C(1)
-                                                                                             << 20;
-}

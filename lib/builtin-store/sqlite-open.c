@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/base/text.h"
@@ -26,6 +27,7 @@ enum {
         FILE_APPLICATION = 0x666c6565, /* "flee": application_id (sqlite.org/fileformat.html) */
         FILE_VERSION = 2,              /* version of the tables: user_version */
         ASIDE_MAX = 100,               /* most corrupt files that are kept */
+        ROOM_MIN_BYTES = 1024 * 1024,  /* with less free space, the disk counts as full */
 };
 
 static const char schema[] =
@@ -315,11 +317,18 @@ static void sqlite_sync_log(SqliteFile *file) {
                 (void)log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
 }
 
+static bool sqlite_has_room(const SqliteFile *file) {
+        struct statvfs disk;
+
+        return statvfs(file->path, &disk) < 0 ||
+               (uint64_t)disk.f_bfree * disk.f_frsize >= ROOM_MIN_BYTES;
+}
+
 static void sqlite_disconnect(SqliteFile *file) {
         /* After a foreign change, a checkpoint could mix two stores, or hide the damage of a log. It
          * also deletes FILE-shm, and a full disk might have no room for that at the next start. */
         if (file->stamp.inode != 0 && sqlite_file_change(file) == SQLITE_CHANGE_NONE &&
-            sqlite_has_room(file->path))
+            sqlite_has_room(file))
                 (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
         file->stamp = file->log_stamp = file->index_stamp = (SqliteStamp){ 0 };
         free(TAKE(file->index_path));

@@ -5,6 +5,7 @@ keep running, and fleetd is restarted only where a test says so."""
 import unittest
 
 from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
+from joined import JoinedTest
 
 STATE = "/var/lib/fleet"
 STORE = f"{STATE}/store.db"
@@ -129,12 +130,12 @@ class StoreFile(unittest.TestCase):
         self.addCleanup(self.sh, f"rm -f {STATE}/filler")
         # Only the first has a change to make.
         (self.machine.root / "root/site/new.service").write_text(service())
-        for before, words in ("true", "apply /root/site"), ("systemctl restart fleet", "apply /root/site"), ("true", "deploy --set=site V=1"):
+        for words in "apply /root/site", "apply /root/site", "deploy --set=site V=1":
             self.sh(f"cat /dev/zero >{STATE}/filler")
             wait_for(lambda: self.put().status >= 500 or self.remove() >= 500, 20, "a change is refused")
             self.sh("systemctl kill -s KILL web@1").ok()
             let_pass(3)  # the agent's retries reach their longest delay
-            self.sh(f"{before}; rm {STATE}/filler; fleetctl {words}").ok()
+            self.sh(f"rm {STATE}/filler; fleetctl {words}").ok()
             self.assertTrue(self.machine.is_active("web@1.service"), words)
 
     def test_a_read_only_disk(self):
@@ -204,3 +205,21 @@ class StoreFile(unittest.TestCase):
         self.assertRegex(self.machine.exec("fleetd", "store", "restore", "--wait", BACKUP).ok(), "The old file's revision could not be read")
         self.goes_on()
         self.sh(f"rm {STORE}.corrupt").ok()
+
+
+class ServedFromFullDisk(JoinedTest):
+    n_machines = 2
+
+    def test_a_restart_does_not_hide_that_reports_were_refused(self):
+        store, other = self.machines
+        store.exec("sh", "-ec", f"systemctl stop fleet.socket fleet; cp -a {STATE} /root/state; mount -t tmpfs -o size=8m,mode=0700 small {STATE}; "
+                   f"cp -a /root/state/. {STATE}; systemctl start fleet.socket fleet", timeout_s=60).ok()
+        self.addCleanup(store.exec, "rm", "-f", f"{STATE}/filler")
+        self.cluster.wait_for_machines(self.machines, 30)
+        store.exec("sh", "-ec", "mkdir /root/site; cat >/root/site/web.service", stdin=service(fleet_lines=[f"MachineID={other.id}", "HealthyFor=0"])).ok()
+        store.fleetctl("apply", "/root/site").ok()
+        store.exec("sh", "-c", f"cat /dev/zero >{STATE}/filler")
+        other.exec("systemctl", "kill", "-s", "KILL", "web").ok()
+        let_pass(3)  # the agent's retries reach their longest delay
+        store.exec("sh", "-ec", f"systemctl restart fleet; rm {STATE}/filler; fleetctl apply /root/site", timeout_s=60).ok()
+        self.assertTrue(other.is_active("web.service"))
