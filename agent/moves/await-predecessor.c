@@ -122,7 +122,15 @@ static AgentStep predecessor_filter(AgentUnit *unit, AgentStep step) {
         return AGENT_STEP_DEFER;
 }
 
+/* A unit that was running here when it came has not had to wait. Its next content must not be taken for
+ * its arrival, which would stop it. */
+static void predecessor_request_done(AgentUnit *unit) {
+        if (agent_must_wait(unit) && !unit->why && agent_unit_is_running(unit))
+                unit->move = AGENT_MOVE_OVER;
+}
+
 const AgentFeature predecessor_feature = {
+        .request_done = predecessor_request_done,
         .describe = predecessor_describe,
         .filter = predecessor_filter,
 };

@@ -636,6 +636,23 @@ START_TEST(test_a_unit_that_the_backup_lacks_returns_to_its_data) {
 }
 END_TEST
 
+/* The unit comes back to a machine where it runs, so it never has to wait for its other copy. */
+START_TEST(test_a_unit_that_was_found_takes_new_content_without_a_stop) {
+        Scene scene;
+        Sim *sim = move_data_after_backup(&scene, "");
+        unsigned n_changes;
+
+        follow_all(sim, 0);
+        n_changes = sim->machines[1].n_changes;
+        rig_set_unit(&sim->rig, "a.service", text_for(sim, 1, "HealthyFor=1\n"), LAUNCHED,
+                     future * REGISTRY_EPOCH_REVISIONS + (uint64_t)rig_revision(&sim->rig) + 1);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        ck_assert_uint_eq(sim->machines[1].n_changes, n_changes);
+        scene_done(&scene);
+}
+END_TEST
+
 /* An idle unit stays found for as long as another found unit runs. */
 START_TEST(test_an_idle_unit_with_data_does_not_hold_up_exclusive_units) {
         Scene scene;
@@ -940,6 +957,7 @@ int main(void) {
                 test_a_unit_that_the_backup_lacks_does_not_lose_its_data_unnoticed,
                 test_the_newest_copy_is_recorded_after_each_restore,
                 test_an_idle_unit_with_data_does_not_hold_up_exclusive_units,
+                test_a_unit_that_was_found_takes_new_content_without_a_stop,
                 test_the_last_of_two_moves_wins,
                 test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request,
                 test_newer_content_outlasts_two_restores_of_either_kind,
