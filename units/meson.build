@@ -12,13 +12,10 @@ configure_file(
   install: true,
   install_dir: unitdir)
 # Installed for the system's service manager and for users' (systemd_user).
-configure_file(
-  input: 'fleet-guard.service.in',
-  output: 'fleet-guard.service',
-  configuration: { 'guard': guard_dir / 'fleet-guard' },
-  install: true,
-  install_dir: unitdir)
-install_data(meson.current_build_dir() / 'fleet-guard.service', install_dir: user_unitdir)
+foreach name : ['fleet-guard.service', 'fleet-guard-unbound.service']
+  configure_file(input: name + '.in', output: name, configuration: { 'guard': guard_dir / 'fleet-guard' }, install: true, install_dir: unitdir)
+  install_data(meson.current_build_dir() / name, install_dir: user_unitdir)
+endforeach
 foreach name : ['fleet-dns.service', 'fleet-dns.socket']
   configure_file(input: name + '.in', output: name, configuration: { 'dns': guard_dir / 'fleet-dns' }, install: true, install_dir: unitdir)
 endforeach

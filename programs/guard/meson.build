@@ -4,3 +4,4 @@ guard = executable('fleet-guard', 'main.c',
   link_with: [host, unit, base],
   install: true,
   install_dir: guard_dir)
+install_data('fleet-guard-unbound', install_dir: guard_dir, install_mode: 'rwxr-xr-x')

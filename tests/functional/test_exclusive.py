@@ -93,6 +93,26 @@ class Exclusive(ClusterTest):
                 self.wait_one_again()
                 self.first, self.other = self.other, self.first
 
+    @tiers.trixie
+    def test_a_unit_that_has_lost_its_files_is_stopped_in_time(self):
+        """systemd then knows neither its binding to the guard nor its stop timeout."""
+        pause = "kill -%s $(systemctl show -P MainPID fleet.service)"
+        for damage, is_cut in (f"rm /run/fleet/units/{NAME}; systemctl daemon-reload", True), (f"systemctl revert {NAME}", False):
+            with self.subTest(damage):
+                pid = self.first.main_pid(NAME)
+                self.first.exec("sh", "-ec", f"{pause % 'STOP'}; {damage}").ok()
+                self.assertNotIn("fleet-guard", self.first.exec("systemctl", "show", "-P", "BindsTo", NAME).ok())
+                self.assertEqual(self.first.main_pid(NAME), pid)
+                if is_cut:
+                    self.first.cut()
+                    self.first.exec("sh", "-c", pause % "CONT").ok()
+                self.wait_moved()
+                self.first.heal()
+                self.first.exec("sh", "-c", pause % "CONT").ok()
+                self.wait_one_again()
+                wait_for(lambda: not self.first.is_active("fleet-guard-unbound.service"), 10)
+                self.first, self.other = self.other, self.first
+
     def test_without_etcd_it_stops_everywhere_and_comes_back(self):
         self.cluster.members[0].stop()
         wait_for(lambda: not any(machine.is_active(NAME) for machine in self.machines), self.cluster.ttl_s + 2, f"{NAME} stops")

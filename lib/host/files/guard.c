@@ -26,6 +26,10 @@ static const char drop_in_name[] = "50-fleet-exclusive.conf";
  * fleetd changes and removes it by that name. */
 static const char last_name[] = "~fleet-exclusive.conf";
 
+/* `<link_directory>/<this>.d/` has a link for each Exclusive unit, which systemd ignores. By these,
+ * fleet-guard-unbound knows a unit whose file or drop-in somebody has deleted. */
+static const char list_name[] = "fleet-exclusive";
+
 /* Overwrites the spare file with `text`, and swaps it with `path`. The spare is not truncated, since
  * guard_read() reads only the first line. */
 static bool exchange(const char *path, const char *spare, const char *text) {
@@ -121,10 +125,17 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
 
         if (r < 0)
                 return r;
-        if (requirements && requirements->exclusive)
-                return write_drop_in(link_directory, name, file);
-        return drop_in_set(link_directory, name, last_name, NULL)
-                       ?: drop_in_set(link_directory, name, drop_in_name, NULL);
+        if (requirements && requirements->exclusive) {
+                r = drop_in_link(link_directory, list_name, name, ".");
+                return r < 0 ? r : write_drop_in(link_directory, name, file);
+        }
+        r = drop_in_set(link_directory, name, last_name, NULL);
+        r = r ?: drop_in_set(link_directory, name, drop_in_name, NULL);
+        return r ?: drop_in_set(link_directory, list_name, name, NULL);
+}
+
+bool guard_has_listed(const char *link_directory, const char *name) {
+        return drop_in_exists(link_directory, list_name, name);
 }
 
 bool guard_is_bound(const char *link_directory, const char *name) {

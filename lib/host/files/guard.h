@@ -29,3 +29,6 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
 
 /* Does the unit have the drop-in that binds it to the guard, possibly from an older fleetd? */
 bool guard_is_bound(const char *link_directory, const char *name);
+
+/* Did guard_bind() last find the unit Exclusive? This outlasts `systemctl revert`. */
+bool guard_has_listed(const char *link_directory, const char *name);
