@@ -20,7 +20,7 @@ ROUTE("/backup-secret", "", HTTP_GET, ROLE_ADMIN, api_backup_secret, API_CLASS_S
 ROUTE("/backup-times/", "{name}", HTTP_PUT, ROLE_ADMIN, api_backup_times, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "putBackupTimes",
       "Say when the next backup of a unit's data is due", "204", .request = { &data_record_schema })
 ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS, 0, "getCluster",
-      "Show the epoch, the store's members and the last backup", "200", "writable current", .reply = { &cluster_record_schema })
+      "Show the epoch, the store's members and the last backup", "200", "writable current awaited", .reply = { &cluster_record_schema })
 ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
       "Replace that record, if this was its last change", "204", .request = { &cluster_record_schema })
 ROUTE("/data", "", HTTP_GET, ROLE_VIEW, api_data_list, API_CLASS_OPERATIONS, 0, "listData",

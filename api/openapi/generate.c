@@ -91,6 +91,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "after", "string",
           "Begin after this revision, cursor of the journal, or digest of the domains" },
         { "author", "string", "Only requests of this person" },
+        { "awaited", "boolean", "Add the machines that are not back since a restore" },
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
         { "contents", "integer", "Add the contents of the release with this number" },

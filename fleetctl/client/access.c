@@ -5,7 +5,7 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { ELECTION_MS = 10000, CATCH_UP_MS = 5000 };
+enum { ELECTION_MS = 10000, CATCH_UP_MS = 5000, LARGE_CATCH_UP_MS = 120000 };
 
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
         int r;
@@ -94,16 +94,39 @@ int client_check_writable(Client *client, Diag *diag) {
                        : 0;
 }
 
-bool client_await_reports(Client *client) {
-        const Deadline deadline = deadline_begin(CATCH_UP_MS);
+/* Returns the status of the last answer. */
+static long ask_until_current(Client *client, unsigned timeout_ms) {
+        const Deadline deadline = deadline_begin(timeout_ms);
         ClientCall call;
 
         do {
                 call = (ClientCall){ "GET", "cluster", .query = "?current=true" };
                 (void)call_run(client, &call, &(Diag){ 0 });
         } while (call.status == HTTP_STATUS_CONFLICT && deadline_pause(&deadline));
-        return call.status != HTTP_STATUS_CONFLICT &&
-               call.status != HTTP_STATUS_PRECONDITION_FAILED;
+        return call.status;
+}
+
+bool client_await_reports(Client *client) {
+        long status = ask_until_current(client, CATCH_UP_MS);
+
+        /* The machines of a large cluster take longer to return. */
+        if (status == HTTP_STATUS_CONFLICT && client_check_writable(client, &(Diag){ 0 }) == 0)
+                status = ask_until_current(client, LARGE_CATCH_UP_MS);
+        return status != HTTP_STATUS_CONFLICT && status != HTTP_STATUS_PRECONDITION_FAILED;
+}
+
+int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag) {
+        const Deadline deadline = deadline_begin(LARGE_CATCH_UP_MS);
+        ClientCall call;
+        int r;
+
+        do {
+                call = (ClientCall){ "GET", "cluster", .query = "?awaited=true",
+                                     .reads = { &cluster_record_schema, ret_cluster } };
+                *diag = (Diag){ 0 };
+                r = call_run(client, &call, diag);
+        } while (call.status == HTTP_STATUS_CONFLICT && deadline_pause(&deadline));
+        return r;
 }
 
 bool client_may_be_restored(Client *client) {

@@ -36,12 +36,16 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 /* Read the record `cluster`. */
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
+/* The same, with the machines that are not back since a restore; an older daemon names none. This may
+ * wait for a lease time. */
+int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag);
+
 /* Returns -ENOSPC with a message if the store accepts no writes, so that no machine can report a state.
  * Otherwise 0, also if that cannot be found out. */
 int client_check_writable(Client *client, Diag *diag);
 
-/* Call this before states are read for a plan. If the store has just refused writes, it waits some
- * seconds for the machines to repeat their reports. Returns false if these may still be missing. */
+/* Call this before states are read for a plan. If the store has just refused writes or been away, it
+ * waits for the machines to repeat their reports. Returns false if these may still be missing. */
 bool client_await_reports(Client *client);
 
 /* Returns false only if the store is known never to have been restored, so true after an error. */

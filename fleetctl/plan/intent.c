@@ -420,7 +420,7 @@ int intent_confirm_states(const Cli *cli, const Intent *intent) {
         if (r == 0 && intent->has_old_states)
                 r = diag_set(
                         &diag, -ENOSPC,
-                        "the store has just refused writes, so the states of units may be out of date; try again");
+                        "the store has just refused writes or been away, so the states of units may be out of date; try again");
         if (r == 0)
                 return EXIT_OK;
         return cli_fail_because(is_unchanged ? "Cannot confirm that there is nothing to do"

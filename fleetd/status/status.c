@@ -86,7 +86,8 @@ static void report_leaving(Daemon *daemon) {
         notify_status(&daemon->notify, text, 0);
 }
 
-/* Updates the store's space usage only if the store is full or monitored. Never wakes the loop. */
+/* Updates the store's space usage. Never wakes the loop. Unlike the built-in store, etcd cannot say
+ * later that it was full, and the API must know that reports were held up. */
 static void refresh_space(Daemon *daemon) {
         if (daemon->is_closing)
                 return;
@@ -94,6 +95,7 @@ static void refresh_space(Daemon *daemon) {
                 store_space_refresh(daemon->store, SPACE_FOLLOWED_US);
         else if (daemon->monitor)
                 store_space_refresh(daemon->store, SPACE_MONITORED_US);
+        store_space_watch(daemon->store);
 }
 
 /* Sends STATUS=. `fleetd init` and `join` stop waiting on the errnos sent (programs/admin/join/). */

@@ -218,7 +218,8 @@ static void builtin_open(Builtin *builtin) {
                 return;
         }
 
-        if (may_have_refused)
+        /* The holders of the leases may have tried to write while the store was closed. */
+        if (may_have_refused || builtin->leases.n_leases > 0)
                 builtin->refused_us = loop_now_us(builtin->loop);
         builtin_note_trouble(builtin, NULL);
         sqlite_report_connection(builtin);

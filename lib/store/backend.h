@@ -62,16 +62,19 @@ struct Store {
         char address[ADDRESS_BYTES]; /* see store_address() */
         StoreCause cause;            /* the backend sets this before it notifies the listeners */
         bool is_connected;
+        bool was_away; /* a connection was lost or has failed, and there has been none since */
         bool is_closing;
-        List listeners; /* StoreListener.node */
+        uint64_t connected_us; /* when `is_connected` last changed */
+        uint64_t resumed_us;   /* when it was last back, or no longer full; 0 = never */
+        List listeners;        /* StoreListener.node */
         void (*closed)(Store *store, void *userdata);
         void *closed_userdata;
         struct {
                 StoreSpace known;
-                StoreRequest request;    /* the status request of store_space_refresh() */
-                uint64_t asked_us;       /* when `request` was last started; 0 = never */
-                uint64_t freed_us;       /* when `is_full` was last cleared; 0 = never */
-                uint64_t denied_at;      /* 1 + stats.n_connections at the last denial; 0 = none */
+                StoreRequest request; /* the status request of store_space_refresh() */
+                uint64_t asked_us;    /* when `request` was last started; 0 = never */
+                uint64_t denied_at;   /* 1 + stats.n_connections at the last denial; 0 = none */
+                uint64_t builtin_at; /* stats.n_connections when the built-in store last answered */
                 const StoreRequest *put; /* a write in flight; success clears `is_full` */
         } space;
         StoreLoad load;

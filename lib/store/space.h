@@ -6,8 +6,9 @@
 
 #include "lib/store/store.h"
 
-/* Once a store accepts writes again, all machines of a small cluster retry theirs within this time. */
-enum { STORE_CATCH_UP_US = 3 * US_PER_S };
+/* Once a store is back or accepts writes again, all machines of a small cluster have repeated theirs
+ * within this time. */
+enum { STORE_CATCH_UP_US = 4 * US_PER_S };
 
 /* The store's last known size. Sizes are 0 before the first status, or if etcd denies that request. */
 typedef struct StoreSpace {
@@ -24,12 +25,18 @@ int64_t store_status_quota(const StoreStatus *status);
 /* Returns the last known figures, without asking the store. */
 StoreSpace store_space(const Store *store);
 
-/* Has the store been known as full until so recently that refused writes may still be missing? */
-bool store_was_full(const Store *store);
+/* Has the store been full or away until so recently that writes of others may still be missing? */
+bool store_has_just_resumed(const Store *store);
+
+/* Has this connection lasted so long that the leases which nobody has renewed on it have expired? */
+bool store_has_outlasted_leases(const Store *store);
 
 /* Ask for a status in the background, unless that was done in the last `max_age_us`, or the store is
  * not connected, or has denied it on this connection. Cheap enough for every turn of the loop. */
 void store_space_refresh(Store *store, uint64_t max_age_us);
+
+/* As store_space_refresh() about once per lease, unless the store is known to be the built-in one. */
+void store_space_watch(Store *store);
 
 /* Discard the history before `revision`, > 0, for all users of the store. STORE_E_COMPACTED if it is
  * gone already. Returns as store_range(), or -EOPNOTSUPP for a store that compacts by itself. */

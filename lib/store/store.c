@@ -97,9 +97,14 @@ StoreSpace store_space(const Store *store) {
         return store->space.known;
 }
 
-bool store_was_full(const Store *store) {
-        return store->space.freed_us > 0 && loop_now_us(store->loop) - store->space.freed_us <
-                                                    store_timeout_us(store, STORE_CATCH_UP_US);
+bool store_has_just_resumed(const Store *store) {
+        return store->resumed_us > 0 && loop_now_us(store->loop) - store->resumed_us <
+                                                store_timeout_us(store, STORE_CATCH_UP_US);
+}
+
+bool store_has_outlasted_leases(const Store *store) {
+        return loop_now_us(store->loop) - store->connected_us >
+               (uint64_t)(store->load.lease_ttl_s + 1) * US_PER_S;
 }
 
 static void store_space_note_txn(Store *store, const StoreRequest *request, const StoreTxn *txn) {
@@ -122,7 +127,7 @@ static void store_space_note_end(Store *store, const StoreRequest *request, int 
         else if (status == 0 && request == store->space.put && reply->succeeded)
                 known->is_full = false;
         if (was_full && !known->is_full)
-                store->space.freed_us = loop_now_us(store->loop);
+                store->resumed_us = loop_now_us(store->loop);
         if (request == store->space.put)
                 store->space.put = NULL;
 }
@@ -130,7 +135,8 @@ static void store_space_note_end(Store *store, const StoreRequest *request, int 
 static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
         Store *store = container_of(request, Store, space.request);
 
-        (void)reply;
+        if (status == 0 && !*reply->status.version)
+                store->space.builtin_at = store->stats.n_connections;
         if (status == STORE_E_DENIED)
                 store->space.denied_at = store->stats.n_connections + 1;
 }
@@ -146,6 +152,11 @@ void store_space_refresh(Store *store, uint64_t max_age_us) {
         store->space.asked_us = now_us;
         /* After a failure the old figures stay until the next attempt. */
         (void)store_status(store, &store->space.request, STORE_CALL_TIMEOUT_US, on_status);
+}
+
+void store_space_watch(Store *store) {
+        if (store->load.lease_ttl_s > 0 && store->space.builtin_at != store->stats.n_connections)
+                store_space_refresh(store, (uint64_t)store->load.lease_ttl_s * US_PER_S / 2);
 }
 
 /* Requests */
@@ -400,6 +411,10 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
 
         store->is_connected = is_connected;
         store->stats.n_connections += is_connected;
+        store->connected_us = loop_now_us(store->loop);
+        if (is_connected && store->was_away)
+                store->resumed_us = loop_now_us(store->loop);
+        store->was_away = !is_connected;
         store_load_reset(store);
         FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 if (listener->fn)
@@ -407,6 +422,7 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
 }
 
 void store_report_trouble(Store *store, const char *why) {
+        store->was_away = !store->is_connected;
         FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 if (listener->on_trouble)
                         listener->on_trouble(listener, why);

@@ -102,7 +102,7 @@ typedef struct StoreStatus {
         bool has_leader;
         bool is_full;    /* the quota was reached: writes that take space are refused until there is
                             room and a person has disarmed the alarm */
-        bool was_full;   /* the built-in store has refused writes within STORE_CATCH_UP_US */
+        bool was_full;   /* the built-in store was full or closed within STORE_CATCH_UP_US */
         bool is_corrupt; /* a member found data that differ from the others' */
 } StoreStatus;
 

@@ -35,6 +35,26 @@ class StoreFull(ClusterTest):
             self.addCleanup(machine.exec, "sh", "-c", "sed -i /^etcd_compact_after/d /etc/fleet/fleet.conf && systemctl reload fleet")
         wait_for(lambda: not is_kept(), 10, "the revision is compacted")
 
+    def test_no_apply_trusts_the_reports_from_before_a_full_store_or_an_outage(self):
+        """The daemon that answers has had no write refused."""
+        desk = next(machine for machine in self.machines if machine is not self.cluster.leader())
+        [other] = [machine for machine in self.machines if machine is not desk]
+        desk.exec("sh", "-c", "mkdir /root/web && cat >/root/web/web.service", stdin=service(fleet_lines=[f"MachineID={other.id}", "HealthyFor=0"])).ok()
+        desk.fleetctl("apply", "/root/web").ok()
+
+        def make_room():
+            self.cluster.etcdctl("del", "/other/", "--prefix")
+            for words in ("compact", str(self.cluster.revision())), ("defrag",), ("alarm", "disarm"):
+                self.cluster.etcdctl(*words)
+
+        for begin, end in (self.fill, make_room), (self.cluster.members[0].stop, self.cluster.members[0].start):
+            begin()
+            other.exec("systemctl", "kill", "-s", "KILL", "web.service").ok()
+            let_pass(max(3, TTL_S))  # the agent's retries reach their longest delay
+            end()
+            wait_for(lambda: desk.fleetctl("apply", "/root/web").rc == 0, 30)
+            self.assertTrue(other.is_active("web.service"), begin)
+
     def test_a_full_store_stops_nothing_and_all_goes_on_after_it(self):
         units = {f"u{i}.service": service() for i in range(4)}
         self.cluster.start(units).ok()

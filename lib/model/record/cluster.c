@@ -130,11 +130,13 @@ static void unknown_write(JsonOut *out, const char *key, const void *value) {
 static const FieldOps unknown_ops = { unknown_read, unknown_write };
 
 static const Field cluster_fields[] = {
+        { "awaited", MEMBER(ClusterRecord, awaited) },
         { "backup", offsetof(ClusterRecord, backup) },
         { "busy", MEMBER(ClusterRecord, busy) },
         { "epoch", MEMBER(ClusterRecord, epoch), FIELD_ALWAYS },
         { "members", MEMBER_ARRAY(ClusterRecord, members, n_members), .max = CLUSTER_MEMBERS_MAX },
         { "removed", MEMBER(ClusterRecord, removed) },
+        { "restored", MEMBER(ClusterRecord, restored_s) },
         { "revision", MEMBER(ClusterRecord, revision) },
         { "", MEMBER(ClusterRecord, unknown), FIELD_OWN_JSON }, /* must be the last */
 };

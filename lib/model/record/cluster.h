@@ -32,6 +32,9 @@ typedef struct ClusterBackup {
         const char *failure; /* why the first attempt since then has failed, or NULL */
 } ClusterBackup;
 
+/* For so long after a restore, a machine that is away is expected to have data that the store lacks. */
+enum { CLUSTER_RESTORE_RECENT_S = 30 * 24 * 3600 };
+
 /* The record. A missing one is the same as a zeroed one. */
 typedef struct ClusterRecord {
         uint64_t epoch;         /* raised by every restore */
@@ -43,6 +46,10 @@ typedef struct ClusterRecord {
         /* ID of the member that has the lock for restarts and defragmentation, or NULL. */
         const char *busy;
         ClusterBackup backup;
+        /* When `fleetd store restore` last went back without the replaced file's records; or 0. */
+        uint64_t restored_s;
+        /* Only for GET cluster?awaited=true: the machines that are not back since a restore. */
+        StrList awaited;
         uint64_t revision;   /* only in the answer to GET cluster: its last change, or 0 */
         const char *unknown; /* JSON members that this version does not know, as text; or NULL */
 } ClusterRecord;
