@@ -22,6 +22,7 @@
 #include "agent/boot/boot.h"
 #include "agent/core/state.h"
 #include "agent/core/step.h"
+#include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/host/facts.h"
@@ -331,6 +332,7 @@ static void on_host_closed(void *userdata) {
 /* The last report was written, or has timed out. */
 static void on_flushed(Agent *agent) {
         agent_exclusive_close(agent);
+        agent_saved_data_close(agent);
         loop_defer_cancel(&agent->leaving);
         loop_hook_remove(&agent->hook);
         registry_follow_stop(&agent->follow);
@@ -381,7 +383,8 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
         if (!agent->machine || text_copy(options->boot_id, &agent->boot_id) < 0 ||
             text_copy(options->job_path, &agent->job_path) < 0 ||
             text_copy(options->requests_path, &agent->requests_path) < 0 ||
-            agent_boot_new(agent, options, agent_set_assignment) < 0)
+            agent_boot_new(agent, options, agent_set_assignment) < 0 ||
+            agent_saved_data_new(agent, options) < 0)
                 return -ENOMEM;
 
         *ret_agent = TAKE(agent);
@@ -409,6 +412,7 @@ Agent *agent_free(Agent *agent) {
         FOREACH_IN_MAP_SAFE (AgentUnit, unit, &agent->units, node)
                 agent_unit_free(unit);
         agent_boot_free(agent);
+        agent_saved_data_free(agent);
         hash_map_done(&agent->units);
         hash_map_done(&agent->files);
         registry_write_clear(&agent->write);

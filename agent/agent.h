@@ -34,6 +34,8 @@ typedef struct AgentBootRules {
         uint64_t max_age_us; /* limit on the file's age since the last store contact; 0 = none */
 } AgentBootRules;
 
+enum { AGENT_SAVED_DATA_MAX_BYTES = 64 * 1024 * 1024 }; /* of AgentOptions.saved_data */
+
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
         const char *machine;       /* machine ID */
@@ -51,6 +53,10 @@ typedef struct AgentOptions {
         void (*on_units_changed)(void *userdata); /* agent_knows_down() may have changed; or NULL */
         struct AgentDisk *disk;                   /* borrowed; NULL = no schedule is kept on disk */
         AgentBootRules boot;                      /* used only if `disk` is set */
+        /* Borrowed; keeps the records of data that name this machine. NULL = they last until the agent
+         * ends. `saved_data` is what that file has now, or NULL. */
+        struct AgentDisk *data_disk;
+        const char *saved_data;
         /* Optional. Appends extra text to save with the schedule on disk. Runs in a disk task. */
         int (*pack_extra)(Buf *out, void *userdata);
         /* Optional. `extra` (borrowed) is pack_extra()'s text for AGENT_COPY_USED, else empty. */

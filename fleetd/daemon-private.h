@@ -52,6 +52,7 @@ struct Daemon {
         Api *api;
         Agent *agent;
         struct AgentDisk *disk; /* for the schedule on disk; NULL unless keep_schedule is set */
+        struct AgentDisk *data_disk; /* for the records of data that name this machine */
         Engine *engine;
         Membership *membership;
         Doctor *doctor;
@@ -113,8 +114,11 @@ int listen_at(HttpServer *server, const char *address);
  * otherwise delete the saved schedule. Returns 0 or -ENOMEM. */
 int daemon_make_disk(Daemon *daemon, AgentOptions *options);
 
-/* Free daemon->disk, and end its child process. */
-void daemon_free_disk(Daemon *daemon);
+/* Likewise for the records of data. `*ret_text` must be NULL; the caller frees it after agent_new(). */
+int daemon_make_data_disk(Daemon *daemon, AgentOptions *options, char **ret_text);
+
+/* Free both, and end their child processes. */
+void daemon_free_disks(Daemon *daemon);
 
 /* Pass the agent the configured rules for booting from the schedule on disk. */
 void daemon_apply_boot_rules(Daemon *daemon);

@@ -216,8 +216,10 @@ static int make_agent(Daemon *daemon) {
                                  .on_refused = on_refused,
                                  .on_units_changed = on_units_changed,
                                  .userdata = daemon };
+        _cleanup_(freep) char *saved_data = NULL;
         int r = daemon_make_disk(daemon, &options);
 
+        r = r ?: daemon_make_data_disk(daemon, &options, &saved_data);
         return r ?: agent_new(&daemon->agent, daemon->registry, daemon->host, &options);
 }
 
@@ -336,7 +338,7 @@ static void daemon_done(Daemon *daemon) {
         reboot_free(daemon->reboot);
         daemon_free_keys(daemon);
         agent_free(daemon->agent);
-        daemon_free_disk(daemon);
+        daemon_free_disks(daemon);
         engine_free(daemon->engine);
         host_free(daemon->host);
         store_unlisten(&daemon->connection.listener);

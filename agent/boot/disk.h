@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Where the agent keeps its schedule: one file that outlives the boot. A disk may be full or hang,
+/* One file of the agent that outlives the boot, such as its schedule. A disk may be full or hang,
  * so the agent touches it only from a task, which the disk runs off the loop. fleetd runs tasks in
  * a child process; the simulator runs them on a timer. */
 

@@ -2,6 +2,9 @@
 
 #include "agent/restore/copy-age.h"
 
+#include "lib/base/collections/foreach.h"
+#include "lib/unit/data/data.h"
+
 void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
                       const char *machine, int64_t base) {
         if (record->is_deleted || record->is_bad)
@@ -71,4 +74,75 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
                 return COPY_STALE;
         /* The list may be incomplete, so a copy that it lacks is newer only after a restore. */
         return has_gone_back ? newer : COPY_UNKNOWN;
+}
+
+CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const CopyHistory *history,
+                       uint64_t epoch_base) {
+        const CopyAge age = copy_age(copy, home, epoch_base);
+        const bool is_accounted_for = home->has_left || (copy->written <= home->claimed &&
+                                                         data_ids_are_related(copy->id, home->id));
+
+        if (home->id == 0)
+                return history->was_missing ? COPY_RECORD : COPY_SEARCH;
+        if (age != COPY_STALE && (copy_is_unrecorded(copy, home, epoch_base) ||
+                                  (history->was_missing && home->is_unused)))
+                return COPY_RECORD;
+        if (is_accounted_for && age != COPY_NEWER && age != COPY_FORKED)
+                return COPY_DROP;
+        if (history->is_found)
+                return COPY_WAIT;
+        return age == COPY_NEWER && !history->was_claimed ? COPY_CLAIM : COPY_LIST_AS_DIVERGED;
+}
+
+bool copy_is_renamed(const char *unit, const LocalCopy *copy, const DataRecord *saved,
+                     const Record *other) {
+        const StrList *names = &other->data.names;
+
+        if (!data_ids_are_related(copy->id, other->data.id) || streq(unit, other->key.unit))
+                return false;
+        if (streq_optional(saved->from, other->key.unit) || streq_optional(other->data.from, unit))
+                return true;
+        return unit_data_may_be_renamed(other->key.unit, unit) &&
+               (unit_data_overlaps(&saved->names, names) ||
+                (saved->names.n_items == 0 && names->n_items == 0));
+}
+
+/* Puts `first` before the other copies that were left, in place of any on its machine. The last one
+ * stays the last, since a move may have to return to it. */
+static int copy_with_left(DataRecord record, const DataCopy *first, DataRecord *ret_record) {
+        DataCopy left[DATA_LEFT_MAX + 1];
+        size_t n_left = 1, i_first = 0;
+
+        FOREACH_IN_ARRAY (const DataCopy, other, record.left, record.n_left)
+                if (!streq(other->machine, first->machine))
+                        left[n_left++] = *other;
+        if (n_left > DATA_LEFT_MAX)
+                i_first = 1;
+        left[i_first] = *first;
+        record.left = left + i_first;
+        record.n_left = n_left - i_first;
+        return data_record_copy(&record, ret_record);
+}
+
+int copy_make_record(CopyRemedy remedy, const LocalCopy *copy, const DataRecord *saved,
+                     const char *machine, const DataRecord *stored, DataRecord *ret_record) {
+        DataRecord own = saved->machine ? *saved : (DataRecord){ machine, .use = DATA_USED };
+
+        own.id = copy->id;
+        if (remedy == COPY_LIST_AS_DIVERGED)
+                return copy_with_left(*stored,
+                                      &(DataCopy){ machine, own.hostname, own.names, own.id,
+                                                   own.use, .is_diverged = true },
+                                      ret_record);
+
+        own.claimed = copy->written;
+        own.is_switched = data_record_is_certain(&own);
+        /* The store may use the lost generations again, and any unit from now on is a later one. */
+        own.destroyed = own.destroyed > 0;
+        if (!stored->machine || stored->use == DATA_UNUSED)
+                return data_record_copy(&own, ret_record);
+        return copy_with_left(own,
+                              &(DataCopy){ stored->machine, stored->hostname, stored->names,
+                                           stored->id, stored->use },
+                              ret_record);
 }

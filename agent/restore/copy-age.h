@@ -39,3 +39,35 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
 /* Does the store know no data of the unit: none at all, only an older copy that another machine has
  * recorded, or only one that it has chosen after a `fleetd restore` and that is still empty? */
 bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base);
+
+/* What a machine does about a copy whose record in the store is missing, or names another machine. */
+typedef enum CopyRemedy {
+        COPY_DROP,   /* nothing: the store is right */
+        COPY_SEARCH, /* look whether the store has the data under another name */
+        COPY_WAIT,   /* for found.c */
+        COPY_CLAIM,  /* have found.c claim the unit */
+        COPY_RECORD, /* write the record, so that it names this copy */
+        COPY_LIST_AS_DIVERGED,
+} CopyRemedy;
+
+/* What has happened since the store last agreed. These are independent of each other. */
+typedef struct CopyHistory {
+        bool was_missing; /* the store has had no record of the data, under any name */
+        bool was_claimed; /* COPY_CLAIM has been carried out */
+        bool is_found;    /* found.c has not finished with the unit */
+} CopyHistory;
+
+/* `home` must not name this machine. */
+CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const CopyHistory *history,
+                       uint64_t epoch_base);
+
+/* The functions below take `saved`, the copy's last known record, which may be zeroed. */
+
+/* Is `other`, a record of data, about the data of `unit` under an earlier or a later name? */
+bool copy_is_renamed(const char *unit, const LocalCopy *copy, const DataRecord *saved,
+                     const Record *other);
+
+/* Make the record that replaces `stored`, which may be zeroed, for one of the last two remedies.
+ * Returns 0 or -ENOMEM; the caller frees the record in either case. */
+int copy_make_record(CopyRemedy remedy, const LocalCopy *copy, const DataRecord *saved,
+                     const char *machine, const DataRecord *stored, DataRecord *ret_record);

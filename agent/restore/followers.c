@@ -173,14 +173,15 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                              registry_retry_us(followers->agent->registry, RETRY_US));
 }
 
-/* Also while found.c may yet claim a unit that has stopped: it must not start on older data first. */
-static bool has_exclusive_units(const Agent *agent) {
+/* Not while an Exclusive unit from before is here. Nor while the store may yet learn of data here: a
+ * unit must not start on older data, or on none. */
+static bool has_followed(const Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (unit->bar == AGENT_BAR_STOP ||
                     (unit->bar == AGENT_BAR_NONE && agent_is_exclusive_here(unit)) ||
                     (!agent_unit_is_running(unit) && agent_may_claim_data(unit)))
-                        return true;
-        return false;
+                        return false;
+        return !agent_is_comparing_data(agent);
 }
 
 static void followers_turn(Agent *agent) {
@@ -196,7 +197,7 @@ static void followers_turn(Agent *agent) {
                 return;
 
         timer_set_in(agent->loop, &followers->retry, RETRY_US);
-        if (has_exclusive_units(agent))
+        if (!has_followed(agent))
                 return;
         store_scope_bind(&agent->scope, &followers->write.request);
         registry_write_begin(&followers->write, agent->registry);

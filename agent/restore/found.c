@@ -24,10 +24,7 @@
  * A unit with local data is found after any kind of restore, and even if it has stopped. The age of its
  * copy of the data decides first (copy-age.h): a newer one is claimed, and a stale one is released. If
  * the unit has had a new request with older data, only a user can choose, so this copy keeps running.
- *
- * If the store has no record of the data, the unit must return here when it is created again. After a
- * `fleetd restore`, the agent writes that record (record-data.c). Otherwise a user may have removed it,
- * so the unit is only UNRECORDED: it stops, but stays listed.
+ * What the store must know of the data itself is left to record-data.c.
  */
 
 #include "agent/moves/wait.h"
@@ -44,7 +41,6 @@ typedef enum FoundState {
         FOUND_LACKING,
         FOUND_CLAIMED,
         FOUND_DECLINED,
-        FOUND_UNRECORDED,
         FOUND_RELEASED,
 } FoundState;
 
@@ -59,8 +55,7 @@ typedef struct Found {
         bool is_listed;      /* the last list has the record */
         bool was_destroyed;
         LocalCopy copy;
-        int64_t data_revision; /* of data/<unit>, even if that is damaged; 0 = there is none */
-        StoredHome home;       /* only if there is such a copy */
+        StoredHome home; /* only if there is such a copy */
         AgentObject object;
 } Found;
 
@@ -98,22 +93,11 @@ static uint64_t epoch_base(const Found *found) {
         return (uint64_t)registry_epoch_base(found->unit->agent->registry);
 }
 
-static bool is_unrecorded(const AgentUnit *unit) {
-        return found_of(unit) && found_of(unit)->state == FOUND_UNRECORDED;
-}
-
-static bool must_record_data(const Found *found) {
-        return found->state != FOUND_ASKING && found->state != FOUND_RELEASED &&
-               found->copy.written < epoch_base(found) &&
-               copy_is_unrecorded(&found->copy, &found->home, epoch_base(found));
-}
-
 bool agent_may_claim_data(const AgentUnit *unit) {
         const Found *found = found_of(unit);
 
         return agent_unassigned_copy(unit).id != 0 &&
-               (!found || found->state == FOUND_ASKING || found->state == FOUND_CLAIMED ||
-                must_record_data(found));
+               (!found || found->state == FOUND_ASKING || found->state == FOUND_CLAIMED);
 }
 
 /* ---- watching the unit's record */
@@ -152,14 +136,6 @@ static bool outlasts_restore(AgentUnit *unit) {
                (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
 }
 
-/* Until the unit is created again, a second restore may lose the record that we have written. */
-static bool awaits_unit(const Found *found) {
-        return found->copy.id != 0 && found->generation == 0 &&
-               found->copy.written < epoch_base(found) &&
-               (found->home.is_here ||
-                copy_is_unrecorded(&found->copy, &found->home, epoch_base(found)));
-}
-
 static FoundState found_judge(const Found *found) {
         const Registry *registry = found->unit->agent->registry;
         const bool is_from_backup = has_request_of_backup(found);
@@ -172,15 +148,12 @@ static FoundState found_judge(const Found *found) {
                 return found->is_wanted ? FOUND_DECLINED : FOUND_RELEASED;
         if (copy_is_unrecorded(&found->copy, &found->home, epoch_base(found))) {
                 if (!outlasts_restore(found->unit))
-                        return FOUND_UNRECORDED;
+                        return FOUND_RELEASED;
                 if (found->home.id != 0 && found->is_wanted)
                         return FOUND_DECLINED;
         }
-        if (awaits_unit(found) && !outlasts_restore(found->unit))
-                return FOUND_UNRECORDED;
         /* The records may show that a claim was granted before the assignment arrives. */
-        if (!outlasts_restore(found->unit) &&
-            (found->state == FOUND_ASKING || found->state == FOUND_UNRECORDED || !found->is_wanted))
+        if (!outlasts_restore(found->unit) && (found->state == FOUND_ASKING || !found->is_wanted))
                 return FOUND_RELEASED;
         if (!found->is_wanted)
                 return is_from_backup ? FOUND_LACKING : FOUND_RELEASED;
@@ -217,8 +190,6 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 
         if (record->key.kind == RECORD_UNIT)
                 take_request(found, record);
-        if (record->key.kind == RECORD_DATA)
-                found->data_revision = record->is_deleted ? 0 : record->mod_revision;
         if (found->copy.id != 0)
                 stored_home_take(&found->home, record, &found->copy, agent->machine,
                                  registry_base(agent->registry));
@@ -269,6 +240,7 @@ static void found_begin(AgentUnit *unit) {
         *found = (Found){ .unit = unit,
                           .timer.fn = on_claim_over,
                           .copy = agent_unassigned_copy(unit) };
+        agent_save_found_copy(unit, &found->copy);
         if (registry_follow_start(unit->agent->registry, &found->follow, keys,
                                   found->copy.id != 0 ? ELEMENTSOF(keys) : 1, &fns) < 0)
                 free(found);
@@ -302,11 +274,8 @@ static void found_settle(Found *found) {
                 return;
         if (is_released && agent_note_predates_restore(unit))
                 agent_note_adopt_epoch(unit);
-        if (found->state == FOUND_LACKING && awaits_unit(found)) {
-                if (!outlasts_restore(unit))
-                        found_set(found, FOUND_UNRECORDED);
-        } else if (found->state == FOUND_RELEASED ||
-                   (why_differs(found->state) && !agent_unit_is_running(unit)))
+        if (found->state == FOUND_RELEASED ||
+            (why_differs(found->state) && !agent_unit_is_running(unit)))
                 agent_forget_copy(unit);
 }
 
@@ -320,15 +289,13 @@ static bool found_update(AgentUnit *unit) {
                         found_begin(unit);
                 if (!found_of(unit))
                         agent_retry_later(unit);
-                else if (must_record_data(found_of(unit)))
-                        agent_record_data(unit, &found_of(unit)->copy,
-                                          found_of(unit)->data_revision);
                 return found_of(unit);
         }
         if (!was_found)
                 return true;
 
         found_close(unit);
+        agent_compare_data(unit);
         agent_mark_state(unit);
         FOREACH_IN_MAP (AgentUnit, other, &unit->agent->units, node)
                 if (found_of(other) && !agent_unit_is_running(other))
@@ -337,11 +304,11 @@ static bool found_update(AgentUnit *unit) {
 }
 
 static void found_describe(const AgentUnit *unit, AgentSituation *situation) {
-        situation->is_differing |= found_of(unit) && !is_unrecorded(unit);
+        situation->is_differing |= found_of(unit) != NULL;
 }
 
 static void found_report(const AgentUnit *unit, StateRecord *state) {
-        if (!found_of(unit) || is_unrecorded(unit))
+        if (!found_of(unit))
                 return;
         state->is_differing = agent_is_found_differing(unit);
         state->waits = why_differs(found_of(unit)->state)
@@ -352,10 +319,9 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
 
 static Refusal entry_of(const Found *found) {
         const bool claims = found->state == FOUND_CLAIMED || found->state == FOUND_DECLINED;
-        const bool has_newer_data = found->state == FOUND_UNRECORDED || age_of(found) == COPY_NEWER;
 
         return (Refusal){ found->unit->name, "", claims ? found->generation : 0,
-                          has_newer_data ? found->copy.written : 0 };
+                          age_of(found) == COPY_NEWER ? found->copy.written : 0 };
 }
 
 /* Adds the found units that are in this state. If the list is full or memory runs out, the rest are
@@ -393,7 +359,6 @@ static void found_turn(Agent *agent) {
         list_add_confirmed(agent);
         list_add(agent, FOUND_DECLINED);
         list_add(agent, FOUND_LACKING);
-        list_add(agent, FOUND_UNRECORDED);
         if (agent->on_refused)
                 agent->on_refused(agent->userdata);
 }

@@ -54,13 +54,23 @@ void agent_forget_copy(const AgentUnit *unit) {
         agent_link_write(unit, assigned_prefix, NULL);
 }
 
-static void note_copy(const AgentUnit *unit) {
+LocalCopy agent_assigned_copy(const AgentUnit *unit) {
+        return (LocalCopy){ unit->assignment.data_id, unit->assignment.generation,
+                            (uint64_t)(registry_base(unit->agent->registry) +
+                                       unit->assignment_revision) };
+}
+
+static void note_copy(const AgentUnit *unit, LocalCopy copy) {
         char target[NOTE_LINK_BYTES];
 
-        (void)snprintf(target, sizeof(target), "%" PRIu32 " %" PRIu64 " %" PRId64,
-                       unit->assignment.data_id, unit->assignment.generation,
-                       registry_base(unit->agent->registry) + unit->assignment_revision);
+        (void)snprintf(target, sizeof(target), "%" PRIu32 " %" PRIu64 " %" PRIu64, copy.id,
+                       copy.generation, copy.written);
         agent_link_write(unit, assigned_prefix, target);
+}
+
+void agent_recall_copy(AgentUnit *unit, const LocalCopy *copy) {
+        note_copy(unit, *copy);
+        agent_mark(unit);
 }
 
 /* Neither the host nor a restored store may know a unit whose link an earlier run has left. */
@@ -98,7 +108,7 @@ static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         if (former->data_id != 0 && unit->assignment_revision == 0 && !assignment)
                 return;
         if (assignment && (assignment->data_id != 0 || assignment->exclusive_s > 0 || is_from_disk))
-                note_copy(unit);
+                note_copy(unit, agent_assigned_copy(unit));
         else
                 agent_forget_copy(unit);
 }

@@ -1,64 +1,553 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: writes data/<unit> for local data that a restored store does not know. The record keeps
- * the unit from beginning empty elsewhere, even if this machine is drained or away when it is applied
- * again. found.c decides when to write. The leader adds the data's names when it places the unit. */
+/* The agent: tells a store that has gone back which local data is on this machine.
+ *
+ * The machine saves each record data/<unit> that names it (saved-data.h). It reads the record whenever
+ * the unit's assignment changes, and watches it once the unit is no longer assigned here. A change that
+ * it sees happen is meant: the data was moved, renamed or forgotten, and the saved record is dropped.
+ * A difference that it finds on a new connection may come from a restore. Then copy_remedy() decides:
+ *
+ *   the store has no such record    it is written again, unless the data has another unit's name there
+ *   it has an older copy elsewhere  found.c claims the unit
+ *   the other copy has been chosen  this one is added to the record as diverged, for an admin to see
+ */
 
-#include "agent/restore/restore.h"
+#include "agent/restore/copy-age.h"
+#include "agent/restore/saved-data.h"
+#include "lib/base/log.h"
 
-/* Exists while the write is pending. */
-typedef struct DataWrite {
-        AgentUnit *unit; /* back pointer */
+enum {
+        READS_MAX = 32,   /* comparisons that are not complete */
+        WATCHES_MAX = 32, /* the records of further units are read from time to time */
+        REREAD_US = 300 * US_PER_S,
+        WAKE_US = 10 * US_PER_MS, /* until the next reads begin */
+};
+
+typedef enum ComparisonState {
+        COMPARISON_READING,
+        COMPARISON_AWAITS_SEARCH, /* the record is missing: it may have another name */
+        COMPARISON_SEARCHING,
+        COMPARISON_WRITING,
+        COMPARISON_FAILED,   /* the write has; `retry` reads the records again */
+        COMPARISON_WATCHING, /* the store agrees, or found.c is at work */
+        COMPARISON_OVER,     /* the entry is of no more use */
+} ComparisonState;
+
+/* Compares one saved record with the store. */
+typedef struct Comparison {
+        struct Records *records; /* back pointers */
+        SavedData *saved;
+        ListNode node; /* in Records.busy, unless the state is COMPARISON_WATCHING */
+        ComparisonState state;
+        bool is_assigned; /* the unit was when this began: only its record is read, and only once */
+        bool is_listed;   /* the members below are complete, and no change is known */
+        RegistryFollow follow;
+        DataRecord stored; /* owned; zeroed if the record is missing or damaged */
+        int64_t revision;  /* of the record; 0 = there is none */
+        StoredHome home;
+        CopyHistory history;
+        CopyRemedy remedy; /* that is being written */
         RegistryWrite write;
-        AgentObject object;
-} DataWrite;
+        LoopTimer retry;
+} Comparison;
 
-DEFINE_UNIT_OBJECT(pending, DataWrite, record_data_feature)
+/* Exists from the first unit with local data on. */
+typedef struct Records {
+        SavedTable table;
+        List due;  /* SavedData.due_node */
+        List busy; /* Comparison.node */
+        size_t n_comparisons, n_busy;
+        RegistryFollow search; /* lists all records of data */
+        LoopTimer wake, reread;
+        int64_t view_revision; /* Agent.view_revision when all entries were last due */
+} Records;
 
-static void pending_free(AgentUnit *unit) {
-        if (!pending_of(unit))
+typedef struct RecordsSlot {
+        Records *records; /* owned; or NULL */
+        AgentDisk *disk;  /* borrowed; or NULL */
+} RecordsSlot;
+
+DEFINE_AGENT_STATE(slot_of, RecordsSlot, record_data_feature)
+
+static uint64_t connection_of(const Agent *agent) {
+        return store_stats(registry_store(agent->registry)).n_connections;
+}
+
+static void mark_due(Records *records, SavedData *saved) {
+        list_append_once(&records->due, &saved->due_node);
+        timer_set_in(records->table.agent->loop, &records->wake, 0);
+}
+
+static void set_state(Comparison *comparison, ComparisonState state) {
+        Records *records = comparison->records;
+
+        records->n_busy -= list_node_is_linked(&comparison->node);
+        list_remove(&comparison->node);
+        if (state != COMPARISON_WATCHING) {
+                list_append(&records->busy, &comparison->node);
+                records->n_busy++;
+        }
+        comparison->state = state;
+}
+
+/* ---- reading one unit's records */
+
+static void read_again(Comparison *comparison) {
+        comparison->is_listed = false;
+        registry_follow_refresh(&comparison->follow);
+}
+
+static void on_reset(RegistryFollow *follow) {
+        Comparison *comparison = container_of(follow, Comparison, follow);
+
+        comparison->is_listed = false;
+        data_record_done(&comparison->stored);
+        comparison->revision = 0;
+        comparison->home = (StoredHome){ 0 };
+}
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        Comparison *comparison = container_of(follow, Comparison, follow);
+        const Agent *agent = comparison->records->table.agent;
+        SavedData *saved = comparison->saved;
+
+        /* The unit's other records are only listed, so they are read again along with a change. */
+        if (registry_follow_is_synced(follow)) {
+                if (saved->connection != 0)
+                        saved->connection = connection_of(agent);
+                read_again(comparison);
                 return;
-        registry_write_clear(&pending_of(unit)->write);
-        free(pending_detach(unit));
+        }
+        stored_home_take(&comparison->home, record, &saved->copy, agent->machine,
+                         registry_base(agent->registry));
+        if (record->key.kind != RECORD_DATA)
+                return;
+        comparison->revision = record->mod_revision;
+        if (!record->is_bad && data_record_copy(&record->data, &comparison->stored) < 0)
+                registry_follow_restart(follow);
+}
+
+static void on_synced(RegistryFollow *follow) {
+        Comparison *comparison = container_of(follow, Comparison, follow);
+
+        comparison->is_listed = true;
+        mark_due(comparison->records, comparison->saved);
+}
+
+static void on_retry(LoopTimer *timer) {
+        Comparison *comparison = container_of(timer, Comparison, retry);
+
+        set_state(comparison, COMPARISON_READING);
+        read_again(comparison);
+}
+
+static void comparison_stop(Comparison *comparison) {
+        registry_follow_stop(&comparison->follow);
+        timer_clear(&comparison->retry);
+}
+
+/* No write may be pending. */
+static void comparison_free(SavedData *saved) {
+        Comparison *comparison = TAKE(saved->comparison);
+
+        if (!comparison)
+                return;
+        comparison_stop(comparison);
+        set_state(comparison, COMPARISON_WATCHING);
+        comparison->records->n_comparisons--;
+        registry_write_clear(&comparison->write);
+        data_record_done(&comparison->stored);
+        free(comparison);
+}
+
+static int comparison_begin(Records *records, SavedData *saved, bool is_assigned) {
+        static const RegistryFollowFns fns = { .on_reset = on_reset,
+                                               .on_record = on_record,
+                                               .on_synced = on_synced };
+        const char *unit = saved->node.key;
+        const RegistryFollowKey keys[] = {
+                { .key = { .kind = RECORD_DATA, .unit = unit }, .is_list_only = is_assigned },
+                { .key = { .kind = RECORD_UNIT, .unit = unit }, .is_list_only = true },
+                { .key = { .kind = RECORD_PLACEMENT, .unit = unit }, .is_list_only = true },
+        };
+        Comparison *comparison = malloc(sizeof(*comparison));
+
+        if (!comparison)
+                return -ENOMEM;
+        *comparison = (Comparison){ records, saved, .is_assigned = is_assigned,
+                                    .retry.fn = on_retry };
+        saved->comparison = comparison;
+        records->n_comparisons++;
+        set_state(comparison, COMPARISON_READING);
+        if (registry_follow_start(records->table.agent->registry, &comparison->follow, keys,
+                                  is_assigned ? 1 : ELEMENTSOF(keys), &fns) >= 0)
+                return 0;
+        comparison_free(saved);
+        return -ENOMEM;
+}
+
+/* ---- the search for data that has another name in the store */
+
+/* The data is judged under that name from now on, unless this machine knows it by that name, too. */
+static void adopt_name(Comparison *comparison, const char *unit) {
+        Records *records = comparison->records;
+        const SavedData *saved = comparison->saved;
+        SavedData *other = saved_find(&records->table, unit);
+        DataRecord record = saved->record;
+
+        record.from = NULL;
+        if (!other || other->copy.written < saved->copy.written) {
+                other = saved_set_copy(&records->table, unit, &saved->copy);
+                if (!other ||
+                    (record.machine && saved_set_record(&records->table, other, &record) < 0))
+                        return;
+                other->connection = 0;
+                if (other->comparison)
+                        read_again(other->comparison);
+                mark_due(records, other);
+        }
+        set_state(comparison, COMPARISON_OVER);
+        mark_due(records, comparison->saved);
+}
+
+static void on_searched_record(RegistryFollow *follow, const Record *record) {
+        Records *records = container_of(follow, Records, search);
+
+        FOREACH_IN_LIST_SAFE (Comparison, comparison, &records->busy, node) {
+                const SavedData *saved = comparison->saved;
+
+                if (comparison->state == COMPARISON_SEARCHING && !record->is_bad &&
+                    copy_is_renamed(saved->node.key, &saved->copy, &saved->record, record))
+                        adopt_name(comparison, record->key.unit);
+        }
+}
+
+static void on_searched(RegistryFollow *follow) {
+        Records *records = container_of(follow, Records, search);
+
+        registry_follow_stop(follow);
+        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node)
+                if (comparison->state == COMPARISON_SEARCHING) {
+                        comparison->state = COMPARISON_READING;
+                        comparison->history.was_missing = true;
+                        mark_due(records, comparison->saved);
+                }
+}
+
+/* One list serves all comparisons that wait for it. */
+static void search_begin(Records *records) {
+        static const RegistryFollowFns fns = { .on_record = on_searched_record,
+                                               .on_synced = on_searched };
+        static const RegistryFollowKey all = { .key.kind = RECORD_DATA, .is_list_only = true };
+        const Agent *agent = records->table.agent;
+
+        if (records->search.registry)
+                return;
+        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node) {
+                if (comparison->state != COMPARISON_AWAITS_SEARCH)
+                        continue;
+                if (!records->search.registry &&
+                    registry_follow_start(agent->registry, &records->search, &all, 1, &fns) < 0) {
+                        agent_retry_request(agent, &records->wake);
+                        return;
+                }
+                comparison->state = COMPARISON_SEARCHING;
+        }
+}
+
+/* ---- writing */
+
+static void write_ended(Comparison *comparison, int status) {
+        const Agent *agent = comparison->records->table.agent;
+        const char *unit = comparison->saved->node.key;
+
+        if (status != 0) {
+                set_state(comparison, COMPARISON_FAILED);
+                agent_retry_request(agent, &comparison->retry);
+        } else if (comparison->remedy == COPY_LIST_AS_DIVERGED) {
+                log_unit(
+                        LOG_WARNING, unit,
+                        "%s uses the data of another machine, but has had data here that the store did not know; to use that, give the unit MachineID=%s",
+                        unit, agent->machine);
+                set_state(comparison, COMPARISON_OVER);
+                mark_due(comparison->records, comparison->saved);
+        } else {
+                log_unit(LOG_NOTICE, unit, "Told the store that the local data of %s is here",
+                         unit);
+                on_retry(&comparison->retry);
+        }
 }
 
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        AgentUnit *unit = container_of(write, DataWrite, write)->unit;
+        Comparison *comparison = container_of(write, Comparison, write);
 
         (void)revision;
-        if (unit->agent->is_closing)
-                return;
-        pending_free(unit);
-        agent_mark_state(unit);
-        if (status != 0)
-                agent_retry_later(unit);
+        if (!comparison->records->table.agent->is_closing)
+                write_ended(comparison, status);
 }
 
-void agent_record_data(AgentUnit *unit, const LocalCopy *copy, int64_t revision) {
-        const Record record = { { RECORD_DATA, .unit = unit->name },
-                                .data = { .machine = unit->agent->machine,
-                                          .id = copy->id,
-                                          .use = DATA_USED,
-                                          .claimed = copy->written,
-                                          .is_switched = true } };
-        DataWrite *pending;
+static void write_begin(Comparison *comparison, CopyRemedy remedy) {
+        Agent *agent = comparison->records->table.agent;
+        const SavedData *saved = comparison->saved;
+        const RecordKey key = { RECORD_DATA, .unit = saved->node.key };
+        _cleanup_(data_record_done) DataRecord next = { 0 };
+        int r = copy_make_record(remedy, &saved->copy, &saved->record, agent->machine,
+                                 &comparison->stored, &next);
 
-        if (pending_of(unit))
-                return;
-        pending = calloc(1, sizeof(*pending));
-        if (pending) {
-                pending->unit = unit;
-                pending_attach(unit, pending);
-                agent_begin_swap(unit, &pending->write, RECORD_DATA, revision, false);
-                registry_write_put(&pending->write, &record);
-                if (registry_write_commit(&pending->write, on_written) >= 0)
-                        return;
+        comparison->remedy = remedy;
+        set_state(comparison, COMPARISON_WRITING);
+        if (r == 0) {
+                store_scope_bind(&agent->scope, &comparison->write.request);
+                registry_write_begin(&comparison->write, agent->registry);
+                registry_write_if_open(&comparison->write);
+                registry_write_if_modified_at(&comparison->write, key, comparison->revision);
+                registry_write_put(&comparison->write, &(Record){ key, .data = next });
+                r = registry_write_commit(&comparison->write, on_written);
         }
-        pending_free(unit);
-        agent_retry_later(unit);
+        if (r < 0)
+                write_ended(comparison, r);
+}
+
+/* ---- decisions */
+
+static void drop(Records *records, SavedData *saved) {
+        comparison_free(saved);
+        saved_remove(&records->table, saved);
+}
+
+static void agree(Records *records, SavedData *saved) {
+        Comparison *comparison = saved->comparison;
+        const Agent *agent = records->table.agent;
+
+        saved->connection = connection_of(agent);
+        comparison->history = (CopyHistory){ 0 };
+        set_state(comparison, COMPARISON_WATCHING);
+        if (!comparison->stored.machine ||
+            saved_set_record(&records->table, saved, &comparison->stored) < 0)
+                write_ended(comparison, -ENOMEM);
+        else if (comparison->is_assigned)
+                comparison_free(saved);
+        else if (comparison->stored.is_forgotten)
+                drop(records, saved);
+        else if (records->n_comparisons - records->n_busy > WATCHES_MAX) {
+                comparison_free(saved);
+                if (!timer_is_set(&records->reread))
+                        timer_set_in(agent->loop, &records->reread, REREAD_US);
+        }
+}
+
+static void claim(Comparison *comparison) {
+        const SavedData *saved = comparison->saved;
+        AgentUnit *unit = agent_unit(comparison->records->table.agent, saved->node.key);
+
+        if (!unit) {
+                write_ended(comparison, -ENOMEM);
+                return;
+        }
+        comparison->history.was_claimed = true;
+        agent_recall_copy(unit, &saved->copy);
+        set_state(comparison, COMPARISON_WATCHING);
+        mark_due(comparison->records, comparison->saved);
+}
+
+static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) {
+        Comparison *comparison = saved->comparison;
+        const Agent *agent = records->table.agent;
+        CopyRemedy remedy = COPY_DROP;
+
+        comparison->history.is_found = unit && agent_unassigned_copy(unit).id != 0;
+        if (saved->connection != connection_of(agent) && !saved->record.is_forgotten)
+                remedy = copy_remedy(&saved->copy, &comparison->home, &comparison->history,
+                                     (uint64_t)registry_epoch_base(agent->registry));
+        saved->connection = 0;
+
+        if (remedy == COPY_DROP)
+                drop(records, saved);
+        else if (remedy == COPY_SEARCH)
+                set_state(comparison, COMPARISON_AWAITS_SEARCH);
+        else if (remedy == COPY_WAIT)
+                set_state(comparison, COMPARISON_WATCHING);
+        else if (remedy == COPY_CLAIM)
+                claim(comparison);
+        else
+                write_begin(comparison, remedy);
+}
+
+/* Returns false if the entry has to stay due. */
+static bool decide(Records *records, SavedData *saved) {
+        const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
+        const bool is_assigned = unit && (unit->assignment_state == AGENT_ASSIGNMENT_BAD ||
+                                          unit->assignment.data_id != 0);
+        const Comparison *comparison = saved->comparison;
+
+        if (comparison && comparison->state == COMPARISON_WRITING)
+                return true;
+        if (!comparison || comparison->is_assigned != is_assigned) {
+                comparison_free(saved);
+                return records->n_busy < READS_MAX &&
+                       comparison_begin(records, saved, is_assigned) == 0;
+        }
+        if (comparison->state == COMPARISON_OVER) {
+                drop(records, saved);
+                return true;
+        }
+        if ((comparison->state != COMPARISON_READING && comparison->state != COMPARISON_WATCHING) ||
+            !comparison->is_listed)
+                return true;
+
+        if (comparison->home.is_here)
+                agree(records, saved);
+        else if (is_assigned)
+                comparison_free(saved);
+        else
+                disagree(records, saved, unit);
+        return true;
+}
+
+/* The store may have changed unseen. An assigned unit's record changes only with its assignment. */
+static void mark_unwatched(Records *records) {
+        FOREACH_IN_MAP (SavedData, saved, &records->table.entries, node) {
+                const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
+
+                if (!saved->comparison &&
+                    (!unit || unit->assignment.data_id == 0 || !saved->record.machine))
+                        mark_due(records, saved);
+        }
+}
+
+static void on_reread(LoopTimer *timer) {
+        mark_unwatched(container_of(timer, Records, reread));
+}
+
+static void records_turn(Agent *agent) {
+        Records *records = slot_of(agent)->records;
+        List due = { 0 };
+        ListNode *node;
+
+        if (!records)
+                return;
+        if (agent->was_synced && agent_view_is_current(agent) && agent->stay == AGENT_STAYS) {
+                if (records->view_revision != agent->view_revision)
+                        mark_unwatched(records);
+                records->view_revision = agent->view_revision;
+                list_splice(&due, &records->due);
+                while ((node = list_pop(&due)))
+                        if (!decide(records, container_of(node, SavedData, due_node)))
+                                list_append_once(&records->due, node);
+                if (!list_is_empty(&records->due) && records->n_busy < READS_MAX &&
+                    !timer_is_set(&records->wake))
+                        timer_set_in(agent->loop, &records->wake, WAKE_US);
+                search_begin(records);
+        }
+        saved_table_flush(&records->table);
+}
+
+/* ---- the agent */
+
+static Records *records_of(Agent *agent, const char *text) {
+        RecordsSlot *slot = slot_of(agent);
+
+        if (slot->records)
+                return slot->records;
+        slot->records = calloc(1, sizeof(Records));
+        if (!slot->records)
+                return NULL;
+        slot->records->wake.fn = agent_wake;
+        slot->records->reread.fn = on_reread;
+        if (saved_table_init(&slot->records->table, agent, slot->disk, text) < 0)
+                agent_saved_data_free(agent);
+        return slot->records;
+}
+
+int agent_saved_data_new(Agent *agent, const AgentOptions *options) {
+        slot_of(agent)->disk = options->data_disk;
+        return !options->saved_data || records_of(agent, options->saved_data) ? 0 : -ENOMEM;
+}
+
+void agent_saved_data_close(Agent *agent) {
+        Records *records = slot_of(agent)->records;
+
+        if (!records)
+                return;
+        FOREACH_IN_MAP (SavedData, saved, &records->table.entries, node)
+                if (saved->comparison)
+                        comparison_stop(saved->comparison);
+        registry_follow_stop(&records->search);
+        timer_clear(&records->wake);
+        timer_clear(&records->reread);
+        saved_table_close(&records->table);
+}
+
+void agent_saved_data_free(Agent *agent) {
+        Records *records = TAKE(slot_of(agent)->records);
+
+        if (!records)
+                return;
+        FOREACH_IN_MAP (SavedData, saved, &records->table.entries, node)
+                comparison_free(saved);
+        saved_table_done(&records->table);
+        free(records);
+}
+
+bool agent_is_comparing_data(const Agent *agent) {
+        const Records *records = slot_of(agent)->records;
+
+        return records && (records->view_revision != agent->view_revision ||
+                           !list_is_empty(&records->due) || records->n_busy > 0);
+}
+
+static SavedData *save_copy(const AgentUnit *unit, const LocalCopy *copy) {
+        Records *records = records_of(unit->agent, NULL);
+        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
+
+        if (!records || (saved && local_copy_equals(&saved->copy, copy)))
+                return saved;
+        saved = saved_set_copy(&records->table, unit->name, copy);
+        if (!saved)
+                return NULL;
+        if (saved->comparison)
+                read_again(saved->comparison);
+        mark_due(records, saved);
+        return saved;
+}
+
+void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy) {
+        const Records *records = slot_of(unit->agent)->records;
+
+        if (copy->id != 0 && !(records && saved_find(&records->table, unit->name)))
+                (void)save_copy(unit, copy);
+}
+
+void agent_compare_data(const AgentUnit *unit) {
+        Records *records = slot_of(unit->agent)->records;
+        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
+
+        if (saved && !unit->agent->is_closing)
+                mark_due(records, saved);
+}
+
+static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        Agent *agent = unit->agent;
+        Records *records = slot_of(agent)->records;
+        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
+        const LocalCopy copy = agent_assigned_copy(unit);
+
+        /* Neither the schedule on disk nor an assignment from a backup is news about the data. */
+        if (agent->is_closing || !store_is_connected(registry_store(agent->registry)) ||
+            registry_awaits_epoch(agent->registry) || agent->recall ||
+            unit->assignment.is_unconfirmed)
+                return;
+        if (copy.id != 0)
+                saved = save_copy(unit, &copy);
+        else
+                agent_compare_data(unit);
+        /* An assignment that is only missing from a list has no revision. */
+        if (saved && unit->assignment_revision != 0 && (copy.id != 0 || former->data_id != 0))
+                saved->connection = connection_of(agent);
 }
 
 const AgentFeature record_data_feature = {
-        .object_uses = AGENT_USES_OBJECT,
-        .free = pending_free,
+        .agent_bytes = sizeof(RecordsSlot),
+        .on_assignment = records_on_assignment,
+        .turn = records_turn,
 };

@@ -3,6 +3,7 @@
 
 /* What the features of this folder offer to others. Each function takes any unit. */
 
+#include "agent/agent.h"
 #include "agent/feature-table.h"
 
 /* found.c */
@@ -28,14 +29,33 @@ typedef struct LocalCopy {
         uint64_t written;    /* its revision, plus the store's base */
 } LocalCopy;
 
+/* Are all members equal? */
+static inline bool local_copy_equals(const LocalCopy *a, const LocalCopy *b) {
+        return a->id == b->id && a->generation == b->generation && a->written == b->written;
+}
+
 /* If the unit has lost that assignment, and this machine has not seen it being deleted, returns it. */
 LocalCopy agent_unassigned_copy(const AgentUnit *unit);
 
-/* Make agent_unassigned_copy() return none. */
+/* That of the unit's present assignment. The ID is 0 if there is none, or it has no local data. */
+LocalCopy agent_assigned_copy(const AgentUnit *unit);
+
+/* Make agent_unassigned_copy() return none; or this copy, so that the unit is a found one. */
 void agent_forget_copy(const AgentUnit *unit);
+void agent_recall_copy(AgentUnit *unit, const LocalCopy *copy);
 
 /* record-data.c */
 
-/* Begin to write data/<unit> so that it names this copy, if the record still has this revision (0 =
- * there is none). Does nothing while such a write is pending. A failure marks the unit later. */
-void agent_record_data(AgentUnit *unit, const LocalCopy *copy, int64_t revision);
+/* For agent_new(), which it returns 0 or -ENOMEM to; for the agent's close; and for agent_free(). */
+int agent_saved_data_new(Agent *agent, const AgentOptions *options);
+void agent_saved_data_close(Agent *agent);
+void agent_saved_data_free(Agent *agent);
+
+/* May this machine have local data that it has yet to tell the store of? */
+bool agent_is_comparing_data(const Agent *agent);
+
+/* Save this copy unless the unit has a saved one. The disk may have been full when it was assigned. */
+void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy);
+
+/* Decide again whether the store must be told of the unit's data. */
+void agent_compare_data(const AgentUnit *unit);

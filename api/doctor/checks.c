@@ -393,6 +393,7 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
         check_updates(findings, view, units);
         check_data_backups(findings, view);
         check_data_moves(findings, view);
+        check_diverged_data(findings, view);
         findings_end(findings, "%zu unit%s, %zu of them to be loaded or launched",
                      PLURAL(view->units.n_nodes), n_wanted);
 }

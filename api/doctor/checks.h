@@ -70,6 +70,9 @@ void check_updates(Findings *findings, const DoctorView *view, HashNode *const *
 /* updates.c: report an assignment whose state has `is_differing`, as happens after a restore. */
 void check_differing(Findings *findings, const DoctorAssignment *assignment);
 
+/* updates.c: reports copies of data that a restore has left behind. Part of the check "units". */
+void check_diverged_data(Findings *findings, const DoctorView *view);
+
 /* machines.c: the machines and their daemons, their clocks, and the versions of fleetd and of the
  * store. */
 void check_machines(Findings *findings, const DoctorView *view);

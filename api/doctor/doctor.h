@@ -149,6 +149,7 @@ typedef struct DoctorView {
         StrList abandoned;    /* the status text of each update that the leader has given up */
         DataList backups;     /* the records of data with scheduled backups */
         TransferList moves;   /* the moves of data that have ended with a `why` */
+        DataList diverged;    /* those that list a diverged copy */
         DataList moved;       /* the records of their data */
         HashMap answers;
         const DoctorMachine *first_machine; /* head of the sorted list; set by doctor_check() */

@@ -25,6 +25,19 @@ void check_differing(Findings *findings, const DoctorAssignment *assignment) {
         findings_add(findings, name, remedy, "on machine %s: %s", machine, health_why_differs);
 }
 
+void check_diverged_data(Findings *findings, const DoctorView *view) {
+        FOREACH_IN_ARRAY (const DataRecord, data, view->diverged.items, view->diverged.n_items) {
+                const DataCopy *copy = data_record_diverged(data);
+
+                findings_add(
+                        findings, data->unit,
+                        "compare the two copies. To use the other one, fleetctl apply the unit with that machine in MachineID=; to keep this one, run fleetctl data forget UNIT while the unit runs",
+                        "its data is on machine %s, but machine %s has another copy, which the store had lost track of",
+                        machine_name(data->machine, data->hostname, false).text,
+                        machine_name(copy->machine, copy->hostname, false).text);
+        }
+}
+
 static void check_found(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
         if (!unit->placement.found || !unit->placement.machine)
                 return;

@@ -74,6 +74,7 @@ void doctor_view_done(DoctorView *view) {
         strlist_done(&view->abandoned);
         data_list_done(&view->backups);
         transfer_list_done(&view->moves);
+        data_list_done(&view->diverged);
         data_list_done(&view->moved);
         strlist_done(&view->expiring);
         strlist_done(&view->revoked);
@@ -468,6 +469,8 @@ static int apply_data(DoctorView *view, const Record *record) {
 
         data.unit = record->key.unit;
         if (has_failed_move(view, data.unit) && data_list_add(&view->moved, &data) < 0)
+                return -ENOMEM;
+        if (data_record_diverged(&data) && data_list_add(&view->diverged, &data) < 0)
                 return -ENOMEM;
         return data.backup.calendar && doctor_unit(view, data.unit)
                        ? data_list_add(&view->backups, &data)

@@ -84,9 +84,9 @@ static void print_table(const DataList *list, bool with_header) {
                                                       record->hostname, state_of(record),
                                                       record->names,    record };
                 FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
-                        *XARRAY_APPEND(rows, n_rows) = (Row){ record->unit, copy->machine,
-                                                              copy->hostname, "stale",
-                                                              copy->names };
+                        *XARRAY_APPEND(rows, n_rows) =
+                                (Row){ record->unit, copy->machine, copy->hostname,
+                                       copy->is_diverged ? "diverged" : "stale", copy->names };
         }
         table_print_fixed(columns, ELEMENTSOF(columns),
                           (TableRows){ NULL, rows, n_rows, sizeof(Row) }, with_header);
@@ -216,7 +216,8 @@ const Command cmd_data = {
         .summary = "List, back up, restore or move the local data of units",
         .description = "'list' shows each unit's local data and its machine. The state is\n"
                        "'current', 'unused' if no unit has the data any more, 'stale' for what\n"
-                       "a unit has left behind, or 'forgotten'.\n"
+                       "a unit has left behind, 'diverged' for a copy that a restore of the store\n"
+                       "has left behind, or 'forgotten'.\n"
                        "\n"
                        "'backup' makes a backup now, and 'snapshots' lists the backups. Both use\n"
                        "the restic repository that the secret backup-repository names.\n"

@@ -2,6 +2,8 @@
 
 #include "fleetctl/rollout/newer.h"
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
@@ -16,7 +18,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
 
-enum { RESTORE_RECENT_S = 30 * 24 * 3600 };
+enum { NAMES_MAX = 5 };
 
 static uint64_t find_held(const char *name, void *userdata) {
         const StrList *pins = userdata;
@@ -237,25 +239,52 @@ static bool has_record(const DataList *data, const Change *change) {
         return false;
 }
 
-/* A restored store knows data that is newer than its backup only if a machine still had the unit. The
- * epoch is the time of the restore. */
-static void warn_of_unknown_data(Client *client, const Changes *changes) {
+/* A machine tells a restored store of its data as soon as it is back. */
+static int refuse_if_awaited(Client *client, const char *unit, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(freep) char *names = NULL;
+        const StrList *awaited = &cluster.awaited;
+        const int r = client_list_awaited(client, &cluster, diag);
+
+        if (r < 0 || awaited->n_items == 0)
+                return r;
+        names = must_have(
+                strlist_join(&(StrList){ awaited->items, MIN(awaited->n_items, NAMES_MAX) }, ", "));
+        return diag_set(
+                diag, -ESTALE,
+                "the restored store knows no data of %s, but a machine that is not back may have some: %s%s. Start fleet or run fleetd follow there; remove a machine that is gone with fleetctl remove; or give the unit a MachineID=",
+                unit, names, awaited->n_items > NAMES_MAX ? " and others" : "");
+}
+
+static const Change *find_unknown_data(const Changes *changes, size_t from, const DataList *data) {
+        for (size_t i = from; i < changes->n_items; i++)
+                if (may_begin_empty(&changes->items[i]) && !has_record(data, &changes->items[i]))
+                        return &changes->items[i];
+        return NULL;
+}
+
+/* The warning is for machines that the store does not know. The epoch is the time of the restore. */
+static int check_unknown_data(Client *client, const Changes *changes, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(data_list_done) DataList data = { 0 };
-        bool has_any = false;
-        Diag diag = { 0 };
+        const Change *change = find_unknown_data(changes, 0, &data);
+        int r;
 
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                has_any |= may_begin_empty(change);
-        if (!has_any || client_get_cluster(client, &cluster, &diag) < 0 ||
-            cluster.epoch + RESTORE_RECENT_S < env_system_wall_s() ||
-            client_list_data(client, &data, &diag) < 0)
-                return;
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (may_begin_empty(change) && !has_record(&data, change))
-                        cli_warn(
-                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data since the backup, give it that machine's MachineID=",
-                                change->name);
+        if (!change || client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
+            MAX(cluster.epoch, cluster.restored_s) + CLUSTER_RESTORE_RECENT_S < env_system_wall_s())
+                return 0;
+        r = client_list_data(client, &data, diag);
+        change = find_unknown_data(changes, 0, &data);
+        if (r < 0 || !change)
+                return r == -EOPNOTSUPP ? 0 : r;
+
+        r = refuse_if_awaited(client, change->name, diag);
+        for (; r == 0 && change;
+             change = find_unknown_data(changes, (size_t)(change - changes->items) + 1, &data))
+                cli_warn(
+                        "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
+                        change->name);
+        return r;
 }
 
 void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
@@ -289,7 +318,5 @@ int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot
         }
         r = r ?: check_secrets(client, changes, snapshot, diag);
         r = r ?: check_states(changes, snapshot, diag);
-        if (r == 0)
-                warn_of_unknown_data(client, changes);
-        return r;
+        return r ?: check_unknown_data(client, changes, diag);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Implements the agent's disk for its schedule (agent/boot/disk.h): a file, and a child process for
- * each task. Also tells the agent what only the daemon knows: which cluster this is. */
+/* Implements the agent's disks (agent/boot/disk.h): a file, and a child process for each task.
+ * Also tells the agent what only the daemon knows: which cluster this is. */
 
 #include <assert.h>
 #include <fcntl.h>
@@ -20,34 +20,37 @@ typedef struct Outcome {
         uint64_t n_bytes;
 } Outcome;
 
-typedef struct ScheduleDisk {
+typedef struct FileDisk {
         AgentDisk base;
-        Loop *loop;          /* borrowed */
+        Loop *loop; /* borrowed */
+        StateFile file;
         AgentDiskTask *task; /* borrowed; or NULL */
         Child *child;        /* owned; or NULL */
         /* Owned. From mmap(), since few of its pages are used, and none should stay in the heap. */
         Outcome *outcome;
         size_t n_mapped_bytes;
-} ScheduleDisk;
+} FileDisk;
 
 /* --- in the child */
 
+static StateFile file_of(AgentDisk *base) {
+        return container_of(base, FileDisk, base)->file;
+}
+
 static int disk_read(AgentDisk *base, Buf *out) {
-        _cleanup_(fd_closep) int fd = open(state_path(STATE_SCHEDULE).text,
+        _cleanup_(fd_closep) int fd = open(state_path(file_of(base)).text,
                                            O_RDONLY | O_CLOEXEC | O_NOCTTY);
 
-        (void)base;
         return fd < 0 ? -errno : buf_append_fd(out, fd);
 }
 
 static int disk_write(AgentDisk *base, const char *bytes, size_t n_bytes) {
-        (void)base;
-        return bytes ? durable_write(state_path(STATE_SCHEDULE).text, bytes, n_bytes, 0600)
-                     : state_remove(STATE_SCHEDULE, NULL);
+        return bytes ? durable_write(state_path(file_of(base)).text, bytes, n_bytes, 0600)
+                     : state_remove(file_of(base), NULL);
 }
 
 static void child_run(int fd, void *userdata) {
-        ScheduleDisk *disk = userdata;
+        FileDisk *disk = userdata;
         _cleanup_(buf_done) Buf answer = buf_make(disk->task->max_answer_bytes);
         Outcome outcome = { disk->task->run(disk->task, &disk->base, &answer) };
 
@@ -59,7 +62,7 @@ static void child_run(int fd, void *userdata) {
 /* --- in the daemon */
 
 static void disk_cancel(AgentDisk *base) {
-        ScheduleDisk *disk = container_of(base, ScheduleDisk, base);
+        FileDisk *disk = container_of(base, FileDisk, base);
 
         disk->child = child_free(disk->child);
         disk->task = NULL;
@@ -68,7 +71,7 @@ static void disk_cancel(AgentDisk *base) {
 }
 
 static void on_child_end(size_t n_bytes, void *userdata) {
-        ScheduleDisk *disk = userdata;
+        FileDisk *disk = userdata;
         AgentDiskTask *task = disk->task;
         Outcome *outcome = TAKE(disk->outcome);
         const size_t n_mapped_bytes = disk->n_mapped_bytes;
@@ -82,7 +85,7 @@ static void on_child_end(size_t n_bytes, void *userdata) {
 }
 
 static int disk_begin(AgentDisk *base, AgentDiskTask *task) {
-        ScheduleDisk *disk = container_of(base, ScheduleDisk, base);
+        FileDisk *disk = container_of(base, FileDisk, base);
         const size_t n_bytes = sizeof(Outcome) + task->max_answer_bytes;
         void *room = mmap(NULL, n_bytes, PROT_READ | PROT_WRITE,
                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -102,11 +105,37 @@ static int disk_begin(AgentDisk *base, AgentDiskTask *task) {
         return r;
 }
 
-void daemon_free_disk(Daemon *daemon) {
-        if (!daemon->disk)
+static AgentDisk *disk_new(Loop *loop, StateFile file) {
+        FileDisk *disk = malloc(sizeof(*disk));
+
+        if (!disk)
+                return NULL;
+        *disk = (FileDisk){ { disk_begin, disk_cancel, disk_read, disk_write }, loop, file };
+        return &disk->base;
+}
+
+static void disk_free(AgentDisk *base) {
+        if (!base)
                 return;
-        disk_cancel(daemon->disk);
-        free(container_of(TAKE(daemon->disk), ScheduleDisk, base));
+        disk_cancel(base);
+        free(container_of(base, FileDisk, base));
+}
+
+void daemon_free_disks(Daemon *daemon) {
+        disk_free(TAKE(daemon->disk));
+        disk_free(TAKE(daemon->data_disk));
+}
+
+int daemon_make_data_disk(Daemon *daemon, AgentOptions *options, char **ret_text) {
+        const int r = file_read(state_path(STATE_DATA_RECORDS).text, AGENT_SAVED_DATA_MAX_BYTES,
+                                ret_text, NULL);
+
+        if (r < 0 && r != -ENOENT)
+                log_line(LOG_WARNING, "Cannot read %s: %s", state_path(STATE_DATA_RECORDS).text,
+                         strerror(-r));
+        options->saved_data = *ret_text;
+        options->data_disk = daemon->data_disk = disk_new(daemon->loop, STATE_DATA_RECORDS);
+        return daemon->data_disk ? 0 : -ENOMEM;
 }
 
 /* --- the rules for the agent */
@@ -118,7 +147,6 @@ static uint64_t boot_wait_us(const Daemon *daemon) {
 
 int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
-        ScheduleDisk *disk;
 
         /* The file would be out of date if keep_schedule were set again later. */
         if (!daemon->config->keep_schedule) {
@@ -128,12 +156,10 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         if (daemon->hardware.has_changed)
                 return 0;
 
-        disk = malloc(sizeof(*disk));
-        if (!disk)
+        options->disk = daemon->disk = disk_new(daemon->loop, STATE_SCHEDULE);
+        if (!daemon->disk)
                 return -ENOMEM;
-        *disk = (ScheduleDisk){ { disk_begin, disk_cancel, disk_read, disk_write }, daemon->loop };
         daemon_keep_answers(options);
-        options->disk = daemon->disk = &disk->base;
         options->boot = (AgentBootRules){ .cluster = "", .wait_us = boot_wait_us(daemon) };
         return daemon_read_authority(daemon->pin, &addresses, daemon);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/base/text.h"
 #include "lib/builtin-store/maintenance.h"
 #include "programs/store/place.h"
@@ -89,6 +90,8 @@ typedef struct Homes {
         StrList in_backup;
         StrList confirmed; /* by the file that is replaced */
         DataList later;    /* that file's records; `has_unit` if the backup has one, too */
+        bool has_replaced; /* that file has been read */
+        uint64_t revision; /* of the backup, plus its origin */
 } Homes;
 
 static void homes_done(Homes *homes) {
@@ -137,6 +140,7 @@ static void read_confirmed(StorePlaceOptions options, const char *replaced, int6
         for (size_t i = 0; r == 0 && i < homes.n_items; i++)
                 if (!strlist_has(&doubts, homes.items[i]))
                         r = strlist_add(&known->confirmed, homes.items[i]);
+        known->has_replaced = r == 0;
         store_place_close(&place);
         (void)unlink(path);
 }
@@ -156,12 +160,18 @@ static int mark_assignment(const Record *record, void *userdata) {
         return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
 }
 
-static int note_restored_data(const Record *record, void *userdata) {
-        DataRecord *later = (DataRecord *)data_list_find(userdata, record->key.unit);
+/* Tells a machine that comes later whether the backup knew of its copy (agent/restore/copy-age.h). */
+static int mark_data(const Record *record, void *userdata) {
+        const Homes *homes = userdata;
+        DataRecord *later = (DataRecord *)data_list_find(&homes->later, record->key.unit);
+        DataRecord data = record->data;
 
         if (later)
                 later->has_unit = true;
-        return 0;
+        if (record->is_bad || data.claimed > 0)
+                return 0;
+        data.claimed = homes->revision;
+        return blocking_queue_record(homes->store, RECORD_DATA, record->key.unit, &data);
 }
 
 /* Data that the backup does not know stays on its disk. Without its record, a unit that is applied
@@ -173,15 +183,15 @@ static int keep_later_data(const Homes *homes) {
                 DataRecord data = homes->later.items[i];
                 const char *unit = TAKE(data.unit);
 
-                data.is_switched = !data.is_in_doubt && !data_record_way_back(&data);
+                data.is_switched = data_record_is_certain(&data);
                 if (!data.has_unit && !data.from)
                         r = blocking_queue_record(homes->store, RECORD_DATA, unit, &data);
         }
         return r;
 }
 
-/* Only a machine that still has the unit tells the restored store of such a move
- * (agent/restore/found.c). With --wait, the user can still cancel the restore. */
+/* Only its machine tells the restored store of such a move (agent/restore/record-data.c), and that may
+ * be away. With --wait, the user can still cancel the restore. */
 static void warn_of_moves(const Homes *homes) {
         FOREACH_IN_ARRAY (char *const, former, homes->in_backup.items, homes->in_backup.n_items) {
                 const char *unit = strchr(*former, '/') + 1;
@@ -207,28 +217,51 @@ static void warn_of_moves(const Homes *homes) {
 /* Unless the replaced file shows that a unit's data has not moved since the backup, only its machine
  * knows (agent/restore/local-data.c). This must be the first change of the copy, so that the
  * assignments stay older than later ones. */
-static int mark_local_data(const StorePlaceOptions *options, const char *replaced, int64_t revision,
-                           Diag *diag) {
+static int mark_local_data(const StorePlaceOptions *options, const StoreReplaced *replaced,
+                           int64_t revision, bool *ret_has_replaced, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(homes_done) Homes homes = { &place.blocking };
         int r;
 
-        read_confirmed(*options, replaced, revision, &homes);
+        read_confirmed(*options, replaced->path, MAX(replaced->seen, revision), &homes);
+        *ret_has_replaced = homes.has_replaced;
         r = store_place_open(&place, options, diag) ?: blocking_read_closed(homes.store, diag);
         if (r < 0 || homes.store->closed_at > 0)
                 return r;
-        r = blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
+        r = blocking_read(homes.store, RECORD_ORIGIN, note_origin, &homes.revision, diag);
+        homes.revision += (uint64_t)revision;
+        r = r ?: blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
         r = r ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
-        r = r ?: blocking_read(homes.store, RECORD_DATA, note_restored_data, &homes.later, diag);
+        r = r ?: blocking_read(homes.store, RECORD_DATA, mark_data, &homes, diag);
         r = r ?: keep_later_data(&homes);
         warn_of_moves(&homes);
         return r ?: blocking_flush(homes.store, diag);
+}
+
+static int note_cluster(const Record *record, void *userdata) {
+        return record->is_bad ? 0 : cluster_record_copy(&record->cluster, userdata);
+}
+
+/* This machine's copy of the record has the epoch, which the backup may lack. */
+static int queue_cluster(BlockingStore *store, const ClusterRecord *own, bool has_lost_data,
+                         Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
+        ClusterRecord cluster;
+        const int r = blocking_read(store, RECORD_CLUSTER, note_cluster, &stored, diag);
+
+        if (r < 0 || (own->epoch == 0 && !has_lost_data))
+                return r;
+        cluster = own->epoch > 0 ? *own : stored;
+        if (has_lost_data)
+                cluster.restored_s = env_system_wall_s();
+        return blocking_queue_record(store, RECORD_CLUSTER, "", &cluster);
 }
 
 int store_prepare(const char *path, const char *from, const StoreReplaced *replaced,
                   SqliteSummary *ret_summary, Diag *diag) {
         const ClusterRecord *cluster = replaced->cluster;
         int64_t base = replaced->base;
+        bool has_replaced = false;
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, NULL, diag);
@@ -240,14 +273,15 @@ int store_prepare(const char *path, const char *from, const StoreReplaced *repla
         if (r == 0 && from) {
                 r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag);
                 r = r
-                            ?: mark_local_data(&options, replaced->path,
-                                               MAX(replaced->seen, ret_summary->revision), diag);
+                            ?: mark_local_data(&options, replaced, ret_summary->revision,
+                                               &has_replaced, diag);
                 r = r ?: renumber(&options, base, diag);
         }
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
-        if (r == 0 && cluster->epoch > 0)
-                r = blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
+        r = r
+                    ?: queue_cluster(&place.blocking, cluster,
+                                     from && !has_replaced && place.blocking.closed_at == 0, diag);
         if (r == 0 && base > 0)
                 r = blocking_queue_record(&place.blocking, RECORD_ORIGIN, "",
                                           &(OriginRecord){ (uint64_t)base });

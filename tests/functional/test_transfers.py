@@ -717,6 +717,23 @@ class StoreGoesBackBeforeUnit(TransferTest):
         self.assertTrue(self.m2.is_active("db.service"))
         self.assertEqual(self.rows(self.m2, "db").read_text(), "first")
 
+        # The replaced file is lost, and m2 is off: nothing knows of the data until m2 is back.
+        self.m2.power_off()
+        self.m1.exec("sh", "-c", restore_after_loss("true")).ok()
+        wait_for(lambda: self.cluster.fleetctl("drain", "m1").rc == 0, WAIT_S)
+        refused = self.cluster.fleetctl("start", "db.service")
+        self.assertEqual(refused.rc, 1)
+        self.assertIn("a machine that is not back may have some: m2.", refused.err)
+        self.m1.put_unit("db.service", service(service_lines=["StateDirectory=db"], fleet_lines=["Data=local", f"MachineID={self.m3.id}"]))
+        self.cluster.fleetctl("start", "--replace", "db.service").ok()
+        self.m2.power_on()
+        wait_for(lambda: "machine m2 has another copy" in self.m1.fleetctl("doctor").out, WAIT_S)
+        self.assertRegex(self.data("list").ok(), r"db.service\s+m3\s+current.*\ndb.service\s+m2\s+diverged")
+        pid = self.m3.main_pid("db.service")
+        self.data("forget", "db").ok()
+        wait_for(lambda: re.fullmatch(r"db.service\s+m3\s+current.*\n", self.data("list", "--no-legend").ok()), WAIT_S)
+        self.assertEqual(self.m3.main_pid("db.service"), pid)
+
 
 class StoreGoesBack(TransferTest):
     def why(self, name):
@@ -736,7 +753,8 @@ class StoreGoesBack(TransferTest):
         self.data("restore", "restored", "--to=m3").ok()
         wait_for(lambda: not {"moved.service", "restored.service"} & set(self.m2.unit_files()), WAIT_S)
 
-        self.m3.exec("systemctl", "stop", "fleet.socket", "fleet.service", timeout_s=30).ok()
+        # m3 does not know of its data, as with a release before 2.4.0.
+        self.m3.exec("sh", "-ec", "systemctl stop fleet.socket fleet.service; rm /var/lib/fleet/data-records", timeout_s=30).ok()
 
         # The replaced file shows the moves; then only the marks of the first restore; then it is lost, corrupt, and out of date.
         waiting = once_waiting("fleetd store restore --wait /root/backup")
@@ -782,12 +800,16 @@ class StoreGoesBackBeforeRename(TransferTest):
         self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
         self.data("restore", "db", "--to=m3").ok()
         self.apply("renamed").ok()
+        self.m3.exec("sh", "-ec", "systemctl stop fleet.socket fleet.service; rm /var/lib/fleet/data-records", timeout_s=30).ok()
 
         self.assertRegex(self.go_back(), f"db.service has moved.*MachineID={self.m3.id}")
         for name in "db", "renamed":
             self.assertIn("Name that machine in MachineID=", self.apply(name, "HealthyFor=0").err)
+        self.m3.begin_daemon()
+        self.cluster.wait_for_machines(self.machines, WAIT_S)
         self.apply("renamed", f"MachineID={self.m3.id}").ok()
         self.assertTrue(self.m3.is_active("renamed.service"))
+        self.m3.power_off()
 
         # The doubt outlasts the unit.
         self.go_back()
@@ -801,6 +823,59 @@ class StoreGoesBackBeforeRename(TransferTest):
         self.assertIn("This command ends that wait", self.cluster.fleetctl("stop", "db").err)
         self.apply("db", "HealthyFor=0").ok()
         self.assertTrue(self.m2.is_active("db.service"))
+
+
+class MachinesRememberTheirData(TransferTest):
+    """Whatever became of the units, the store learns of their data from m2 and m3, which have booted since."""
+
+    TEXT = service(service_lines=["StateDirectory=%s", "ExecStartPre=sh -c 'echo %%H >>%%S/%s/starts'"], fleet_lines=["Data=local", "HealthyFor=0"])
+
+    def apply(self, **folders):
+        self.m1.exec("sh", "-ec", "mkdir -p /root/site; cd /root/site; echo site >fleet.set; rm -f *.service").ok()
+        for name, folder in folders.items():
+            (self.m1.root / f"root/site/{name}.service").write_text(self.TEXT % (folder, folder))
+        return self.m1.fleetctl("apply", "--prune=all", "/root/site")
+
+    def homes(self):
+        return {item["unit"].split(".")[0]: item["hostname"] for item in json.loads(self.data("list", "--output=json").ok())["data"]}
+
+    def test_after_both_restores(self):
+        self.cluster.fleetctl("drain", "m1", "m3").ok()
+        self.apply(moved="moved").ok()
+        self.cluster.fleetctl("undrain", "m3").ok()
+        back_up(self.cluster, "moved")
+        await_idle(self.cluster)
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        path = re.search(r"Wrote (\S+):", self.m1.exec("fleetd", "backup", timeout_s=180).ok())[1]
+
+        self.m2.cut()
+        self.cluster.wait_for_machines([self.m1, self.m3], WAIT_S)
+        self.data("restore", "moved", "--to=m3").ok()
+        later = {name: name for name in ("unloaded", "destroyed", "forgotten", "former")}
+        self.apply(moved="moved", **later).ok()
+        self.apply(renamed="moved", later=later.pop("former"), **later).ok()
+        self.cluster.fleetctl("unload", "unloaded", "renamed").ok()
+        self.cluster.fleetctl("destroy", "destroyed", "forgotten").ok()
+        self.data("forget", "forgotten").ok()
+        wait_for(lambda: "forgotten" not in (self.m3.root / "var/lib/fleet/data-records").read_text(), WAIT_S)
+        expected = dict.fromkeys(["moved", "unloaded", "destroyed", "later"], "m3")
+
+        self.m3.power_off()
+        self.m1.exec("fleetd", "restore", "--force", path, timeout_s=180).ok()
+        self.m2.heal()
+        self.assertRegex(self.apply(moved="moved", unloaded="unloaded").err, r"knows no data of unloaded.service, but .* may have some: .*m3")
+        self.m3.power_on()
+        wait_for(lambda: self.homes() == expected and "not followed" not in self.m1.fleetctl("doctor").out, WAIT_S)
+
+        # The daemons of m2 and m3 keep running, and the store is restored in the one of m1.
+        self.m1.exec("sh", "-c", restore_after_loss("true")).ok()
+        wait_for(lambda: self.homes() == expected, WAIT_S)
+        self.assertIn("the restored store knows no data of new.service", self.apply(moved="moved", new="new").err)
+        self.cluster.fleetctl("undrain", "m*").ok()
+        self.apply(renamed="moved", unloaded="unloaded", destroyed="destroyed", again="former").ok()
+        self.assertEqual(len(self.m3.active_services([f"{name}.service" for name in ("renamed", "unloaded", "destroyed", "again")])), 4)
+        self.assertEqual([(m.root / "var/lib/moved/starts").exists() and (m.root / "var/lib/moved/starts").read_text() for m in (self.m1, self.m2)],
+                         [False, "m2\n"])
 
 
 class StoreGoesBackWhileStopped(TransferTest):

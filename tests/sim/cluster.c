@@ -188,6 +188,10 @@ void sim_start(Sim *sim, size_t i) {
                                        .on_refused = on_refused,
                                        .cipher = &cipher,
                                        .disk = machine->cluster ? &machine->disk.agent : NULL,
+                                       .data_disk = &machine->data_disk.agent,
+                                       .saved_data = machine->data_disk.has_file
+                                                             ? machine->data_disk.file.data
+                                                             : NULL,
                                        .boot = { machine->cluster, machine->ttl_s * US_PER_S,
                                                  (uint64_t)SIM_MAX_AGE_S * US_PER_S },
                                        .userdata = machine };
@@ -309,9 +313,9 @@ void sim_stop(Sim *sim, size_t i) {
 
 void sim_crash(Sim *sim, size_t i) {
         sim_cut(sim, i, true);
-        sim->machines[i].disk.is_off = true;
+        sim->machines[i].disk.is_off = sim->machines[i].data_disk.is_off = true;
         sim_stop(sim, i);
-        sim->machines[i].disk.is_off = false;
+        sim->machines[i].disk.is_off = sim->machines[i].data_disk.is_off = false;
 }
 
 void sim_keep_schedule(Sim *sim, size_t i) {
@@ -374,6 +378,7 @@ size_t sim_add_machine(Sim *sim) {
                        i);
         ck_assert_int_eq(loop_new(&machine->loop, &sim->rig.env.env), 0);
         virtual_env_add_loop(&sim->rig.env, machine->loop);
+        sim_disk_init(&machine->data_disk, machine->loop);
         ck_assert_int_eq(fake_machine_new(&machine->fake, sim->rig.loop), 0);
         fake_machine_set_observer(machine->fake, on_change, machine);
         return i;
@@ -398,6 +403,7 @@ void sim_done(Sim *sim) {
                 virtual_env_remove_loop(&sim->rig.env, sim->machines[i].loop);
                 (void)loop_free(sim->machines[i].loop);
                 sim_disk_done(&sim->machines[i].disk);
+                sim_disk_done(&sim->machines[i].data_disk);
                 empty_run(&sim->machines[i]);
         }
         rig_done(&sim->rig);

@@ -35,7 +35,7 @@ typedef struct SimMachine {
         char job_path[128];
         const char *requests_path; /* borrowed; NULL = its daemons forget them */
         char requests_folder[128]; /* that path, after sim_keep_schedule() */
-        SimDisk disk;
+        SimDisk disk, data_disk;
         const char *
                 cluster; /* static; what identifies its cluster; NULL = it keeps no schedule on disk */
         Loop *loop;      /* owned; of its daemon */

@@ -29,6 +29,7 @@ static const struct {
         [STATE_WITNESS] = { "witness", 0600 },
         [STATE_SCHEDULE] = { "schedule", 0600 },
         [STATE_DATA] = { "data", 0700 },
+        [STATE_DATA_RECORDS] = { "data-records", 0600 },
         [STATE_TRANSFERS] = { "transfers", 0700 },
         [STATE_KEY_TABLE] = { "keys", 0600 },
         [STATE_CLUSTER] = { "cluster", 0600 },

@@ -23,6 +23,7 @@ typedef enum StateFile {
         STATE_WITNESS,        /* the last change that this machine has seen in the store */
         STATE_SCHEDULE,
         STATE_DATA,         /* a folder: what programs/data has noted of the units' data */
+        STATE_DATA_RECORDS, /* the records of data that name this machine */
         STATE_TRANSFERS,    /* a folder: the journals of programs/transfer */
         STATE_KEY_TABLE,    /* roles and revoked keys */
         STATE_CLUSTER,      /* the record `cluster` */

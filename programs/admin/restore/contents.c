@@ -262,6 +262,17 @@ static int stage_assignment(Stage *stage, const BackupEntry *entry, const char *
         return r == -ENOMEM ? r : stage_add(stage, entry, json, diag);
 }
 
+/* Tells a machine that comes later whether the backup knew of its copy (agent/restore/copy-age.h). */
+static int stage_data(Stage *stage, const BackupEntry *entry, Diag *diag) {
+        _cleanup_(data_record_done) DataRecord data = { 0 };
+        _cleanup_(freep) char *json = NULL;
+        int r = data_record_decode(entry->value, entry->n_value_bytes, &data, NULL);
+
+        data.claimed = data.claimed ?: stage->contents->head.revision;
+        r = r ?: data_record_encode(&data, &json);
+        return r == -ENOMEM ? r : stage_add(stage, entry, json, diag);
+}
+
 /* Pauses an active update. The cluster has changed since the backup, so no leader may continue it. */
 static int stage_update(Stage *stage, const BackupEntry *entry, Diag *diag) {
         _cleanup_(update_record_done) UpdateRecord update = { 0 };
@@ -299,6 +310,8 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
                 return stage_placement(stage, entry, rest, diag);
         case RECORD_SCHEDULE:
                 return stage_assignment(stage, entry, rest, diag);
+        case RECORD_DATA:
+                return stage_data(stage, entry, diag);
         case RECORD_UPDATE:
                 return stage_update(stage, entry, diag);
         case RECORD_KEY:

@@ -10,6 +10,7 @@ static const FieldWord uses[] = {
 const FieldWords data_use_words = { uses, ELEMENTSOF(uses) };
 
 static const Field copy_fields[] = {
+        { "diverged", MEMBER(DataCopy, is_diverged) },
         { "hostname", MEMBER(DataCopy, hostname) },
         { "id", MEMBER(DataCopy, id) },
         { "machine", MEMBER(DataCopy, machine), FIELD_REQUIRED },
@@ -74,6 +75,13 @@ int data_record_add_left(DataRecord *record, const DataCopy *copy) {
                 memmove(record->left, record->left + 1, record->n_left * sizeof(DataCopy));
         }
         return r;
+}
+
+const DataCopy *data_record_diverged(const DataRecord *record) {
+        for (size_t i = 0; i < record->n_left; i++)
+                if (record->left[i].is_diverged && !streq(record->left[i].machine, record->machine))
+                        return &record->left[i];
+        return NULL;
 }
 
 int data_list_add(DataList *list, const DataRecord *record) {

@@ -4,8 +4,8 @@
 /* data/<unit>: where the local data of a unit is. The record outlives the unit.
  *
  * The leader writes it together with the unit's placement (engine/view/data-record.h). The agent sets
- * `use` to DATA_USED, and the API sets `destroyed` and `is_forgotten`. So every write compares the
- * record's revision. */
+ * `use` to DATA_USED, and the API sets `destroyed` and `is_forgotten`. After a restore, a
+ * machine may write it again (agent/restore/record-data.c). So every write compares its revision. */
 
 #include <stdint.h>
 
@@ -31,6 +31,8 @@ typedef struct DataCopy {
         StrList names;
         uint32_t id; /* DataRecord.id at that time */
         DataUse use;
+        /* Its machine has added it, since the record had lost track of it, as after a restore. */
+        bool is_diverged;
 } DataCopy;
 DECLARE_RECORD(DataCopy, data_copy)
 
@@ -61,7 +63,8 @@ typedef struct DataRecord {
          * when the unit moves or its data is forgotten. */
         uint32_t id;
         DataUse use;
-        /* Refusal.newer_data, if a machine has claimed the unit for this copy after a restore. */
+        /* After a restore, only a copy that was assigned later than this is newer: the backup's
+         * revision, or Refusal.newer_data of the machine that has claimed the unit for this copy. */
         uint64_t claimed;
         const char *from; /* the unit that had the data before a rename, or NULL */
         /* A MachineID= that a revert has brought back, and that leads to older data; or NULL. */
@@ -113,6 +116,14 @@ int data_list_add(DataList *list, const DataRecord *record);
 
 /* The copy that a unit returns to if its move is undone now, or NULL. Borrowed. */
 const DataCopy *data_record_way_back(const DataRecord *record);
+
+/* The first of the copies that were left that has diverged, or NULL. Borrowed. */
+const DataCopy *data_record_diverged(const DataRecord *record);
+
+/* Is the unit's data known to be on `machine`: not in doubt, and not in the middle of a move? */
+static inline bool data_record_is_certain(const DataRecord *record) {
+        return !record->is_in_doubt && !data_record_way_back(record);
+}
 
 /* The record of this unit, or NULL. Borrowed. */
 const DataRecord *data_list_find(const DataList *list, const char *unit);

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The records of data that name this machine, and the file in which they outlast a boot. record-data.c
+ * keeps them up to date, and gives them back to a store that has lost them. */
+
+#include "agent/boot/disk.h"
+#include "agent/restore/restore.h"
+
+/* What this machine knows of one unit's data. The node's key is the unit's name. */
+typedef struct SavedData {
+        HashNode node;
+        LocalCopy copy;
+        DataRecord record; /* owned; zeroed until it has been read */
+
+        /* For record-data.c; these are not in the file. */
+        uint64_t connection; /* StoreStats.n_connections when the store last agreed; or 0 */
+        struct Comparison *comparison;
+        ListNode due_node;
+} SavedData;
+
+/* All of them. Zero it, and call saved_table_init(). */
+typedef struct SavedTable {
+        Agent *agent; /* back pointer */
+        HashMap entries;
+        AgentDisk *disk; /* borrowed; NULL = nothing is written */
+        AgentDiskTask task;
+        LoopTimer pause; /* while set, the next write waits */
+        bool is_outdated, is_writing, has_failed;
+} SavedTable;
+
+/* Fill the table from `text`, the file's content or NULL. Skips what is damaged or from another
+ * machine. Returns 0 or -ENOMEM. */
+int saved_table_init(SavedTable *table, Agent *agent, AgentDisk *disk, const char *text);
+
+/* Write no more; and free the entries, none of which may have a comparison. */
+void saved_table_close(SavedTable *table);
+void saved_table_done(SavedTable *table);
+
+/* The unit's entry, or NULL. */
+SavedData *saved_find(const SavedTable *table, const char *unit);
+
+/* These change an entry, and have the file written soon. The first creates the entry if needed, and
+ * returns NULL if out of memory; the second returns 0 or -ENOMEM. */
+SavedData *saved_set_copy(SavedTable *table, const char *unit, const LocalCopy *copy);
+int saved_set_record(SavedTable *table, SavedData *saved, const DataRecord *record);
+void saved_remove(SavedTable *table, SavedData *saved);
+
+/* Begin to write the file if it is out of date. Call this in each turn. */
+void saved_table_flush(SavedTable *table);
