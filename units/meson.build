@@ -38,7 +38,7 @@ configure_file(
   configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true,
   install_dir: unitdir)
-install_data('isolation.conf', install_dir: guard_dir)
+install_data('exclusive.conf', 'isolation.conf', install_dir: guard_dir)
 install_data('fleet.socket', 'fleet-authority.socket', 'fleet-boot.service', 'fleet-networks.service', 'fleet-tunnels.service', install_dir: unitdir)
 install_data('wg-quick.conf', rename: 'fleet.conf', install_dir: unitdir / 'wg-quick@.service.d')
 install_data('old-address.conf', rename: 'fleet-example.conf', install_dir: unitdir / 'address.service.d')

@@ -52,6 +52,7 @@ host = static_library('host', [
   ],
   c_args: [await_args, '-DFLEET_HEALTH="@0@"'.format(guard_dir / 'fleet-health'), '-DFLEET_FINISH="@0@"'.format(guard_dir / 'fleet-finish'),
     '-DFLEET_DATA="@0@"'.format(guard_dir / 'fleet-data'),
+    '-DFLEET_EXCLUSIVE_CONF="@0@"'.format(guard_dir / 'exclusive.conf'),
     '-DFLEET_ISOLATION_CONF="@0@"'.format(guard_dir / 'isolation.conf'), '-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet')],
   dependencies: libsystemd,
   link_with: [base, loop, unit, model],

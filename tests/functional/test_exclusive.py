@@ -97,21 +97,36 @@ class Exclusive(ClusterTest):
     def test_a_unit_that_has_lost_its_files_is_stopped_in_time(self):
         """systemd then knows neither its binding to the guard nor its stop timeout."""
         pause = "kill -%s $(systemctl show -P MainPID fleet.service)"
-        for damage, is_cut in (f"rm /run/fleet/units/{NAME}; systemctl daemon-reload", True), (f"systemctl revert {NAME}", False):
-            with self.subTest(damage):
+        for is_cut in True, False:
+            with self.subTest(is_cut=is_cut):
                 pid = self.first.main_pid(NAME)
-                self.first.exec("sh", "-ec", f"{pause % 'STOP'}; {damage}").ok()
+                self.first.exec("sh", "-ec", f"{pause % 'STOP'}; rm /run/fleet/units/{NAME}; systemctl daemon-reload").ok()
                 self.assertNotIn("fleet-guard", self.first.exec("systemctl", "show", "-P", "BindsTo", NAME).ok())
                 self.assertEqual(self.first.main_pid(NAME), pid)
                 if is_cut:
                     self.first.cut()
                     self.first.exec("sh", "-c", pause % "CONT").ok()
+                else:
+                    self.first.exec("systemctl", "daemon-reexec").ok()
                 self.wait_moved()
                 self.first.heal()
                 self.first.exec("sh", "-c", pause % "CONT").ok()
                 self.wait_one_again()
                 wait_for(lambda: not self.first.is_active("fleet-guard-unbound.service"), 10)
                 self.first, self.other = self.other, self.first
+
+    @tiers.trixie
+    def test_a_revert_neither_stops_it_nor_frees_it_of_the_guard(self):
+        pid = self.first.main_pid(NAME)
+        self.first.exec("sh", "-ec", f"systemctl revert {NAME}; systemctl restart fleet; systemctl daemon-reload").ok()
+        let_pass(1)
+        self.assertEqual(self.first.main_pid(NAME), pid)
+        self.first.exec("systemctl", "kill", "--signal=STOP", "fleet.service").ok()
+        self.wait_moved()
+        self.assertNotEqual(self.first.exec("systemctl", "start", NAME).rc, 0)
+        self.first.exec("systemctl", "kill", "--signal=CONT", "fleet.service").ok()
+        self.wait_one_again()
+        wait_for(lambda: self.first.exec("find", "/run/systemd/system", "/run/systemd/system.attached", "-name", f"{NAME}*").ok() == "", 10)
 
     def test_without_etcd_it_stops_everywhere_and_comes_back(self):
         self.cluster.members[0].stop()

@@ -119,12 +119,26 @@ static int write_drop_in(const char *link_directory, const char *name, const Uni
         return r < 0 ? r : 1;
 }
 
+/* See units/exclusive.conf. A user's manager has no such folder, and the unit can run without it. */
+static void set_spare_drop_in(const char *link_directory, const char *name, bool is_wanted) {
+        char folder[PATH_MAX];
+
+        if (!link_directory || path_format(folder, "%s.attached", link_directory) < 0 ||
+            access(folder, F_OK) < 0)
+                return;
+        if (is_wanted)
+                (void)drop_in_link(folder, name, drop_in_name, FLEET_EXCLUSIVE_CONF);
+        else
+                (void)drop_in_remove(folder, name, drop_in_name);
+}
+
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         int r = file ? requirements_new(&requirements, file, name) : 0;
 
         if (r < 0)
                 return r;
+        set_spare_drop_in(link_directory, name, requirements && requirements->exclusive);
         if (requirements && requirements->exclusive) {
                 r = drop_in_link(link_directory, list_name, name, ".");
                 return r < 0 ? r : write_drop_in(link_directory, name, file);
@@ -134,10 +148,17 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
         return r ?: drop_in_set(link_directory, list_name, name, NULL);
 }
 
-bool guard_has_listed(const char *link_directory, const char *name) {
-        return drop_in_exists(link_directory, list_name, name);
+bool guard_is_needed(const char *name, const UnitFile *file) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        return requirements_new(&requirements, file, name) < 0 || requirements->exclusive;
+}
+
+bool guard_has_drop_in(const char *link_directory, const char *name) {
+        return drop_in_exists(link_directory, name, drop_in_name);
 }
 
 bool guard_is_bound(const char *link_directory, const char *name) {
-        return drop_in_exists(link_directory, name, drop_in_name);
+        return guard_has_drop_in(link_directory, name) ||
+               drop_in_exists(link_directory, list_name, name);
 }

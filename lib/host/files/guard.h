@@ -27,8 +27,10 @@ int guard_read(const char *path, uint64_t *ret_until_us);
  * Exclusive unit has no `link_directory` for the drop-in. */
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file);
 
-/* Does the unit have the drop-in that binds it to the guard, possibly from an older fleetd? */
-bool guard_is_bound(const char *link_directory, const char *name);
+/* Does this content make the unit Exclusive? True if that cannot be found out. */
+bool guard_is_needed(const char *name, const UnitFile *file);
 
-/* Did guard_bind() last find the unit Exclusive? This outlasts `systemctl revert`. */
-bool guard_has_listed(const char *link_directory, const char *name);
+/* Has the unit been bound to the guard, possibly by an older fleetd? And does it still have the drop-in
+ * for that, which somebody may have removed? */
+bool guard_is_bound(const char *link_directory, const char *name);
+bool guard_has_drop_in(const char *link_directory, const char *name);

@@ -177,7 +177,8 @@ void systemd_keep_guard(HostSystemd *host, const SystemdUnit *unit) {
         int r;
 
         if (!host->bus || systemd_unit_is_down(base) ||
-            (!unit->own_hash && STREQ_ANY(base->load, "loaded", "")) ||
+            (!unit->own_hash && STREQ_ANY(base->load, "loaded", "") &&
+             guard_has_drop_in(host->link_directory, base->name)) ||
             !guard_is_bound(host->link_directory, base->name))
                 return;
         r = barrier_open(host, &for_guard, "fleet: keeps the guard while a unit's file is put back",

@@ -268,14 +268,17 @@ static void adopt_isolation(HostSystemd *host, const char *name) {
                 (void)unit_directory_set_stale(&host->directory, true);
 }
 
-/* Rewrites the guard's drop-in if it is missing or from an older fleetd. */
+/* Rewrites the guard's drop-in from an older fleetd, which lacks the settings for killing the unit. One
+ * that was removed stays so: the guard may have ended, and systemd would then stop the unit. */
 static void adopt_guard(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
-        if ((guard_is_bound(host->link_directory, name) ||
-             guard_has_listed(host->link_directory, name)) &&
-            unit_directory_parse(&host->directory, name, &file) >= 0 &&
-            guard_bind(host->link_directory, name, file) > 0)
+        if (!guard_is_bound(host->link_directory, name) ||
+            unit_directory_parse(&host->directory, name, &file) < 0)
+                return;
+        if (!guard_has_drop_in(host->link_directory, name) && guard_is_needed(name, file))
+                return;
+        if (guard_bind(host->link_directory, name, file) > 0)
                 (void)unit_directory_set_stale(&host->directory, true);
 }
 
