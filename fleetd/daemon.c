@@ -26,6 +26,7 @@
 #include "lib/host/systemd/systemd.h"
 #include "lib/loop/program.h"
 #include "lib/registry/registry.h"
+#include "lib/store/space.h"
 
 enum {
         /* Time allowed from the signal to the exit, under 2 s in all. The second value applies while
@@ -249,6 +250,10 @@ static int daemon_make(Daemon *daemon) {
         if (r < 0)
                 return r;
         registry_set_bad_record_fn(daemon->registry, on_bad_record, daemon);
+        /* A member cannot know what the store has done while no daemon ran here. */
+        if (!daemon->sqlite && (access(state_path(STATE_WITNESS).text, F_OK) == 0 ||
+                                access(daemon->runtime->lease_path, F_OK) == 0))
+                store_assume_outage(daemon->store);
         return host_systemd_new(&daemon->host, daemon->loop, &host_options) ?: make_agent(daemon);
 }
 

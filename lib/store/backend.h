@@ -48,6 +48,8 @@ typedef struct StoreLoad {
         uint64_t behind_from_us, behind_until_us;
         /* Time of the first failed renewal, plus 1 so that 0 means that renewals succeed. */
         uint64_t unrenewed_us;
+        uint64_t answered_us;   /* time of the last answer on this connection */
+        uint64_t unanswered_us; /* since when requests have timed out, plus 1; or 0 */
         uint64_t rest_until_us; /* see store_postpone() */
         uint64_t returned_us; /* by then, other machines that lost their leases have rejoined too */
         int64_t lease_ttl_s;  /* TTL of the lease that was last granted or renewed */
@@ -62,10 +64,10 @@ struct Store {
         char address[ADDRESS_BYTES]; /* see store_address() */
         StoreCause cause;            /* the backend sets this before it notifies the listeners */
         bool is_connected;
-        bool was_away; /* a connection was lost or has failed, and there has been none since */
         bool is_closing;
         uint64_t connected_us; /* when `is_connected` last changed */
-        uint64_t resumed_us;   /* when it was last back, or no longer full; 0 = never */
+        uint64_t away_us;      /* since when a connection is known to be missing, plus 1; or 0 */
+        uint64_t caught_up_us; /* see store_has_just_resumed() */
         List listeners;        /* StoreListener.node */
         void (*closed)(Store *store, void *userdata);
         void *closed_userdata;
@@ -84,6 +86,9 @@ struct Store {
 void store_load_reset(Store *store);
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
                          const StoreReply *reply);
+
+/* The store takes writes again after `away_us`. `has_stalled`: the connection has lasted. */
+void store_load_note_return(Store *store, uint64_t away_us, bool has_stalled);
 
 /* Do the transaction's keys and values together exceed STORE_REQUEST_MAX_BYTES? */
 bool store_txn_is_too_large(const StoreTxn *txn);

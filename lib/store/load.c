@@ -6,6 +6,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/store/backend.h"
+#include "lib/store/space.h"
 
 enum {
         QUICK_RETRY_MAX_US = 2 * US_PER_S,
@@ -14,7 +15,8 @@ enum {
         TIMEOUTS_MAX = 4,  /* a timeout grows to at most this many times its usual value */
         SPREAD_SHARE = 16, /* store_spread_us() is a timeout's extra time divided by this */
 
-        BEHIND_US = US_PER_S, /* etcd refuses renewals while it is this far behind with writes */
+        STALL_US = 3 * US_PER_S, /* so long without any answer counts as an outage */
+        BEHIND_US = US_PER_S,    /* etcd refuses renewals while it is this far behind with writes */
 
         /* A writer rests for up to this many times as long as a slow write took. */
         REST_ANSWERS = 4,
@@ -78,6 +80,38 @@ static void load_note_renewal(Store *store, const StoreRequest *request, int sta
                 load->returned_us = load->rest_until_us + spread_us;
 }
 
+/* The other machines repeat their writes after their longest delay of a retry. A slow write, or a
+ * failed one in a large cluster, also makes them rest for a time that grows with the outage. */
+void store_load_note_return(Store *store, uint64_t away_us, bool has_stalled) {
+        const uint64_t more_us = store_ttl_share_us(store->load.lease_ttl_s, STORE_SHARE_TIMEOUT);
+        const uint64_t retry_us = MIN(QUICK_RETRY_MAX_US + more_us, STORE_RETRY_MAX_US);
+        const uint64_t rest_us = has_stalled || more_us > 0 ? MAX(STORE_RETRY_MAX_US + more_us,
+                                                                  store_rest_max_us(store))
+                                                            : 0;
+
+        store->caught_up_us = MAX(store->caught_up_us,
+                                  loop_now_us(store->loop) + STORE_CATCH_UP_US -
+                                          QUICK_RETRY_MAX_US + retry_us +
+                                          MIN(REST_ANSWERS * away_us, rest_us));
+}
+
+/* A list may take long by itself, so only other requests show a stall. */
+static void load_note_silence(Store *store, const StoreRequest *request, int status) {
+        const uint64_t now_us = loop_now_us(store->loop);
+        StoreLoad *load = &store->load;
+        uint64_t silent_us;
+
+        if (request->kind != STORE_KIND_RANGE && load->unanswered_us == 0)
+                load->unanswered_us = 1 + MAX(request->started_us, load->answered_us);
+        if (status == STORE_E_UNREACHABLE || status == STORE_E_UNKNOWN)
+                return;
+        silent_us = load->unanswered_us > 0 ? now_us + 1 - load->unanswered_us : 0;
+        if (silent_us >= STALL_US)
+                store_load_note_return(store, silent_us, true);
+        load->unanswered_us = 0;
+        load->answered_us = now_us;
+}
+
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
                          const StoreReply *reply) {
         const uint64_t now_us = loop_now_us(store->loop);
@@ -93,6 +127,7 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
             request->kind == STORE_KIND_STATUS || request->kind == STORE_KIND_COMPACT)
                 return;
 
+        load_note_silence(store, request, status);
         if (request->kind == STORE_KIND_LEASE_KEEP_ALIVE)
                 load_note_renewal(store, request, status);
         if (request->kind != STORE_KIND_RANGE && now_us - request->started_us >= BEHIND_US) {

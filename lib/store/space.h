@@ -25,8 +25,11 @@ int64_t store_status_quota(const StoreStatus *status);
 /* Returns the last known figures, without asking the store. */
 StoreSpace store_space(const Store *store);
 
-/* Has the store been full or away until so recently that writes of others may still be missing? */
+/* Was the store full, away or stalled so recently that writes of others may still be missing? */
 bool store_has_just_resumed(const Store *store);
+
+/* Before the first connection: others may have been waiting for the store until then. */
+void store_assume_outage(Store *store);
 
 /* Has this connection lasted so long that the leases which nobody has renewed on it have expired? */
 bool store_has_outlasted_leases(const Store *store);

@@ -98,8 +98,11 @@ StoreSpace store_space(const Store *store) {
 }
 
 bool store_has_just_resumed(const Store *store) {
-        return store->resumed_us > 0 && loop_now_us(store->loop) - store->resumed_us <
-                                                store_timeout_us(store, STORE_CATCH_UP_US);
+        return loop_now_us(store->loop) < store->caught_up_us;
+}
+
+void store_assume_outage(Store *store) {
+        store->away_us = store->away_us ?: 1 + loop_now_us(store->loop);
 }
 
 bool store_has_outlasted_leases(const Store *store) {
@@ -127,7 +130,7 @@ static void store_space_note_end(Store *store, const StoreRequest *request, int 
         else if (status == 0 && request == store->space.put && reply->succeeded)
                 known->is_full = false;
         if (was_full && !known->is_full)
-                store->resumed_us = loop_now_us(store->loop);
+                store_load_note_return(store, 0, false);
         if (request == store->space.put)
                 store->space.put = NULL;
 }
@@ -412,9 +415,12 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
         store->is_connected = is_connected;
         store->stats.n_connections += is_connected;
         store->connected_us = loop_now_us(store->loop);
-        if (is_connected && store->was_away)
-                store->resumed_us = loop_now_us(store->loop);
-        store->was_away = !is_connected;
+        if (!is_connected)
+                store_assume_outage(store);
+        else if (store->away_us > 0) {
+                store_load_note_return(store, store->connected_us + 1 - store->away_us, false);
+                store->away_us = 0;
+        }
         store_load_reset(store);
         FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 if (listener->fn)
@@ -422,7 +428,8 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
 }
 
 void store_report_trouble(Store *store, const char *why) {
-        store->was_away = !store->is_connected;
+        if (!store->is_connected)
+                store_assume_outage(store);
         FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 if (listener->on_trouble)
                         listener->on_trouble(listener, why);

@@ -47,13 +47,18 @@ class StoreFull(ClusterTest):
             for words in ("compact", str(self.cluster.revision())), ("defrag",), ("alarm", "disarm"):
                 self.cluster.etcdctl(*words)
 
-        for begin, end in (self.fill, make_room), (self.cluster.members[0].stop, self.cluster.members[0].start):
+        def start_both():
+            member.start()
+            desk.exec("systemctl", "restart", "fleet.service").ok()
+
+        member = self.cluster.members[0]
+        for begin, end in (self.fill, make_room), (member.stop, member.start), (member.stop, start_both):
             begin()
             other.exec("systemctl", "kill", "-s", "KILL", "web.service").ok()
             let_pass(max(3, TTL_S))  # the agent's retries reach their longest delay
             end()
             wait_for(lambda: desk.fleetctl("apply", "/root/web").rc == 0, 30)
-            self.assertTrue(other.is_active("web.service"), begin)
+            self.assertTrue(other.is_active("web.service"), end)
 
     def test_a_full_store_stops_nothing_and_all_goes_on_after_it(self):
         units = {f"u{i}.service": service() for i in range(4)}
