@@ -6,7 +6,7 @@
 #include "lib/unit/data/data.h"
 
 void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
-                      const char *machine, int64_t base) {
+                      const StrList *names, const char *machine, int64_t base) {
         if (record->is_deleted || record->is_bad)
                 return;
         if (record->key.kind == RECORD_UNIT) {
@@ -22,7 +22,10 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
                 return;
         }
         home->written = (uint64_t)(base + record->mod_revision);
-        home->claimed = record->data.claimed;
+        home->to_exceed = record->data.claimed;
+        /* Only a restored etcd counts from a lower revision again. */
+        home->claimed = record->data.claimed <= home->written ? record->data.claimed : 0;
+        home->has_other_names = names && unit_data_differs(names, &record->data.names);
         home->id = record->data.id;
         home->is_unused = record->data.use == DATA_UNUSED && record->data.n_left == 0;
         home->is_here = streq(record->data.machine, machine);
@@ -57,7 +60,9 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
         /* `fleetd restore` raises all revisions; the other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
         const bool has_gone_back = predates_epoch || home->written < copy->written;
-        const CopyAge newer = has_later_request(copy, home, epoch_base) ? COPY_FORKED : COPY_NEWER;
+        const CopyAge newer = has_later_request(copy, home, epoch_base) || home->has_other_names
+                                      ? COPY_FORKED
+                                      : COPY_NEWER;
 
         if (has_begun_again(copy, home, epoch_base))
                 return home->is_unused ? COPY_UNKNOWN : COPY_FORKED;
@@ -94,17 +99,19 @@ CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const Copy
         return age == COPY_NEWER && !history->was_claimed ? COPY_CLAIM : COPY_LIST_AS_DIVERGED;
 }
 
-bool copy_is_renamed(const char *unit, const LocalCopy *copy, const DataRecord *saved,
-                     const Record *other) {
-        const StrList *names = &other->data.names;
+CopyName copy_name(const char *unit, const LocalCopy *copy, const DataRecord *saved,
+                   const Record *other) {
+        const bool is_source = streq_optional(saved->from, other->key.unit);
+        const bool is_heir = streq_optional(other->data.from, unit);
+        bool has_left = false;
 
-        if (!data_ids_are_related(copy->id, other->data.id) || streq(unit, other->key.unit))
-                return false;
-        if (streq_optional(saved->from, other->key.unit) || streq_optional(other->data.from, unit))
-                return true;
-        return unit_data_may_be_renamed(other->key.unit, unit) &&
-               (unit_data_overlaps(&saved->names, names) ||
-                (saved->names.n_items == 0 && names->n_items == 0));
+        if (!data_ids_are_related(copy->id, other->data.id) || streq(unit, other->key.unit) ||
+            unit_data_differs(&saved->names, &other->data.names) ||
+            !(is_source || is_heir || unit_data_may_be_renamed(other->key.unit, unit)))
+                return COPY_NAME_FOREIGN;
+        FOREACH_IN_ARRAY (const DataCopy, left, other->data.left, other->data.n_left)
+                has_left |= left->id == copy->id;
+        return is_heir || (has_left && !is_source) ? COPY_NAME_LATER : COPY_NAME_EARLIER;
 }
 
 /* Puts `first` before the other copies that were left, in place of any on its machine. The last one

@@ -14,23 +14,27 @@ typedef struct StoredHome {
         uint64_t requested;  /* its revision */
         uint64_t request_s;  /* its time */
         uint64_t written;    /* the revision of data/ */
-        uint64_t claimed;    /* as in DataRecord */
-        uint64_t moved_s;    /* when the unit last moved, if that was to another machine; else 0 */
-        uint32_t id;         /* of the copy that data/ has as the current one */
-        bool is_unused;      /* no unit has been active on that copy yet */
-        bool is_here;        /* data/ names this machine */
-        bool has_left;       /* it lists the copy among those that the unit has left */
+        uint64_t claimed;    /* as in DataRecord; 0 if that is a revision of a lost history */
+        uint64_t
+                to_exceed; /* DataRecord.claimed in any case: the leader grants only a higher claim */
+        uint64_t moved_s;     /* when the unit last moved, if that was to another machine; else 0 */
+        uint32_t id;          /* of the copy that data/ has as the current one */
+        bool is_unused;       /* no unit has been active on that copy yet */
+        bool is_here;         /* data/ names this machine */
+        bool has_other_names; /* it has none of the copy's folders and volumes */
+        bool has_left;        /* it lists the copy among those that the unit has left */
 } StoredHome;
 
-/* Take in one of those records. `machine` is this machine's ID, and `base` that of the store. */
+/* Take in one of those records. `names` are those of the copy, or NULL; `machine` is this machine's ID,
+ * and `base` that of the store. */
 void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
-                      const char *machine, int64_t base);
+                      const StrList *names, const char *machine, int64_t base);
 
 typedef enum CopyAge {
         COPY_UNKNOWN, /* also if there is no copy, or the store has the unit's data here */
         COPY_STALE,   /* the unit was given another copy later */
-        COPY_FORKED, /* as the next, but the unit has had a new request with the older copy since */
-        COPY_NEWER,  /* the store has gone back, and names an older one */
+        COPY_FORKED,  /* as the next, but the unit has had a request since, or uses other folders */
+        COPY_NEWER,   /* the store has gone back, and names an older one */
 } CopyAge;
 
 /* `epoch_base` is that of registry_epoch_base(). */
@@ -63,9 +67,16 @@ CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const Copy
 
 /* The functions below take `saved`, the copy's last known record, which may be zeroed. */
 
-/* Is `other`, a record of data, about the data of `unit` under an earlier or a later name? */
-bool copy_is_renamed(const char *unit, const LocalCopy *copy, const DataRecord *saved,
-                     const Record *other);
+/* How the record of another unit relates to a copy. */
+typedef enum CopyName {
+        COPY_NAME_FOREIGN,
+        COPY_NAME_EARLIER, /* the store has lost a rename */
+        COPY_NAME_LATER,   /* this machine has missed one */
+} CopyName;
+
+/* Is `other`, a record of data, about the data of `unit` under another name? */
+CopyName copy_name(const char *unit, const LocalCopy *copy, const DataRecord *saved,
+                   const Record *other);
 
 /* Make the record that replaces `stored`, which may be zeroed, for one of the last two remedies.
  * Returns 0 or -ENOMEM; the caller frees the record in either case. */

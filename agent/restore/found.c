@@ -27,6 +27,8 @@
  * What the store must know of the data itself is left to record-data.c.
  */
 
+#include <sys/param.h>
+
 #include "agent/moves/wait.h"
 #include "agent/queries.h"
 #include "agent/restore/copy-age.h"
@@ -191,8 +193,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->key.kind == RECORD_UNIT)
                 take_request(found, record);
         if (found->copy.id != 0)
-                stored_home_take(&found->home, record, &found->copy, agent->machine,
-                                 registry_base(agent->registry));
+                stored_home_take(&found->home, record, &found->copy, agent_saved_names(found->unit),
+                                 agent->machine, registry_base(agent->registry));
         if (registry_follow_is_synced(follow))
                 found_set(found, found_judge(found));
 }
@@ -321,7 +323,9 @@ static Refusal entry_of(const Found *found) {
         const bool claims = found->state == FOUND_CLAIMED || found->state == FOUND_DECLINED;
 
         return (Refusal){ found->unit->name, "", claims ? found->generation : 0,
-                          age_of(found) == COPY_NEWER ? found->copy.written : 0 };
+                          age_of(found) == COPY_NEWER
+                                  ? MAX(found->copy.written, found->home.to_exceed + 1)
+                                  : 0 };
 }
 
 /* Adds the found units that are in this state. If the list is full or memory runs out, the rest are

@@ -5,7 +5,8 @@
  * The unit may have moved after the backup, and left older data here. So a restore marks its
  * assignment as unconfirmed. If this machine still has the unit, it says so in its record
  * (found.c), and the leader removes the mark. Otherwise the unit is not loaded here: it waits until
- * another machine reports it, or until the user makes a new request.
+ * another machine reports it, or until the user makes a new request. Nor is it confirmed if it has been
+ * given other folders since the backup, so that no boot starts it on its former ones.
  *
  * Some units belong here without being on the host: an Exclusive one leaves it while the store is away,
  * and a boot without the store does not load jobs. A symbolic link in the folder of requests tells the
@@ -26,6 +27,7 @@ static const char assigned_prefix[] = "="; /* of the names of those symbolic lin
 
 typedef enum DataVerdict {
         DATA_UNDECIDED, /* also if the assignment is not `is_unconfirmed` */
+        DATA_COMPARING, /* with the names that this machine has saved */
         DATA_CONFIRMED,
         DATA_IN_DOUBT,
 } DataVerdict;
@@ -113,35 +115,47 @@ static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
                 agent_forget_copy(unit);
 }
 
-static bool data_update(AgentUnit *unit) {
+static DataVerdict judge(const AgentUnit *unit) {
         char target[NOTE_LINK_BYTES];
+
+        if (!agent_unit_is_present(unit) && !agent_link_read(unit, assigned_prefix, target))
+                return DATA_IN_DOUBT;
+        if (agent_data_names(unit) == DATA_NAMES_UNREAD)
+                return *verdict_of(unit) == DATA_IN_DOUBT ? DATA_IN_DOUBT : DATA_COMPARING;
+        return agent_data_names(unit) == DATA_NAMES_FIT ? DATA_CONFIRMED : DATA_IN_DOUBT;
+}
+
+static bool data_update(AgentUnit *unit) {
+        DataVerdict verdict;
 
         /* Remove the link: after this machine has left, the unit may move without our knowing. */
         if (unit->agent->stay != AGENT_STAYS)
                 agent_forget_copy(unit);
-        if (!unit->assignment.is_unconfirmed || *verdict_of(unit) != DATA_UNDECIDED)
+        if (!unit->assignment.is_unconfirmed || agent_confirms_data(unit))
                 return true;
 
-        if (agent_unit_is_present(unit) || agent_link_read(unit, assigned_prefix, target)) {
-                *verdict_of(unit) = DATA_CONFIRMED;
+        verdict = judge(unit);
+        if (verdict == *verdict_of(unit))
+                return true;
+        *verdict_of(unit) = verdict;
+        if (verdict == DATA_CONFIRMED)
                 agent_found_outdated(unit->agent);
-        } else {
-                *verdict_of(unit) = DATA_IN_DOUBT;
+        if (verdict == DATA_IN_DOUBT && !agent_unit_is_present(unit))
                 log_unit(LOG_WARNING, unit->name, "%s %s", unit->name, health_why_data_in_doubt);
-                agent_mark_state(unit);
-        }
+        agent_mark_state(unit);
         return true;
 }
 
 static void data_describe(const AgentUnit *unit, AgentSituation *situation) {
-        situation->is_differing |= *verdict_of(unit) == DATA_IN_DOUBT;
+        situation->is_differing |= *verdict_of(unit) == DATA_IN_DOUBT ||
+                                   *verdict_of(unit) == DATA_COMPARING;
 }
 
 static void data_report(const AgentUnit *unit, StateRecord *state) {
         if (*verdict_of(unit) != DATA_IN_DOUBT)
                 return;
         state->is_differing = true;
-        state->waits = health_why_data_in_doubt;
+        state->waits = agent_unit_is_present(unit) ? health_why_differs : health_why_data_in_doubt;
 }
 
 const AgentFeature local_data_feature = {

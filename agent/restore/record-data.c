@@ -7,7 +7,7 @@
  * it sees happen is meant: the data was moved, renamed or forgotten, and the saved record is dropped.
  * A difference that it finds on a new connection may come from a restore. Then copy_remedy() decides:
  *
- *   the store has no such record    it is written again, unless the data has another unit's name there
+ *   the store has no such record    it is written again, unless this machine has missed a rename
  *   it has an older copy elsewhere  found.c claims the unit
  *   the other copy has been chosen  this one is added to the record as diverged, for an admin to see
  */
@@ -118,8 +118,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 read_again(comparison);
                 return;
         }
-        stored_home_take(&comparison->home, record, &saved->copy, agent->machine,
-                         registry_base(agent->registry));
+        stored_home_take(&comparison->home, record, &saved->copy, &saved->record.names,
+                         agent->machine, registry_base(agent->registry));
         if (record->key.kind != RECORD_DATA)
                 return;
         comparison->revision = record->mod_revision;
@@ -186,75 +186,6 @@ static int comparison_begin(Records *records, SavedData *saved, bool is_assigned
         return -ENOMEM;
 }
 
-/* ---- the search for data that has another name in the store */
-
-/* The data is judged under that name from now on, unless this machine knows it by that name, too. */
-static void adopt_name(Comparison *comparison, const char *unit) {
-        Records *records = comparison->records;
-        const SavedData *saved = comparison->saved;
-        SavedData *other = saved_find(&records->table, unit);
-        DataRecord record = saved->record;
-
-        record.from = NULL;
-        if (!other || other->copy.written < saved->copy.written) {
-                other = saved_set_copy(&records->table, unit, &saved->copy);
-                if (!other ||
-                    (record.machine && saved_set_record(&records->table, other, &record) < 0))
-                        return;
-                other->connection = 0;
-                if (other->comparison)
-                        read_again(other->comparison);
-                mark_due(records, other);
-        }
-        set_state(comparison, COMPARISON_OVER);
-        mark_due(records, comparison->saved);
-}
-
-static void on_searched_record(RegistryFollow *follow, const Record *record) {
-        Records *records = container_of(follow, Records, search);
-
-        FOREACH_IN_LIST_SAFE (Comparison, comparison, &records->busy, node) {
-                const SavedData *saved = comparison->saved;
-
-                if (comparison->state == COMPARISON_SEARCHING && !record->is_bad &&
-                    copy_is_renamed(saved->node.key, &saved->copy, &saved->record, record))
-                        adopt_name(comparison, record->key.unit);
-        }
-}
-
-static void on_searched(RegistryFollow *follow) {
-        Records *records = container_of(follow, Records, search);
-
-        registry_follow_stop(follow);
-        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node)
-                if (comparison->state == COMPARISON_SEARCHING) {
-                        comparison->state = COMPARISON_READING;
-                        comparison->history.was_missing = true;
-                        mark_due(records, comparison->saved);
-                }
-}
-
-/* One list serves all comparisons that wait for it. */
-static void search_begin(Records *records) {
-        static const RegistryFollowFns fns = { .on_record = on_searched_record,
-                                               .on_synced = on_searched };
-        static const RegistryFollowKey all = { .key.kind = RECORD_DATA, .is_list_only = true };
-        const Agent *agent = records->table.agent;
-
-        if (records->search.registry)
-                return;
-        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node) {
-                if (comparison->state != COMPARISON_AWAITS_SEARCH)
-                        continue;
-                if (!records->search.registry &&
-                    registry_follow_start(agent->registry, &records->search, &all, 1, &fns) < 0) {
-                        agent_retry_request(agent, &records->wake);
-                        return;
-                }
-                comparison->state = COMPARISON_SEARCHING;
-        }
-}
-
 /* ---- writing */
 
 static void write_ended(Comparison *comparison, int status) {
@@ -306,6 +237,92 @@ static void write_begin(Comparison *comparison, CopyRemedy remedy) {
         }
         if (r < 0)
                 write_ended(comparison, r);
+}
+
+/* ---- the search for data that has another name in the store */
+
+/* Has the data judged under that name, too. Returns 0 or -ENOMEM. */
+static int adopt_name(Records *records, const SavedData *saved, const char *name) {
+        SavedData *other = saved_find(&records->table, name);
+        AgentUnit *unit = agent_find(records->table.agent, name);
+        DataRecord record = saved->record;
+
+        if (other && other->copy.written >= saved->copy.written)
+                return 0;
+        record.from = NULL;
+        other = saved_set_copy(&records->table, name, &saved->copy);
+        if (!other || (record.machine && saved_set_record(&records->table, other, &record) < 0))
+                return -ENOMEM;
+        other->connection = 0;
+        if (other->comparison)
+                read_again(other->comparison);
+        mark_due(records, other);
+        /* It has only been renamed here, so this machine can confirm it. */
+        if (saved->was_found && unit && unit->assignment.is_unconfirmed)
+                agent_recall_copy(unit, &saved->copy);
+        return 0;
+}
+
+static void search_take(Comparison *comparison, const Record *record) {
+        SavedData *saved = comparison->saved;
+        const CopyName name = copy_name(saved->node.key, &saved->copy, &saved->record, record);
+        const char *unit = record->key.unit;
+
+        if (name == COPY_NAME_FOREIGN)
+                return;
+        if (adopt_name(comparison->records, saved, unit) < 0)
+                write_ended(comparison, -ENOMEM);
+        else if (name == COPY_NAME_LATER) {
+                set_state(comparison, COMPARISON_OVER);
+                mark_due(comparison->records, saved);
+        } else if (saved->record.machine) {
+                /* So the leader takes the two records for one copy (engine/view/data-rename.c). */
+                DataRecord linked = saved->record;
+
+                linked.from = unit;
+                (void)saved_set_record(&comparison->records->table, saved, &linked);
+        }
+}
+
+static void on_searched_record(RegistryFollow *follow, const Record *record) {
+        Records *records = container_of(follow, Records, search);
+
+        FOREACH_IN_LIST_SAFE (Comparison, comparison, &records->busy, node)
+                if (comparison->state == COMPARISON_SEARCHING && !record->is_bad)
+                        search_take(comparison, record);
+}
+
+static void on_searched(RegistryFollow *follow) {
+        Records *records = container_of(follow, Records, search);
+
+        registry_follow_stop(follow);
+        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node)
+                if (comparison->state == COMPARISON_SEARCHING) {
+                        comparison->state = COMPARISON_READING;
+                        comparison->history.was_missing = true;
+                        mark_due(records, comparison->saved);
+                }
+}
+
+/* One list serves all comparisons that wait for it. */
+static void search_begin(Records *records) {
+        static const RegistryFollowFns fns = { .on_record = on_searched_record,
+                                               .on_synced = on_searched };
+        static const RegistryFollowKey all = { .key.kind = RECORD_DATA, .is_list_only = true };
+        const Agent *agent = records->table.agent;
+
+        if (records->search.registry)
+                return;
+        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node) {
+                if (comparison->state != COMPARISON_AWAITS_SEARCH)
+                        continue;
+                if (!records->search.registry &&
+                    registry_follow_start(agent->registry, &records->search, &all, 1, &fns) < 0) {
+                        agent_retry_request(agent, &records->wake);
+                        return;
+                }
+                comparison->state = COMPARISON_SEARCHING;
+        }
 }
 
 /* ---- decisions */
@@ -373,9 +390,16 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
                 write_begin(comparison, remedy);
 }
 
+/* The saved record stays as it is, since it is newer than the store's. */
+static void compare_names(SavedData *saved, AgentUnit *unit) {
+        saved->names = saved->comparison->home.has_other_names ? DATA_NAMES_DIFFER : DATA_NAMES_FIT;
+        comparison_free(saved);
+        agent_mark(unit);
+}
+
 /* Returns false if the entry has to stay due. */
 static bool decide(Records *records, SavedData *saved) {
-        const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
+        AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
         const bool is_assigned = unit && (unit->assignment_state == AGENT_ASSIGNMENT_BAD ||
                                           unit->assignment.data_id != 0);
         const Comparison *comparison = saved->comparison;
@@ -395,7 +419,9 @@ static bool decide(Records *records, SavedData *saved) {
             !comparison->is_listed)
                 return true;
 
-        if (comparison->home.is_here)
+        if (unit && unit->assignment.is_unconfirmed)
+                compare_names(saved, unit);
+        else if (comparison->home.is_here)
                 agree(records, saved);
         else if (is_assigned)
                 comparison_free(saved);
@@ -496,9 +522,15 @@ bool agent_is_comparing_data(const Agent *agent) {
                            !list_is_empty(&records->due) || records->n_busy > 0);
 }
 
+static SavedData *saved_of(const AgentUnit *unit) {
+        const Records *records = slot_of(unit->agent)->records;
+
+        return records ? saved_find(&records->table, unit->name) : NULL;
+}
+
 static SavedData *save_copy(const AgentUnit *unit, const LocalCopy *copy) {
         Records *records = records_of(unit->agent, NULL);
-        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
+        SavedData *saved = saved_of(unit);
 
         if (!records || (saved && local_copy_equals(&saved->copy, copy)))
                 return saved;
@@ -512,38 +544,54 @@ static SavedData *save_copy(const AgentUnit *unit, const LocalCopy *copy) {
 }
 
 void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy) {
-        const Records *records = slot_of(unit->agent)->records;
+        SavedData *saved = saved_of(unit);
 
-        if (copy->id != 0 && !(records && saved_find(&records->table, unit->name)))
-                (void)save_copy(unit, copy);
+        if (copy->id != 0 && !saved)
+                saved = save_copy(unit, copy);
+        if (copy->id != 0 && saved)
+                saved->was_found = true;
+}
+
+const StrList *agent_saved_names(const AgentUnit *unit) {
+        return saved_of(unit) ? &saved_of(unit)->record.names : NULL;
+}
+
+DataNames agent_data_names(const AgentUnit *unit) {
+        const SavedData *saved = saved_of(unit);
+
+        return saved && saved->record.names.n_items > 0 ? saved->names : DATA_NAMES_FIT;
 }
 
 void agent_compare_data(const AgentUnit *unit) {
-        Records *records = slot_of(unit->agent)->records;
-        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
-
-        if (saved && !unit->agent->is_closing)
-                mark_due(records, saved);
+        if (saved_of(unit) && !unit->agent->is_closing)
+                mark_due(slot_of(unit->agent)->records, saved_of(unit));
 }
 
 static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         Agent *agent = unit->agent;
-        Records *records = slot_of(agent)->records;
-        SavedData *saved = records ? saved_find(&records->table, unit->name) : NULL;
+        SavedData *saved = saved_of(unit);
         const LocalCopy copy = agent_assigned_copy(unit);
 
+        if (agent->is_closing)
+                return;
+        if (saved && (copy.id == 0 || unit->assignment.is_unconfirmed)) {
+                saved->names = DATA_NAMES_UNREAD;
+                if (saved->comparison)
+                        read_again(saved->comparison);
+                agent_compare_data(unit);
+        }
         /* Neither the schedule on disk nor an assignment from a backup is news about the data. */
-        if (agent->is_closing || !store_is_connected(registry_store(agent->registry)) ||
+        if (!store_is_connected(registry_store(agent->registry)) ||
             registry_awaits_epoch(agent->registry) || agent->recall ||
             unit->assignment.is_unconfirmed)
                 return;
         if (copy.id != 0)
                 saved = save_copy(unit, &copy);
-        else
-                agent_compare_data(unit);
         /* An assignment that is only missing from a list has no revision. */
-        if (saved && unit->assignment_revision != 0 && (copy.id != 0 || former->data_id != 0))
+        if (saved && unit->assignment_revision != 0 && (copy.id != 0 || former->data_id != 0)) {
                 saved->connection = connection_of(agent);
+                saved->was_found = false;
+        }
 }
 
 const AgentFeature record_data_feature = {

@@ -57,5 +57,17 @@ bool agent_is_comparing_data(const Agent *agent);
 /* Save this copy unless the unit has a saved one. The disk may have been full when it was assigned. */
 void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy);
 
+/* The names of the unit's data, as this machine last knew them; or NULL. Borrowed. */
+const StrList *agent_saved_names(const AgentUnit *unit);
+
+typedef enum DataNames {
+        DATA_NAMES_UNREAD, /* the unit is marked when they have been read */
+        DATA_NAMES_FIT,
+        DATA_NAMES_DIFFER, /* the unit has been given other folders since the backup */
+} DataNames;
+
+/* For an unconfirmed assignment: how do the store's names of the data compare with those? */
+DataNames agent_data_names(const AgentUnit *unit);
+
 /* Decide again whether the store must be told of the unit's data. */
 void agent_compare_data(const AgentUnit *unit);

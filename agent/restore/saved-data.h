@@ -15,6 +15,8 @@ typedef struct SavedData {
 
         /* For record-data.c; these are not in the file. */
         uint64_t connection; /* StoreStats.n_connections when the store last agreed; or 0 */
+        DataNames names;     /* only while the assignment is unconfirmed */
+        bool was_found;      /* the unit was here up to a restore */
         struct Comparison *comparison;
         ListNode due_node;
 } SavedData;

@@ -59,7 +59,8 @@ const char *affinity_switched_home(const ClusterUnit *unit) {
         if (!record || !record->is_switched || record->is_forgotten || record->destroyed > 0 ||
             (unit->requirements && !affinity_has_local_data(unit)))
                 return NULL;
-        return record->machine;
+        /* What a machine has told of the unit's former life yields to the data that it takes over. */
+        return record->claimed > 0 && rename_source(unit) ? NULL : record->machine;
 }
 
 /* A machine that is away may have run the unit without being able to say so. */

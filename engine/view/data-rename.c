@@ -79,12 +79,19 @@ static bool is_better(const Choice *choice, const ClusterData *data, size_t scor
         return strcmp(data->unit->name, choice->best->unit->name) < 0;
 }
 
+/* After a restore has lost a rename, a machine writes the record of the new name again. The copy
+ * belongs to the former name as long as that has a record. */
+static bool is_second_name(const ClusterData *data) {
+        return data->record.claimed > 0 && data->record.is_switched &&
+               cluster_data_record(find_data(data->cluster, data->record.from));
+}
+
 static void consider(Choice *choice, ClusterData *data, size_t score) {
         const Requirements *requirements = choice->own->unit->requirements;
         const ClusterData *heir = heir_of(data);
         const ClusterMachine *machine;
 
-        if (!cluster_data_record(data) || data->record.is_forgotten ||
+        if (!cluster_data_record(data) || data->record.is_forgotten || is_second_name(data) ||
             !is_other_side(choice->own, data) || (heir && heir != choice->own) ||
             !requirements_allow_machine(requirements, data->record.machine))
                 return;

@@ -227,16 +227,28 @@ static bool may_begin_empty(const Change *change) {
                unit_data_is_local(change->file) && !names_machine(change);
 }
 
-static bool has_record(const DataList *data, const Change *change) {
+/* The record that the unit will go by: one that it takes over, or its own; or NULL. */
+static const DataRecord *find_record(const DataList *data, const Change *change) {
         _cleanup_(strlist_done) StrList names = { 0 };
+        const DataRecord *found = NULL;
 
+        for (size_t i = 0; !found && i < change->data_of.n_items; i++)
+                found = data_list_find(data, change->data_of.items[i]);
+        found = found ?: data_list_find(data, change->name);
         must(unit_data_list(change->file, change->name, &names));
         FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
-                if (streq(record->unit, change->name) ||
-                    (unit_data_overlaps(&names, &record->names) &&
-                     unit_data_may_be_renamed(record->unit, change->name)))
-                        return true;
-        return false;
+                if (!found && !record->has_unit && unit_data_overlaps(&names, &record->names) &&
+                    unit_data_may_be_renamed(record->unit, change->name))
+                        found = record;
+        return found;
+}
+
+/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit. */
+static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot) {
+        const Unit *unit = snapshot_unit(snapshot, record->unit);
+
+        return record->claimed > 0 && !record->is_switched && !record->is_forgotten &&
+               !(unit && unit->machine_id);
 }
 
 /* A machine tells a restored store of its data as soon as it is back. */
@@ -252,39 +264,41 @@ static int refuse_if_awaited(Client *client, const char *unit, Diag *diag) {
                 strlist_join(&(StrList){ awaited->items, MIN(awaited->n_items, NAMES_MAX) }, ", "));
         return diag_set(
                 diag, -ESTALE,
-                "the restored store knows no data of %s, but a machine that is not back may have some: %s%s. Start fleet or run fleetd follow there; remove a machine that is gone with fleetctl remove; or give the unit a MachineID=",
+                "the latest data of %s may be on a machine that is not back since the restore: %s%s. Start fleet or run fleetd follow there; remove a machine that is gone with fleetctl remove; or give the unit a MachineID=",
                 unit, names, awaited->n_items > NAMES_MAX ? " and others" : "");
 }
 
-static const Change *find_unknown_data(const Changes *changes, size_t from, const DataList *data) {
-        for (size_t i = from; i < changes->n_items; i++)
-                if (may_begin_empty(&changes->items[i]) && !has_record(data, &changes->items[i]))
-                        return &changes->items[i];
-        return NULL;
-}
-
 /* The warning is for machines that the store does not know. The epoch is the time of the restore. */
-static int check_unknown_data(Client *client, const Changes *changes, Diag *diag) {
+static int check_unknown_data(Client *client, const Changes *changes, const Snapshot *snapshot,
+                              Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(data_list_done) DataList data = { 0 };
-        const Change *change = find_unknown_data(changes, 0, &data);
+        bool has_any = false, has_asked = false;
         int r;
 
-        if (!change || client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_any |= may_begin_empty(change);
+        if (!has_any || client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
             MAX(cluster.epoch, cluster.restored_s) + CLUSTER_RESTORE_RECENT_S < env_system_wall_s())
                 return 0;
         r = client_list_data(client, &data, diag);
-        change = find_unknown_data(changes, 0, &data);
-        if (r < 0 || !change)
-                return r == -EOPNOTSUPP ? 0 : r;
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                const Change *change = &changes->items[i];
+                const DataRecord *record;
 
-        r = refuse_if_awaited(client, change->name, diag);
-        for (; r == 0 && change;
-             change = find_unknown_data(changes, (size_t)(change - changes->items) + 1, &data))
-                cli_warn(
-                        "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
-                        change->name);
-        return r;
+                if (!may_begin_empty(change))
+                        continue;
+                record = find_record(&data, change);
+                if (!has_asked && (!record || is_unconfirmed(record, snapshot))) {
+                        has_asked = true;
+                        r = refuse_if_awaited(client, change->name, diag);
+                }
+                if (r == 0 && !record)
+                        cli_warn(
+                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
+                                change->name);
+        }
+        return r == -EOPNOTSUPP ? 0 : r;
 }
 
 void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
@@ -318,5 +332,5 @@ int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot
         }
         r = r ?: check_secrets(client, changes, snapshot, diag);
         r = r ?: check_states(changes, snapshot, diag);
-        return r ?: check_unknown_data(client, changes, diag);
+        return r ?: check_unknown_data(client, changes, snapshot, diag);
 }

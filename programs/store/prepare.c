@@ -16,6 +16,7 @@
 #include "lib/base/env.h"
 #include "lib/base/text.h"
 #include "lib/builtin-store/maintenance.h"
+#include "lib/unit/data/data.h"
 #include "programs/store/place.h"
 
 typedef struct Rewrite {
@@ -160,14 +161,27 @@ static int mark_assignment(const Record *record, void *userdata) {
         return blocking_queue_record(homes->store, RECORD_SCHEDULE, key, &assignment);
 }
 
+/* A unit that has been given other folders since the backup is not confirmed. */
+static int note_restored_data(const Record *record, void *userdata) {
+        Homes *homes = userdata;
+        DataRecord *later = (DataRecord *)data_list_find(&homes->later, record->key.unit);
+        char home[PATH_MAX];
+
+        if (!later)
+                return 0;
+        later->has_unit = true;
+        (void)snprintf(home, sizeof(home), "%s/%s", later->machine, later->unit);
+        if (!record->is_bad && streq(later->machine, record->data.machine) &&
+            unit_data_differs(&later->names, &record->data.names))
+                strlist_remove(&homes->confirmed, home);
+        return 0;
+}
+
 /* Tells a machine that comes later whether the backup knew of its copy (agent/restore/copy-age.h). */
 static int mark_data(const Record *record, void *userdata) {
         const Homes *homes = userdata;
-        DataRecord *later = (DataRecord *)data_list_find(&homes->later, record->key.unit);
         DataRecord data = record->data;
 
-        if (later)
-                later->has_unit = true;
         if (record->is_bad || data.claimed > 0)
                 return 0;
         data.claimed = homes->revision;
@@ -231,6 +245,7 @@ static int mark_local_data(const StorePlaceOptions *options, const StoreReplaced
         r = blocking_read(homes.store, RECORD_ORIGIN, note_origin, &homes.revision, diag);
         homes.revision += (uint64_t)revision;
         r = r ?: blocking_read(homes.store, RECORD_PLACEMENT, note_home, &homes.in_backup, diag);
+        r = r ?: blocking_read(homes.store, RECORD_DATA, note_restored_data, &homes, diag);
         r = r ?: blocking_read(homes.store, RECORD_SCHEDULE, mark_assignment, &homes, diag);
         r = r ?: blocking_read(homes.store, RECORD_DATA, mark_data, &homes, diag);
         r = r ?: keep_later_data(&homes);

@@ -543,7 +543,7 @@ START_TEST(test_a_move_is_remembered_whatever_became_of_the_unit) {
                 follow_all(sim, i >> 2 & 1);
                 ck_assert_msg(runs_only_on(sim, 1, "a.service"), "case %u", i);
                 ck_assert(is_recorded_on(sim, "a.service", 1));
-                ck_assert(!rig_has(&sim->rig, "data/b.service"));
+                ck_assert(is_recorded_on(sim, "b.service", 1) == (i / 8 == FATE_RENAMED));
                 scene_done(&scene);
         }
 }
@@ -602,6 +602,99 @@ START_TEST(test_a_copy_that_comes_too_late_is_listed_as_diverged) {
                 ck_assert(!record_has(sim, "a.service", "diverged"));
                 scene_done(&scene);
         }
+}
+END_TEST
+
+/* The machine has told an emptied etcd of the data, with a revision that this one has yet to reach. */
+START_TEST(test_a_revision_of_a_lost_history_does_not_make_a_copy_stale) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+        char json[512];
+
+        (void)snprintf(json, sizeof(json), "{\"claimed\":5000,%s",
+                       rig_get(&sim->rig, "data/a.service") + 1);
+        rig_set(&sim->rig, "data/a.service", json);
+        back_up(&scene);
+        switch_data(sim, 0, 1);
+        restore(&scene, 0);
+        follow_all(sim, 1);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
+        scene_done(&scene);
+}
+END_TEST
+
+/* It has stayed on machine 0, or has moved to machine 1 with the new folder. */
+START_TEST(test_a_unit_that_has_got_another_folder_starts_on_neither_until_it_is_applied) {
+        for (size_t i = 0; i < 2; i++) {
+                Scene scene;
+                Sim *sim = create_before_backup(&scene);
+
+                submit_for(sim, i, "DataPath=/srv/b\n", LAUNCHED);
+                restore(&scene, future);
+                mark_unconfirmed(sim, 0);
+                mark_with_backup(&scene);
+                follow_all(sim, 0);
+                ck_assert(runs_only_on(sim, i, "a.service"));
+                sim_power_off(sim, i);
+                follow(sim, i);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert_msg(sim_running(sim, "a.service") == 0, "case %zu", i);
+                ck_assert(says(sim, 0, "a.service", "newer data may be on another machine"));
+                ck_assert(record_has(sim, "a.service", "/srv/b") == (i == 1));
+
+                apply(&scene, "a.service", text_for(sim, i, "DataPath=/srv/b\n"), LAUNCHED);
+                ck_assert(runs_only_on(sim, i, "a.service"));
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+/* The former name has been given to a unit with the same folder on machine 2, or to none. */
+START_TEST(test_a_renamed_unit_keeps_its_data_whatever_becomes_of_its_former_name) {
+        for (unsigned i = 0; i < 4; i++) {
+                Scene scene;
+                Sim *sim = create_before_backup(&scene);
+
+                switch_data(sim, 0, 1);
+                suffer(&scene, FATE_RENAMED);
+                restore(&scene, future);
+                mark_unconfirmed(sim, 0);
+                mark_with_backup(&scene);
+                follow_all(sim, i / 2);
+                if (i & 1)
+                        apply(&scene, "a.service", text_for(sim, 2, "DataPath=/srv/c\n"), LAUNCHED);
+                else
+                        sim_destroy(sim, "a.service");
+                apply(&scene, "b.service", with_folder, LAUNCHED);
+                ck_assert_msg(runs_only_on(sim, 1, "b.service"), "case %u", i);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+/* Machine 0 was off when its data was forgotten, and so tells of it again. */
+START_TEST(test_a_rename_takes_its_data_along_even_if_a_machine_has_told_of_the_new_name) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+        char json[256];
+
+        sim_power_off(sim, 0);
+        sim_destroy(sim, "a.service");
+        rig_run_ms(&sim->rig, 60000);
+        rig_remove(&sim->rig, "data/a.service");
+        apply(&scene, "b.service", with_folder, LAUNCHED);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(is_recorded_on(sim, "a.service", 0));
+
+        (void)snprintf(json, sizeof(json), "{\"dataOf\":[\"b.service\"],%s",
+                       rig_get(&sim->rig, "unit/b.service") + 1);
+        sim_destroy(sim, "b.service");
+        rig_set(&sim->rig, "unit/a.service", json);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        scene_done(&scene);
 }
 END_TEST
 
@@ -714,6 +807,10 @@ int main(void) {
                 test_a_move_is_remembered_whatever_became_of_the_unit,
                 test_a_machine_that_was_off_since_before_the_backup_claims_nothing,
                 test_a_copy_that_comes_too_late_is_listed_as_diverged,
+                test_a_revision_of_a_lost_history_does_not_make_a_copy_stale,
+                test_a_unit_that_has_got_another_folder_starts_on_neither_until_it_is_applied,
+                test_a_renamed_unit_keeps_its_data_whatever_becomes_of_its_former_name,
+                test_a_rename_takes_its_data_along_even_if_a_machine_has_told_of_the_new_name,
                 test_data_that_is_forgotten_stays_so,
                 test_a_machine_that_has_missed_a_rename_does_not_bring_the_former_name_back,
                 test_a_machine_has_followed_once_it_has_told_of_its_data,

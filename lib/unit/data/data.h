@@ -48,6 +48,11 @@ static inline bool unit_data_overlaps(const StrList *a, const StrList *b) {
 /* Like unit_data_overlaps(), but also if a folder of one list is inside a folder of the other. */
 bool unit_data_shares_files(const StrList *a, const StrList *b);
 
+/* Do both lists name data, but none in common? */
+static inline bool unit_data_differs(const StrList *a, const StrList *b) {
+        return a->n_items > 0 && b->n_items > 0 && !unit_data_overlaps(a, b);
+}
+
 /* Can the unit `name` be the unit `former` under another name? Different instances cannot: they are
  * replicas, each with its own data. */
 bool unit_data_may_be_renamed(const char *former, const char *name);
