@@ -14,6 +14,7 @@ class Tar(FreshTest):
         plain, sealed = self.boot(2, "*.tar.gz")
         sh(plain, "tar -C / --no-overwrite-dir -xf /tmp/fleet-*.tar.gz")
         self.assert_needs_little(plain)
+        self.assert_selinux_labels_the_programs(plain)
         sh(sealed, "mount --bind -o ro /usr /usr; mkdir -p /var/lib/extensions/fleet; tar -C /var/lib/extensions/fleet -xf /tmp/fleet-*.tar.gz")
         sh(sealed, "systemctl enable systemd-sysext; systemd-sysext refresh; ! touch /usr/bin/x")
         self.assertEqual(sh(sealed, "cd /var/lib/extensions/fleet; echo */*"), "usr/bin usr/lib usr/share\n")
@@ -33,9 +34,13 @@ class Tar(FreshTest):
         self.cluster.wait_for_machines([plain, sealed])
 
     def assert_needs_little(self, machine):
-        files = sh(machine, "ls /usr/bin/fleetd /usr/bin/fleetctl /usr/lib/fleet/fleet-*").split()
+        files = sh(machine, "grep -LI . /usr/bin/fleetd /usr/bin/fleetctl /usr/lib/fleet/fleet-*").split()  # without the scripts
         dynamic = subprocess.run(["readelf", "-d", *(f"{machine.root}{file}" for file in files)], capture_output=True, text=True, check=True)
         self.assertEqual(set(re.findall(r"NEEDED.*\[(lib[^.]*)", dynamic.stdout)) - {"libm", "libresolv"}, {"libc", "libsystemd"})
+
+    def assert_selinux_labels_the_programs(self, machine):
+        pattern = re.search(r'filecon "(.*)" file .* bin_t', sh(machine, "cat /usr/share/selinux/packages/fleet.cil"))[1]
+        self.assertEqual([file for file in sh(machine, "ls /usr/lib/fleet/fleet-*").split() if not re.fullmatch(pattern, file)], [])
 
     def secure(self, store, other):
         """Use each copy of OpenSSL: in fleet-admin, in fleetctl, and in the modules for TLS and secrets, which nothing has loaded so far."""
