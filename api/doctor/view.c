@@ -340,14 +340,15 @@ static int view_old_copy(DoctorView *view, const Record *record) {
         _cleanup_(freep) char *why = NULL;
 
         if (state->is_differing)
-                return view_stray(
-                        view, record,
-                        "it runs, and the restored store lacks it or has it as inactive, or on other machines",
-                        STRAY_LACKING);
-        why = text_format("it is not scheduled there%s: %s",
-                          state->is_stuck ? ", but still runs" : "",
-                          reason ?: "its machine is ending it");
-        return why ? view_stray(view, record, why, kind) : -ENOMEM;
+                why = text_format(
+                        "it is %s there, and the restored store lacks it or has it as inactive, or on other machines",
+                        state->active);
+        else
+                why = text_format("it is not scheduled there%s: %s",
+                                  state->is_stuck ? ", but still runs" : "",
+                                  reason ?: "its machine is ending it");
+        return why ? view_stray(view, record, why, state->is_differing ? STRAY_LACKING : kind)
+                   : -ENOMEM;
 }
 
 static int apply_state(DoctorView *view, const Record *record) {

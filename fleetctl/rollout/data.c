@@ -102,7 +102,7 @@ static void report(const DataRecord *record) {
                 return;
         (void)fflush(stdout);
         cli_warn(
-                "%s has data on two machines: it now uses what is on %s, and has left its earlier data on %s. fleet has copied nothing. To go back to the earlier data, %sapply MachineID=%s",
+                "%s has data on two machines: it now uses what is on %s, and has left its earlier data on %s. This command has copied nothing. To go back to the earlier data, %sapply MachineID=%s",
                 record->unit, machine_name(record->machine, record->hostname, false).text,
                 machine_name(copy->machine, copy->hostname, false).text,
                 record->overruled ? "apply it without MachineID=, and then " : "", copy->machine);
