@@ -97,10 +97,11 @@ class Exclusive(ClusterTest):
     def test_a_unit_that_has_lost_its_files_is_stopped_in_time(self):
         """systemd then knows neither its binding to the guard nor its stop timeout."""
         pause = "kill -%s $(systemctl show -P MainPID fleet.service)"
-        for is_cut in True, False:
-            with self.subTest(is_cut=is_cut):
+        remove = f"rm /run/fleet/units/{NAME}"
+        for is_cut, damage in (True, remove), (False, remove), (True, f"systemctl disable --runtime {NAME}"):
+            with self.subTest(damage, is_cut=is_cut):
                 pid = self.first.main_pid(NAME)
-                self.first.exec("sh", "-ec", f"{pause % 'STOP'}; rm /run/fleet/units/{NAME}; systemctl daemon-reload").ok()
+                self.first.exec("sh", "-ec", f"{pause % 'STOP'}; {damage}; systemctl daemon-reload").ok()
                 self.assertNotIn("fleet-guard", self.first.exec("systemctl", "show", "-P", "BindsTo", NAME).ok())
                 self.assertEqual(self.first.main_pid(NAME), pid)
                 if is_cut:
@@ -127,6 +128,17 @@ class Exclusive(ClusterTest):
         self.first.exec("systemctl", "kill", "--signal=CONT", "fleet.service").ok()
         self.wait_one_again()
         wait_for(lambda: self.first.exec("find", "/run/systemd/system", "/run/systemd/system.attached", "-name", f"{NAME}*").ok() == "", 10)
+
+    def test_a_stop_that_takes_longer_than_the_file_says_is_cut_short(self):
+        folder = f"/etc/systemd/system/{NAME}.d"
+        longer = f"mkdir {folder}; printf '[Service]\\nTimeoutStopSec=1h\\n' >{folder}/override.conf"
+        self.addCleanup(self.first.exec, "rm", "-r", folder)
+        self.first.exec("sh", "-ec", f"systemctl revert {NAME}; {longer}; systemctl daemon-reload").ok()
+        self.assertEqual(self.first.show(NAME, "TimeoutStopUSec"), "1h")
+        self.first.cut()
+        self.wait_moved()
+        self.first.heal()
+        self.wait_one_again()
 
     def test_without_etcd_it_stops_everywhere_and_comes_back(self):
         self.cluster.members[0].stop()

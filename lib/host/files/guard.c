@@ -26,8 +26,9 @@ static const char drop_in_name[] = "50-fleet-exclusive.conf";
  * fleetd changes and removes it by that name. */
 static const char last_name[] = "~fleet-exclusive.conf";
 
-/* `<link_directory>/<this>.d/` has a link for each Exclusive unit, which systemd ignores. By these,
- * fleet-guard-unbound knows a unit whose file or drop-in somebody has deleted. */
+/* `<link_directory>/<this>.d/` has a file for each Exclusive unit, with its stop time in seconds. By
+ * these, fleet-guard-unbound knows a unit whose file or drop-in somebody has deleted. systemd ignores
+ * them. They are no links, since `systemctl disable` removes those. */
 static const char list_name[] = "fleet-exclusive";
 
 /* Overwrites the spare file with `text`, and swaps it with `path`. The spare is not truncated, since
@@ -132,6 +133,18 @@ static void set_spare_drop_in(const char *link_directory, const char *name, bool
                 (void)drop_in_remove(folder, name, drop_in_name);
 }
 
+static int add_to_list(const char *link_directory, const char *name, const UnitFile *file) {
+        uint32_t stop_s;
+        char text[16], path[PATH_MAX];
+
+        if (exclusive_stop_time(file, &stop_s, &(Diag){ 0 }) < 0)
+                stop_s = EXCLUSIVE_STOP_MAX_S;
+        (void)snprintf(text, sizeof(text), "%" PRIu32 "\n", stop_s);
+        if (drop_in_locate(link_directory, list_name, name, path) == 0 && file_has_text(path, text))
+                return 0;
+        return drop_in_write(link_directory, list_name, name, text);
+}
+
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         int r = file ? requirements_new(&requirements, file, name) : 0;
@@ -139,10 +152,9 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
         if (r < 0)
                 return r;
         set_spare_drop_in(link_directory, name, requirements && requirements->exclusive);
-        if (requirements && requirements->exclusive) {
-                r = drop_in_link(link_directory, list_name, name, ".");
-                return r < 0 ? r : write_drop_in(link_directory, name, file);
-        }
+        if (requirements && requirements->exclusive)
+                return add_to_list(link_directory, name, file)
+                               ?: write_drop_in(link_directory, name, file);
         r = drop_in_set(link_directory, name, last_name, NULL);
         r = r ?: drop_in_set(link_directory, name, drop_in_name, NULL);
         return r ?: drop_in_set(link_directory, list_name, name, NULL);
