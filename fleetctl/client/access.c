@@ -115,7 +115,9 @@ bool client_await_reports(Client *client) {
                 status = ask_until_current(client, LARGE_CATCH_UP_MS);
         if (status == HTTP_STATUS_CONFLICT)
                 return client_check_writable(client, &(Diag){ 0 }) == 0;
-        return status != HTTP_STATUS_PRECONDITION_FAILED;
+        /* Without an answer, the store may be back just in time for the next request. */
+        return status != HTTP_STATUS_PRECONDITION_FAILED && status != 0 &&
+               status < HTTP_STATUS_INTERNAL;
 }
 
 int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag) {

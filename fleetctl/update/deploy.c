@@ -42,11 +42,16 @@ typedef enum Round {
 
 static int plan(Update *update, Deployment *deployment,
                 int (*find)(Deployment *deployment, Diag *diag), Diag *diag) {
+        bool is_current;
         int r;
 
         update_beat_while_reading(update, true);
-        (void)client_await_reports(update->cli->client);
-        r = deployment_read(deployment, diag) ?: find(deployment, diag);
+        is_current = client_await_reports(update->cli->client);
+        r = deployment_read(deployment, diag);
+        /* The store may have come back during the read. */
+        if (r == 0 && !is_current && client_await_reports(update->cli->client))
+                r = deployment_read(deployment, diag);
+        r = r ?: find(deployment, diag);
         update_beat_while_reading(update, false);
         return r;
 }

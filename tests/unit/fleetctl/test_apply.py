@@ -109,6 +109,13 @@ class Apply(ApplyTest):
         self.check("apply infra", out="Nothing to do: 5 units are as infra says.\n")
         self.assertEqual(len(self.writes()), n_writes)
 
+    def test_states_are_not_trusted_if_the_store_has_come_back_during_the_command(self):
+        self.apply_first()
+        self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (500, "the store does not answer")
+        result = self.run_raw("apply", "infra")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("the states of units may be out of date", result.stderr)
+
     def test_instances_take_turns(self):
         """Each instance has a request of its own, and the template comes last."""
         self.apply_first()
