@@ -4,6 +4,8 @@
  * touches the data itself. */
 
 #include "api/api-private.h"
+#include "api/list.h"
+#include "lib/base/collections/foreach.h"
 
 /* GET */
 
@@ -16,7 +18,7 @@ static DataList *list_of(ApiCall *call) {
         return &container_of(call, DataListCall, call)->list;
 }
 
-static void list_call_done(ApiCall *call) {
+static void data_list_call_done(ApiCall *call) {
         data_list_done(list_of(call));
 }
 
@@ -44,13 +46,14 @@ static int take_data(ApiCall *call, const Record *record) {
         return record->is_bad ? 0 : data_list_add(list_of(call), &item);
 }
 
-static int list_call_start(ApiCall *call) {
+static int data_list_call_start(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_DATA, .limit = STORE_PAGE_KEYS };
 
         return api_call_scan(call, (ApiScan){ range, take_data, read_units });
 }
 
-const ApiHandler api_data_list = { list_call_start, sizeof(DataListCall), .done = list_call_done };
+const ApiHandler api_data_list = { data_list_call_start, sizeof(DataListCall),
+                                   .done = data_list_call_done };
 
 /* DELETE */
 
@@ -87,12 +90,34 @@ static int on_data(ApiCall *call, const Record *record) {
         return api_call_commit(call);
 }
 
+static int dismiss_diverged(ApiCall *call, const Record *record) {
+        DataCopy left[DATA_LEFT_MAX];
+        Record rest;
+
+        if (!record || record->is_bad)
+                return api_call_error(call, 404, "the cluster knows no data of %s", call->name);
+        rest = (Record){ record->key, .data = record->data };
+        rest.data.left = left;
+        rest.data.n_left = 0;
+        FOREACH_IN_ARRAY (const DataCopy, copy, record->data.left, record->data.n_left)
+                if (!copy->is_diverged && rest.data.n_left < ELEMENTSOF(left))
+                        left[rest.data.n_left++] = *copy;
+
+        api_call_begin_write(call);
+        registry_write_if_modified_at(&call->write, record->key, record->mod_revision);
+        registry_write_put(&call->write, &rest);
+        return api_call_commit(call);
+}
+
 static int on_unit(ApiCall *call, const Record *record) {
         container_of(call, ForgetCall, call)->has_unit = record;
         return api_call_get(call, (RecordKey){ RECORD_DATA, .unit = call->name }, on_data);
 }
 
 static int forget_attempt(ApiCall *call) {
+        if (list_parameter_is(call->exchange, "diverged", "true"))
+                return api_call_get(call, (RecordKey){ RECORD_DATA, .unit = call->name },
+                                    dismiss_diverged);
         return api_call_get(call, (RecordKey){ RECORD_UNIT, .unit = call->name }, on_unit);
 }
 

@@ -26,7 +26,7 @@ ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLAS
 ROUTE("/data", "", HTTP_GET, ROLE_VIEW, api_data_list, API_CLASS_OPERATIONS, 0, "listData",
       "List the local data of units, also of those that no longer exist", "200", .reply = { &data_list_schema })
 ROUTE("/data/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_data_forget, API_CLASS_OPERATIONS, 0, "forgetData",
-      "Let a unit begin without its data", "204")
+      "Let a unit begin without its data", "204", "diverged")
 ROUTE("/deployments/", "{name}", HTTP_POST, ROLE_ADMIN, api_deploy, API_CLASS_SETS, ROUTE_DEPLOY_SET | ROUTE_DEPLOY_UNITS, "deploy",
       "Have the leader give a set other values of its deployable variables", "200", .request = { &deployment_schema },
       .reply = { &update_record_schema })

@@ -29,9 +29,12 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
         home->id = record->data.id;
         home->is_unused = record->data.use == DATA_UNUSED && record->data.n_left == 0;
         home->is_here = streq(record->data.machine, machine);
-        home->has_left = false;
+        home->has_left = home->is_diverged = false;
         FOREACH_IN_ARRAY (const DataCopy, left, record->data.left, record->data.n_left)
-                home->has_left |= left->id == copy->id && streq(left->machine, machine);
+                if (left->id == copy->id && streq(left->machine, machine)) {
+                        home->has_left = true;
+                        home->is_diverged = left->is_diverged;
+                }
 }
 
 /* A restored store uses the lost generations again, so a lower one does not rule that out. */
@@ -64,8 +67,14 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
                                       ? COPY_FORKED
                                       : COPY_NEWER;
 
+        if (home->is_diverged)
+                return COPY_FORKED;
         if (has_begun_again(copy, home, epoch_base))
                 return home->is_unused ? COPY_UNKNOWN : COPY_FORKED;
+        /* The unit's data was forgotten after the backup, and it has begun again here. */
+        if (home->generation > 0 && home->claimed > 0 && copy->written > home->claimed &&
+            !home->is_here && !home->has_left && !data_ids_are_related(copy->id, home->id))
+                return COPY_FORKED;
         /* Another cluster may have lower revisions, too, and a unit of the same name. */
         if (home->generation == 0 || home->is_here || !data_ids_are_related(copy->id, home->id))
                 return home->has_left && !home->is_here ? COPY_STALE : COPY_UNKNOWN;
@@ -84,8 +93,9 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
 CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const CopyHistory *history,
                        uint64_t epoch_base) {
         const CopyAge age = copy_age(copy, home, epoch_base);
-        const bool is_accounted_for = home->has_left || (copy->written <= home->claimed &&
-                                                         data_ids_are_related(copy->id, home->id));
+        const bool is_accounted_for = home->has_left ||
+                                      (!history->has_diverged && copy->written <= home->claimed &&
+                                       data_ids_are_related(copy->id, home->id));
 
         if (home->id == 0)
                 return history->was_missing ? COPY_RECORD : COPY_SEARCH;
@@ -94,9 +104,11 @@ CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const Copy
                 return COPY_RECORD;
         if (is_accounted_for && age != COPY_NEWER && age != COPY_FORKED)
                 return COPY_DROP;
-        if (history->is_found)
+        if (history->is_found && age != COPY_FORKED)
                 return COPY_WAIT;
-        return age == COPY_NEWER && !history->was_claimed ? COPY_CLAIM : COPY_LIST_AS_DIVERGED;
+        return age == COPY_NEWER && !history->was_claimed && !history->has_diverged
+                       ? COPY_CLAIM
+                       : COPY_LIST_AS_DIVERGED;
 }
 
 CopyName copy_name(const char *unit, const LocalCopy *copy, const DataRecord *saved,
@@ -148,8 +160,10 @@ int copy_make_record(CopyRemedy remedy, const LocalCopy *copy, const DataRecord 
         own.destroyed = own.destroyed > 0;
         if (!stored->machine || stored->use == DATA_UNUSED)
                 return data_record_copy(&own, ret_record);
-        return copy_with_left(own,
-                              &(DataCopy){ stored->machine, stored->hostname, stored->names,
-                                           stored->id, stored->use },
-                              ret_record);
+        return copy_with_left(
+                own,
+                &(DataCopy){ stored->machine, stored->hostname, stored->names, stored->id,
+                             stored->use,
+                             .is_diverged = !data_ids_are_related(own.id, stored->id) },
+                ret_record);
 }

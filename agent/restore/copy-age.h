@@ -10,19 +10,19 @@
 /* What the records unit/, data/ and placement/ say of a LocalCopy. Zeroed if there are none. Revisions
  * include the store's base. */
 typedef struct StoredHome {
-        uint64_t generation; /* of the unit's record */
-        uint64_t requested;  /* its revision */
-        uint64_t request_s;  /* its time */
-        uint64_t written;    /* the revision of data/ */
-        uint64_t claimed;    /* as in DataRecord; 0 if that is a revision of a lost history */
-        uint64_t
-                to_exceed; /* DataRecord.claimed in any case: the leader grants only a higher claim */
+        uint64_t generation;  /* of the unit's record */
+        uint64_t requested;   /* its revision */
+        uint64_t request_s;   /* its time */
+        uint64_t written;     /* the revision of data/ */
+        uint64_t claimed;     /* as in DataRecord; 0 if that is a revision of a lost history */
+        uint64_t to_exceed;   /* DataRecord.claimed in any case: a claim must be higher */
         uint64_t moved_s;     /* when the unit last moved, if that was to another machine; else 0 */
         uint32_t id;          /* of the copy that data/ has as the current one */
         bool is_unused;       /* no unit has been active on that copy yet */
         bool is_here;         /* data/ names this machine */
         bool has_other_names; /* it has none of the copy's folders and volumes */
         bool has_left;        /* it lists the copy among those that the unit has left */
+        bool is_diverged;     /* and as diverged */
 } StoredHome;
 
 /* Take in one of those records. `names` are those of the copy, or NULL; `machine` is this machine's ID,
@@ -56,12 +56,13 @@ typedef enum CopyRemedy {
 
 /* What has happened since the store last agreed. These are independent of each other. */
 typedef struct CopyHistory {
-        bool was_missing; /* the store has had no record of the data, under any name */
-        bool was_claimed; /* COPY_CLAIM has been carried out */
-        bool is_found;    /* found.c has not finished with the unit */
+        bool was_missing;  /* the store has had no record of the data, under any name */
+        bool was_claimed;  /* COPY_CLAIM has been carried out */
+        bool has_diverged; /* a store has listed the copy as such, even before that */
+        bool is_found;     /* found.c has not finished with the unit */
 } CopyHistory;
 
-/* `home` must not name this machine. */
+/* `home` must neither name this machine, nor list the copy as diverged. */
 CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const CopyHistory *history,
                        uint64_t epoch_base);
 

@@ -146,8 +146,8 @@ static FoundState found_judge(const Found *found) {
                 return FOUND_RELEASED;
         if (age_of(found) == COPY_NEWER)
                 return found->state == FOUND_DECLINED ? FOUND_DECLINED : FOUND_CLAIMED;
-        if (age_of(found) == COPY_FORKED)
-                return found->is_wanted ? FOUND_DECLINED : FOUND_RELEASED;
+        if (age_of(found) == COPY_FORKED && found->is_wanted)
+                return FOUND_DECLINED;
         if (copy_is_unrecorded(&found->copy, &found->home, epoch_base(found))) {
                 if (!outlasts_restore(found->unit))
                         return FOUND_RELEASED;

@@ -6,7 +6,8 @@
  * assignment as unconfirmed. If this machine still has the unit, it says so in its record
  * (found.c), and the leader removes the mark. Otherwise the unit is not loaded here: it waits until
  * another machine reports it, or until the user makes a new request. Nor is it confirmed if it has been
- * given other folders since the backup, so that no boot starts it on its former ones.
+ * given other folders since the backup, so that no boot starts it on its former ones. An outdated
+ * assignment (record-data.c) makes the unit wait in the same way.
  *
  * Some units belong here without being on the host: an Exclusive one leaves it while the store is away,
  * and a boot without the store does not load jobs. A symbolic link in the folder of requests tells the
@@ -26,7 +27,7 @@
 static const char assigned_prefix[] = "="; /* of the names of those symbolic links */
 
 typedef enum DataVerdict {
-        DATA_UNDECIDED, /* also if the assignment is not `is_unconfirmed` */
+        DATA_UNDECIDED, /* also if the assignment is neither unconfirmed nor outdated */
         DATA_COMPARING, /* with the names that this machine has saved */
         DATA_CONFIRMED,
         DATA_IN_DOUBT,
@@ -118,7 +119,10 @@ static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
 static DataVerdict judge(const AgentUnit *unit) {
         char target[NOTE_LINK_BYTES];
 
-        if (!agent_unit_is_present(unit) && !agent_link_read(unit, assigned_prefix, target))
+        if (!unit->assignment.is_unconfirmed && !agent_has_outdated_assignment(unit))
+                return DATA_UNDECIDED;
+        if (unit->assignment.is_unconfirmed && !agent_unit_is_present(unit) &&
+            !agent_link_read(unit, assigned_prefix, target))
                 return DATA_IN_DOUBT;
         if (agent_data_names(unit) == DATA_NAMES_UNREAD)
                 return *verdict_of(unit) == DATA_IN_DOUBT ? DATA_IN_DOUBT : DATA_COMPARING;
@@ -131,7 +135,7 @@ static bool data_update(AgentUnit *unit) {
         /* Remove the link: after this machine has left, the unit may move without our knowing. */
         if (unit->agent->stay != AGENT_STAYS)
                 agent_forget_copy(unit);
-        if (!unit->assignment.is_unconfirmed || agent_confirms_data(unit))
+        if (agent_confirms_data(unit))
                 return true;
 
         verdict = judge(unit);

@@ -4,12 +4,15 @@
  *
  * The machine saves each record data/<unit> that names it (saved-data.h). It reads the record whenever
  * the unit's assignment changes, and watches it once the unit is no longer assigned here. A change that
- * it sees happen is meant: the data was moved, renamed or forgotten, and the saved record is dropped.
+ * it sees happen is meant: the data was moved, renamed or forgotten, and only its ID is kept.
  * A difference that it finds on a new connection may come from a restore. Then copy_remedy() decides:
  *
  *   the store has no such record    it is written again, unless this machine has missed a rename
  *   it has an older copy elsewhere  found.c claims the unit
  *   the other copy has been chosen  this one is added to the record as diverged, for an admin to see
+ *
+ * Nothing marks the assignments in a snapshot of etcd. But one that is older than what this machine has
+ * saved can only come from a restore, and is compared before the unit may start.
  */
 
 #include "agent/restore/copy-age.h"
@@ -39,7 +42,7 @@ typedef struct Comparison {
         SavedData *saved;
         ListNode node; /* in Records.busy, unless the state is COMPARISON_WATCHING */
         ComparisonState state;
-        bool is_assigned; /* the unit was when this began: only its record is read, and only once */
+        bool is_assigned; /* the unit was when this began: its records are read only once */
         bool is_listed;   /* the members below are complete, and no change is known */
         RegistryFollow follow;
         DataRecord stored; /* owned; zeroed if the record is missing or damaged */
@@ -60,6 +63,8 @@ typedef struct Records {
         RegistryFollow search; /* lists all records of data */
         LoopTimer wake, reread;
         int64_t view_revision; /* Agent.view_revision when all entries were last due */
+        uint64_t connection;
+        int64_t first_revision; /* the same when that connection was new */
 } Records;
 
 typedef struct RecordsSlot {
@@ -180,7 +185,7 @@ static int comparison_begin(Records *records, SavedData *saved, bool is_assigned
         records->n_comparisons++;
         set_state(comparison, COMPARISON_READING);
         if (registry_follow_start(records->table.agent->registry, &comparison->follow, keys,
-                                  is_assigned ? 1 : ELEMENTSOF(keys), &fns) >= 0)
+                                  ELEMENTSOF(keys) - is_assigned, &fns) >= 0)
                 return 0;
         comparison_free(saved);
         return -ENOMEM;
@@ -195,18 +200,17 @@ static void write_ended(Comparison *comparison, int status) {
         if (status != 0) {
                 set_state(comparison, COMPARISON_FAILED);
                 agent_retry_request(agent, &comparison->retry);
-        } else if (comparison->remedy == COPY_LIST_AS_DIVERGED) {
+                return;
+        }
+        if (comparison->remedy == COPY_LIST_AS_DIVERGED)
                 log_unit(
                         LOG_WARNING, unit,
                         "%s uses the data of another machine, but has had data here that the store did not know; to use that, give the unit MachineID=%s",
                         unit, agent->machine);
-                set_state(comparison, COMPARISON_OVER);
-                mark_due(comparison->records, comparison->saved);
-        } else {
+        else
                 log_unit(LOG_NOTICE, unit, "Told the store that the local data of %s is here",
                          unit);
-                on_retry(&comparison->retry);
-        }
+        on_retry(&comparison->retry);
 }
 
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
@@ -329,18 +333,21 @@ static void search_begin(Records *records) {
 
 static void drop(Records *records, SavedData *saved) {
         comparison_free(saved);
-        saved_remove(&records->table, saved);
+        saved_set_state(&records->table, saved, SAVED_LEFT);
 }
 
+/* The store has the copy as the current one, or as diverged. */
 static void agree(Records *records, SavedData *saved) {
         Comparison *comparison = saved->comparison;
         const Agent *agent = records->table.agent;
+        const bool is_here = comparison->home.is_here;
 
         saved->connection = connection_of(agent);
+        saved_set_state(&records->table, saved, is_here ? SAVED_CURRENT : SAVED_DIVERGED);
         comparison->history = (CopyHistory){ 0 };
         set_state(comparison, COMPARISON_WATCHING);
         if (!comparison->stored.machine ||
-            saved_set_record(&records->table, saved, &comparison->stored) < 0)
+            (is_here && saved_set_record(&records->table, saved, &comparison->stored) < 0))
                 write_ended(comparison, -ENOMEM);
         else if (comparison->is_assigned)
                 comparison_free(saved);
@@ -373,6 +380,7 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
         CopyRemedy remedy = COPY_DROP;
 
         comparison->history.is_found = unit && agent_unassigned_copy(unit).id != 0;
+        comparison->history.has_diverged = saved->state == SAVED_DIVERGED;
         if (saved->connection != connection_of(agent) && !saved->record.is_forgotten)
                 remedy = copy_remedy(&saved->copy, &comparison->home, &comparison->history,
                                      (uint64_t)registry_epoch_base(agent->registry));
@@ -390,11 +398,23 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
                 write_begin(comparison, remedy);
 }
 
-/* The saved record stays as it is, since it is newer than the store's. */
-static void compare_names(SavedData *saved, AgentUnit *unit) {
-        saved->names = saved->comparison->home.has_other_names ? DATA_NAMES_DIFFER : DATA_NAMES_FIT;
+static void save_assignment(const AgentUnit *unit, bool had_data);
+
+/* The saved record stays as it is, since it is newer than the store's. But an outdated assignment is
+ * accepted if it is for the same data, or a user has asked for it while this machine was there. */
+static void compare_names(Records *records, SavedData *saved, AgentUnit *unit) {
+        const StoredHome *home = &saved->comparison->home;
+        const bool fits = saved->state != SAVED_LEFT && !home->has_other_names;
+        const bool is_requested = (int64_t)home->requested >
+                                  registry_base(unit->agent->registry) + records->first_revision;
+
+        saved->names = fits ? DATA_NAMES_FIT : DATA_NAMES_DIFFER;
         comparison_free(saved);
         agent_mark(unit);
+        if (saved->is_outdated && (fits || is_requested)) {
+                saved->is_outdated = false;
+                save_assignment(unit, true);
+        }
 }
 
 /* Returns false if the entry has to stay due. */
@@ -406,6 +426,10 @@ static bool decide(Records *records, SavedData *saved) {
 
         if (comparison && comparison->state == COMPARISON_WRITING)
                 return true;
+        if (saved->state == SAVED_LEFT && !saved->is_outdated) {
+                comparison_free(saved);
+                return true;
+        }
         if (!comparison || comparison->is_assigned != is_assigned) {
                 comparison_free(saved);
                 return records->n_busy < READS_MAX &&
@@ -419,9 +443,9 @@ static bool decide(Records *records, SavedData *saved) {
             !comparison->is_listed)
                 return true;
 
-        if (unit && unit->assignment.is_unconfirmed)
-                compare_names(saved, unit);
-        else if (comparison->home.is_here)
+        if (unit && (unit->assignment.is_unconfirmed || saved->is_outdated))
+                compare_names(records, saved, unit);
+        else if (comparison->home.is_here || (comparison->home.is_diverged && !is_assigned))
                 agree(records, saved);
         else if (is_assigned)
                 comparison_free(saved);
@@ -435,7 +459,7 @@ static void mark_unwatched(Records *records) {
         FOREACH_IN_MAP (SavedData, saved, &records->table.entries, node) {
                 const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
 
-                if (!saved->comparison &&
+                if (!saved->comparison && saved->state != SAVED_LEFT &&
                     (!unit || unit->assignment.data_id == 0 || !saved->record.machine))
                         mark_due(records, saved);
         }
@@ -456,6 +480,9 @@ static void records_turn(Agent *agent) {
                 if (records->view_revision != agent->view_revision)
                         mark_unwatched(records);
                 records->view_revision = agent->view_revision;
+                if (records->connection != connection_of(agent))
+                        records->first_revision = agent->view_revision;
+                records->connection = connection_of(agent);
                 list_splice(&due, &records->due);
                 while ((node = list_pop(&due)))
                         if (!decide(records, container_of(node, SavedData, due_node)))
@@ -532,7 +559,8 @@ static SavedData *save_copy(const AgentUnit *unit, const LocalCopy *copy) {
         Records *records = records_of(unit->agent, NULL);
         SavedData *saved = saved_of(unit);
 
-        if (!records || (saved && local_copy_equals(&saved->copy, copy)))
+        if (!records ||
+            (saved && saved->state == SAVED_CURRENT && local_copy_equals(&saved->copy, copy)))
                 return saved;
         saved = saved_set_copy(&records->table, unit->name, copy);
         if (!saved)
@@ -559,7 +587,12 @@ const StrList *agent_saved_names(const AgentUnit *unit) {
 DataNames agent_data_names(const AgentUnit *unit) {
         const SavedData *saved = saved_of(unit);
 
-        return saved && saved->record.names.n_items > 0 ? saved->names : DATA_NAMES_FIT;
+        return saved && (saved->is_outdated || saved->record.names.n_items > 0) ? saved->names
+                                                                                : DATA_NAMES_FIT;
+}
+
+bool agent_has_outdated_assignment(const AgentUnit *unit) {
+        return saved_of(unit) && saved_of(unit)->is_outdated;
 }
 
 void agent_compare_data(const AgentUnit *unit) {
@@ -567,31 +600,46 @@ void agent_compare_data(const AgentUnit *unit) {
                 mark_due(slot_of(unit->agent)->records, saved_of(unit));
 }
 
+static void save_assignment(const AgentUnit *unit, bool had_data) {
+        const LocalCopy copy = agent_assigned_copy(unit);
+        SavedData *saved = copy.id != 0 ? save_copy(unit, &copy) : saved_of(unit);
+
+        /* An assignment that is only missing from a list has no revision. */
+        if (saved && unit->assignment_revision != 0 && (copy.id != 0 || had_data)) {
+                saved->connection = connection_of(unit->agent);
+                saved->was_found = false;
+        }
+}
+
+/* Without a restore, generations only rise, and only a new request returns to a copy that was left. */
+static bool is_outdated(const LocalCopy *assigned, const SavedData *saved) {
+        if (saved->state == SAVED_LEFT)
+                return assigned->id == saved->copy.id &&
+                       assigned->generation <= saved->copy.generation;
+        return assigned->id != 0 && assigned->generation < saved->copy.generation;
+}
+
 static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         Agent *agent = unit->agent;
         SavedData *saved = saved_of(unit);
         const LocalCopy copy = agent_assigned_copy(unit);
+        /* Neither the schedule on disk nor an assignment from a backup is news about the data. */
+        const bool is_news = store_is_connected(registry_store(agent->registry)) &&
+                             !registry_awaits_epoch(agent->registry) && !agent->recall &&
+                             !unit->assignment.is_unconfirmed;
 
         if (agent->is_closing)
                 return;
-        if (saved && (copy.id == 0 || unit->assignment.is_unconfirmed)) {
+        if (saved)
+                saved->is_outdated = is_news && is_outdated(&copy, saved);
+        if (saved && (copy.id == 0 || unit->assignment.is_unconfirmed || saved->is_outdated)) {
                 saved->names = DATA_NAMES_UNREAD;
                 if (saved->comparison)
                         read_again(saved->comparison);
                 agent_compare_data(unit);
         }
-        /* Neither the schedule on disk nor an assignment from a backup is news about the data. */
-        if (!store_is_connected(registry_store(agent->registry)) ||
-            registry_awaits_epoch(agent->registry) || agent->recall ||
-            unit->assignment.is_unconfirmed)
-                return;
-        if (copy.id != 0)
-                saved = save_copy(unit, &copy);
-        /* An assignment that is only missing from a list has no revision. */
-        if (saved && unit->assignment_revision != 0 && (copy.id != 0 || former->data_id != 0)) {
-                saved->connection = connection_of(agent);
-                saved->was_found = false;
-        }
+        if (is_news && !agent_has_outdated_assignment(unit))
+                save_assignment(unit, former->data_id != 0);
 }
 
 const AgentFeature record_data_feature = {

@@ -63,10 +63,14 @@ const StrList *agent_saved_names(const AgentUnit *unit);
 typedef enum DataNames {
         DATA_NAMES_UNREAD, /* the unit is marked when they have been read */
         DATA_NAMES_FIT,
-        DATA_NAMES_DIFFER, /* the unit has been given other folders since the backup */
+        DATA_NAMES_DIFFER, /* since the backup, the unit has left that data, as for other folders */
 } DataNames;
 
-/* For an unconfirmed assignment: how do the store's names of the data compare with those? */
+/* Is the assignment older than one that this machine has had, and not yet known to fit its data? */
+bool agent_has_outdated_assignment(const AgentUnit *unit);
+
+/* For such an assignment, or an unconfirmed one: how do the store's names of the data compare with the
+ * saved ones? */
 DataNames agent_data_names(const AgentUnit *unit);
 
 /* Decide again whether the store must be told of the unit's data. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The file's first line is "1 MACHINE". Each other one is "UNIT ID GENERATION WRITTEN RECORD", with the
- * numbers of a LocalCopy, and the record as JSON or "-". */
+/* The file's first line is "1 MACHINE". Each other one is "UNIT STATE ID GENERATION WRITTEN RECORD",
+ * with the numbers of a LocalCopy, and the record as JSON or "-". */
 
 #include "agent/restore/saved-data.h"
 
@@ -18,6 +18,7 @@ enum {
 };
 
 static const char version[] = "1 ";
+static const char *const state_names[_SAVED_STATE_MAX] = { "current", "diverged", "left" };
 
 SavedData *saved_find(const SavedTable *table, const char *unit) {
         return (SavedData *)hash_map_get(&table->entries, unit);
@@ -30,6 +31,7 @@ SavedData *saved_set_copy(SavedTable *table, const char *unit, const LocalCopy *
         if (!saved)
                 return NULL;
         table->is_outdated |= !local_copy_equals(&saved->copy, copy);
+        saved_set_state(table, saved, SAVED_CURRENT);
         if (saved->copy.id != copy->id)
                 data_record_done(&saved->record);
         saved->copy = *copy;
@@ -51,11 +53,36 @@ int saved_set_record(SavedTable *table, SavedData *saved, const DataRecord *reco
         return 0;
 }
 
-void saved_remove(SavedTable *table, SavedData *saved) {
+static void saved_remove(SavedTable *table, SavedData *saved) {
         hash_map_remove(&table->entries, &saved->node);
         list_remove(&saved->due_node);
         data_record_done(&saved->record);
         free(saved);
+        table->is_outdated = true;
+}
+
+static void limit_left(SavedTable *table) {
+        SavedData *oldest = NULL;
+        size_t n_left = 0;
+
+        FOREACH_IN_MAP (SavedData, saved, &table->entries, node) {
+                n_left += saved->state == SAVED_LEFT;
+                if (saved->state == SAVED_LEFT && !saved->comparison && !saved->is_outdated &&
+                    (!oldest || saved->copy.written < oldest->copy.written))
+                        oldest = saved;
+        }
+        if (oldest && n_left >= SAVED_LEFT_MAX)
+                saved_remove(table, oldest);
+}
+
+void saved_set_state(SavedTable *table, SavedData *saved, SavedState state) {
+        if (saved->state == state)
+                return;
+        if (state == SAVED_LEFT) {
+                limit_left(table);
+                data_record_done(&saved->record);
+        }
+        saved->state = state;
         table->is_outdated = true;
 }
 
@@ -64,12 +91,15 @@ void saved_remove(SavedTable *table, SavedData *saved) {
 /* Returns 0, -EBADMSG or -ENOMEM. */
 static int take_line(SavedTable *table, char *line) {
         _cleanup_(data_record_done) DataRecord record = { 0 };
-        const char *unit = strsep(&line, " ");
+        const char *unit = strsep(&line, " "), *state_name = strsep(&line, " ");
+        SavedState state = SAVED_CURRENT;
         LocalCopy copy = { 0 };
         SavedData *saved;
         int json_at = 0, r = 0;
 
-        if (!line || unit_name_check(unit, NULL) < 0 ||
+        while (line && state < _SAVED_STATE_MAX && !streq(state_name, state_names[state]))
+                state++;
+        if (!line || state == _SAVED_STATE_MAX || unit_name_check(unit, NULL) < 0 ||
             sscanf(line, "%" SCNu32 " %" SCNu64 " %" SCNu64 " %n", &copy.id, &copy.generation,
                    &copy.written, &json_at) != 3 ||
             copy.id == 0)
@@ -81,6 +111,7 @@ static int take_line(SavedTable *table, char *line) {
         saved = saved_set_copy(table, unit, &copy);
         if (!saved)
                 return -ENOMEM;
+        saved_set_state(table, saved, state);
         return record.machine ? saved_set_record(table, saved, &record) : 0;
 }
 
@@ -113,8 +144,9 @@ static int take_text(SavedTable *table, const char *text) {
 /* ---- writing */
 
 static int append_entry(Buf *out, const SavedData *saved) {
-        int r = buf_printf(out, "%s %" PRIu32 " %" PRIu64 " %" PRIu64 " ", saved->node.key,
-                           saved->copy.id, saved->copy.generation, saved->copy.written);
+        int r = buf_printf(out, "%s %s %" PRIu32 " %" PRIu64 " %" PRIu64 " ", saved->node.key,
+                           state_names[saved->state], saved->copy.id, saved->copy.generation,
+                           saved->copy.written);
 
         if (r == 0)
                 r = saved->record.machine ? schema_append(&data_record_schema, &saved->record, out)

@@ -7,15 +7,27 @@
 #include "agent/boot/disk.h"
 #include "agent/restore/restore.h"
 
+enum { SAVED_LEFT_MAX = 128 }; /* entries that are SAVED_LEFT; the oldest is dropped */
+
+/* What has become of a copy of data. */
+typedef enum SavedState {
+        SAVED_CURRENT,  /* it is the unit's data, as far as this machine knows */
+        SAVED_DIVERGED, /* the store has listed the copy as such */
+        SAVED_LEFT,     /* the data was moved, renamed or forgotten; there is no `record` */
+        _SAVED_STATE_MAX,
+} SavedState;
+
 /* What this machine knows of one unit's data. The node's key is the unit's name. */
 typedef struct SavedData {
         HashNode node;
+        SavedState state;
         LocalCopy copy;
         DataRecord record; /* owned; zeroed until it has been read */
 
         /* For record-data.c; these are not in the file. */
         uint64_t connection; /* StoreStats.n_connections when the store last agreed; or 0 */
-        DataNames names;     /* only while the assignment is unconfirmed */
+        DataNames names;     /* only while the assignment is unconfirmed, or `is_outdated` */
+        bool is_outdated;    /* as agent_has_outdated_assignment() */
         bool was_found;      /* the unit was here up to a restore */
         struct Comparison *comparison;
         ListNode due_node;
@@ -42,11 +54,13 @@ void saved_table_done(SavedTable *table);
 /* The unit's entry, or NULL. */
 SavedData *saved_find(const SavedTable *table, const char *unit);
 
-/* These change an entry, and have the file written soon. The first creates the entry if needed, and
- * returns NULL if out of memory; the second returns 0 or -ENOMEM. */
+/* These change an entry, and have the file written soon. The first creates the entry if needed, makes
+ * it current, and returns NULL if out of memory; the second returns 0 or -ENOMEM. */
 SavedData *saved_set_copy(SavedTable *table, const char *unit, const LocalCopy *copy);
 int saved_set_record(SavedTable *table, SavedData *saved, const DataRecord *record);
-void saved_remove(SavedTable *table, SavedData *saved);
+
+/* Likewise. With SAVED_LEFT, this may free another such entry that has no comparison. */
+void saved_set_state(SavedTable *table, SavedData *saved, SavedState state);
 
 /* Begin to write the file if it is out of date. Call this in each turn. */
 void saved_table_flush(SavedTable *table);

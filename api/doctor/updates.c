@@ -11,7 +11,7 @@ void check_differing(Findings *findings, const DoctorAssignment *assignment) {
         const char *name = assignment->unit->name, *machine = assignment->machine->name.text;
         const char *remedy = "fleetctl apply the content that you want";
 
-        if (assignment->record.is_unconfirmed && !*assignment->state.hash) {
+        if (!*assignment->state.hash) {
                 findings_add(
                         findings, name,
                         "if it has moved, let that machine follow the restore, or fleetctl apply it with that machine in MachineID=; to use the data on this machine, fleetctl start it",
@@ -31,7 +31,7 @@ void check_diverged_data(Findings *findings, const DoctorView *view) {
 
                 findings_add(
                         findings, data->unit,
-                        "compare the two copies. To use the other one, fleetctl apply the unit with that machine in MachineID=; to keep this one, run fleetctl data forget UNIT while the unit runs",
+                        "compare the two copies. To use the other one, fleetctl apply the unit with that machine in MachineID=; to keep this one, run fleetctl data forget UNIT",
                         "its data is on machine %s, but machine %s has another copy, which the store had lost track of",
                         machine_name(data->machine, data->hostname, false).text,
                         machine_name(copy->machine, copy->hostname, false).text);

@@ -335,7 +335,8 @@ DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key
 /* An old copy says why its stop has failed, or what it waits for, such as its successor. */
 static int view_old_copy(DoctorView *view, const Record *record) {
         const StateRecord *state = &record->state;
-        const StrayKind kind = state->is_stuck ? STRAY_STUCK : STRAY_OLD_COPY;
+        const StrayKind old = state->is_stuck ? STRAY_STUCK : STRAY_OLD_COPY;
+        const StrayKind kind = state->is_differing ? STRAY_LACKING : old;
         const char *reason = state->is_stuck ? state->why : state->waits;
         _cleanup_(freep) char *why = NULL;
 
@@ -347,8 +348,7 @@ static int view_old_copy(DoctorView *view, const Record *record) {
                 why = text_format("it is not scheduled there%s: %s",
                                   state->is_stuck ? ", but still runs" : "",
                                   reason ?: "its machine is ending it");
-        return why ? view_stray(view, record, why, state->is_differing ? STRAY_LACKING : kind)
-                   : -ENOMEM;
+        return why ? view_stray(view, record, why, kind) : -ENOMEM;
 }
 
 static int apply_state(DoctorView *view, const Record *record) {

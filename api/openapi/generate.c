@@ -97,6 +97,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "contents", "integer", "Add the contents of the release with this number" },
         { "current", "boolean",
           "With order=machine: add currentState. For cluster: fail if the store may have refused reports" },
+        { "diverged", "boolean", "Only remove the diverged copies from the record" },
         { "event", "string", "Only events of this kind" },
         { "facts", "boolean",
           "Add a machine's facts, version, level and api, or the facts of a state" },

@@ -368,8 +368,15 @@ static WaitOutcome judge_old_copy(const WaitUnit *unit, const char **ret_why) {
                 if (!is_old_machine(unit, unit->states[i].machine) || !state->active ||
                     active_state_is_down(state->active))
                         continue;
-                *ret_why = state->is_stuck ? state->why : "waits for its old copy to stop";
-                return state->is_stuck ? WAIT_FAILED : WAIT_HELD_UP;
+                if (state->is_stuck) {
+                        *ret_why = state->why;
+                        return WAIT_FAILED;
+                }
+                *ret_why =
+                        state->is_differing
+                                ? "waits for a copy that has outlasted a restore; fleetctl doctor says how to stop it"
+                                : "waits for its old copy to stop";
+                return WAIT_HELD_UP;
         }
         return WAIT_REACHED;
 }

@@ -22,3 +22,9 @@ int client_forget_data(Client *client, const char *unit, Diag *diag) {
         return client_call(client, &(ClientCall){ "DELETE", "data", unit, .is_change = true },
                            diag);
 }
+
+int client_dismiss_diverged(Client *client, const char *unit, Diag *diag) {
+        ClientCall call = { "DELETE", "data", unit, .query = "?diverged=true", .is_change = true };
+
+        return client_call(client, &call, diag);
+}

@@ -11,3 +11,6 @@ int client_list_data(Client *client, DataList *ret_list, Diag *diag);
 
 /* Let the unit begin without its data. */
 int client_forget_data(Client *client, const char *unit, Diag *diag);
+
+/* Only remove the unit's diverged copies from its record. */
+int client_dismiss_diverged(Client *client, const char *unit, Diag *diag);

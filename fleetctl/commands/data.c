@@ -104,6 +104,24 @@ static const DataRecord *find_meant(const DataList *list, const char *name) {
         return found;
 }
 
+static int dismiss(Cli *cli, const DataRecord *record) {
+        Diag diag = { 0 };
+        const int r = client_dismiss_diverged(cli->client, record->unit, &diag);
+
+        if (r < 0)
+                return cli_fail_because("Error forgetting the data", r, &diag);
+        FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
+                if (copy->is_diverged)
+                        text_print_line(
+                                stdout,
+                                "Forgot the diverged copy on machine %s. Nothing was deleted.",
+                                machine_name(copy->machine, copy->hostname, false).text);
+        text_print_line(stdout,
+                        "%s keeps its data on machine %s. To forget that too, repeat this command.",
+                        record->unit, machine_name(record->machine, record->hostname, false).text);
+        return EXIT_OK;
+}
+
 static int forget(Cli *cli, const DataList *list) {
         _cleanup_(freep) char *name = NULL, *names = NULL;
         const DataRecord *record;
@@ -114,6 +132,8 @@ static int forget(Cli *cli, const DataList *list) {
         record = find_meant(list, name);
         if (!record)
                 return cli_fail("The cluster knows no data of %s; see: fleetctl data list", name);
+        if (data_record_diverged(record))
+                return dismiss(cli, record);
         r = client_forget_data(cli->client, record->unit, &diag);
         if (r < 0)
                 return cli_fail_because("Error forgetting the data", r, &diag);
@@ -231,7 +251,8 @@ const Command cmd_data = {
                        "\n"
                        "'forget' lets a unit start without its data, on any machine. Use it if\n"
                        "the data is lost for good. A running unit stays as it is, and only its\n"
-                       "stale entries go. It needs an admin, and deletes no files.\n",
+                       "stale entries go. If a copy has diverged, only that entry goes. It needs\n"
+                       "an admin, and deletes no files.\n",
         .examples = { { "See on which machine each unit has its data", "list" },
                       { "Move db and its data to the machine m4", "move db --to=m4" },
                       { "Let db start empty, since its disk has died", "forget db" } },

@@ -8,7 +8,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"

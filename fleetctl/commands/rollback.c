@@ -13,7 +13,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/plan/data.h"
 #include "fleetctl/release/rollback.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"

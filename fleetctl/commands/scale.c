@@ -10,7 +10,7 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/release/gates.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/wait.h"

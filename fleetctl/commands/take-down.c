@@ -13,7 +13,7 @@
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/lost.h"
 #include "fleetctl/units/pulled.h"

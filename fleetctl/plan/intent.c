@@ -21,7 +21,7 @@
 #include "fleetctl/plan/data.h"
 #include "fleetctl/plan/values.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/units/check.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"

@@ -7,7 +7,7 @@
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/difference.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

@@ -8,7 +8,7 @@
 #include "fleetctl/plan/contents.h"
 #include "fleetctl/plan/values.h"
 #include "fleetctl/release/revalue.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/needs.h"

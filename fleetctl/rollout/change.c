@@ -391,3 +391,15 @@ bool change_keeps_running(const Change *change, bool runs_jobs) {
                 return false;
         }
 }
+
+bool change_is_requested(const Change *change) {
+        return change->file && change->desired != JOB_STATE_INACTIVE &&
+               change_needs_request(change) && change->kind != CHANGE_PRUNE;
+}
+
+bool change_names_machine(const Change *change) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        must(requirements_new(&requirements, change->file, change->name));
+        return requirements->machine_id;
+}

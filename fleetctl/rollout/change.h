@@ -196,3 +196,9 @@ bool change_keeps_running(const Change *change, bool runs_jobs);
 static inline bool change_skips_version(const Change *change) {
         return change->held_at && !streq(change->held_at, change->replaces);
 }
+
+/* Is the unit loaded or started with `file`, by a new request? */
+bool change_is_requested(const Change *change);
+
+/* Does `file`, which must not be NULL, have MachineID=? */
+bool change_names_machine(const Change *change);

@@ -12,7 +12,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/rollout/newer.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/passed.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/update/update.h"

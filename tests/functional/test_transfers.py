@@ -825,9 +825,7 @@ class StoreGoesBackBeforeRename(TransferTest):
         self.assertTrue(self.m2.is_active("db.service"))
 
 
-class MachinesRememberTheirData(TransferTest):
-    """Whatever became of the units, the store learns of their data from m2 and m3, which have booted since."""
-
+class FolderTest(TransferTest):
     TEXT = service(service_lines=["StateDirectory=%s", "ExecStartPre=sh -c 'echo %%H >>%%S/%s/starts'"], fleet_lines=["Data=local", "HealthyFor=0"])
 
     def apply(self, **folders):
@@ -835,6 +833,10 @@ class MachinesRememberTheirData(TransferTest):
         for name, folder in folders.items():
             (self.m1.root / f"root/site/{name}.service").write_text(self.TEXT % (folder, folder))
         return self.m1.fleetctl("apply", "--prune=all", "/root/site")
+
+
+class MachinesRememberTheirData(FolderTest):
+    """Whatever became of the units, the store learns of their data from m2 and m3, which have booted since."""
 
     def homes(self):
         return {item["unit"].split(".")[0]: item["hostname"] for item in json.loads(self.data("list", "--output=json").ok())["data"]}
@@ -857,7 +859,7 @@ class MachinesRememberTheirData(TransferTest):
         self.cluster.fleetctl("unload", "unloaded", "renamed").ok()
         self.cluster.fleetctl("destroy", "destroyed", "forgotten").ok()
         self.data("forget", "forgotten").ok()
-        wait_for(lambda: "forgotten" not in (self.m3.root / "var/lib/fleet/data-records").read_text(), WAIT_S)
+        wait_for(lambda: "forgotten.service left" in (self.m3.root / "var/lib/fleet/data-records").read_text(), WAIT_S)
         expected = dict.fromkeys(["moved", "renamed", "unloaded", "destroyed", "later"], "m3")
 
         self.m3.power_off()
@@ -877,6 +879,38 @@ class MachinesRememberTheirData(TransferTest):
         self.assertEqual(len(self.m3.active_services([f"{name}.service" for name in ("renamed", "unloaded", "destroyed", "again")])), 4)
         self.assertEqual([(m.root / "var/lib/moved/starts").exists() and (m.root / "var/lib/moved/starts").read_text() for m in (self.m1, self.m2)],
                          [False, "m2\n"])
+
+
+class DivergedData(FolderTest):
+    def runs_on(self, name):
+        return [machine.name for machine in (self.m1, self.m2, self.m3) if machine.is_active(f"{name}.service")]
+
+    def test_a_person_chooses_between_two_copies(self):
+        self.cluster.fleetctl("drain", "m1", "m3").ok()
+        self.apply(db="db").ok()
+        self.assertIn("old.service names the data that db.service gives up on machine", self.apply(old="db", db="new").err)
+        self.cluster.fleetctl("unload", "db").ok()
+        self.m1.exec("fleetd", "store", "backup", "/root/backup").ok()
+        self.cluster.fleetctl("destroy", "db").ok()
+        self.data("forget", "db").ok()
+        self.cluster.fleetctl("undrain", "m3").ok()
+        self.cluster.fleetctl("drain", "m2").ok()
+        self.apply(db="db").ok()
+        self.cluster.fleetctl("undrain", "m2").ok()
+        wait_for(lambda: "db.service left" in (self.m2.root / "var/lib/fleet/data-records").read_text(), WAIT_S)
+
+        self.m1.exec("sh", "-c", restore_after_loss("true")).ok()
+        wait_for(lambda: "diverged" in self.data("list").ok() and not self.runs_on("db"), WAIT_S)
+        result = self.apply(db="db")
+        self.assertEqual((result.rc, self.runs_on("db")), (1, []))
+        self.assertIn(f"To use that copy, give the unit MachineID={self.m3.id}", result.err)
+        self.assertRegex(self.data("forget", "db").ok(), r"diverged copy on machine .*m3.*\n.*keeps its data on machine .*m2")
+        self.apply(db="db").ok()
+        self.assertEqual(self.runs_on("db"), ["m2"])
+        self.assertNotIn("diverged", self.data("list").ok())
+
+        self.apply(db="new").ok()
+        self.assertIn("old.service names data that db.service has left on machine", self.apply(old="db", db="new").err)
 
 
 class StoreGoesBackWhileStopped(TransferTest):

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "agent/restore/saved-data.h"
 #include "tests/sim/scene.h"
 #include "tests/unit/fault.h"
 
@@ -242,6 +243,7 @@ START_TEST(test_a_newer_copy_keeps_running_if_the_older_one_has_had_a_request) {
 
                 (void)snprintf(json, sizeof(json), "{\"at\":%u,%s", UINT32_MAX,
                                rig_get(&sim->rig, "unit/a.service") + 1);
+                sim_cut(sim, 0, true); /* or it would know that its copy was left */
                 switch_data(sim, 0, 1);
                 lost = rig_revision(&sim->rig);
                 restore(&scene, epoch);
@@ -449,6 +451,12 @@ static bool is_recorded_on(Sim *sim, const char *unit, size_t i) {
                streq(record.machine, sim->machines[i].id);
 }
 
+static bool has_saved_record(const Sim *sim, size_t i) {
+        const SimDisk *disk = &sim->machines[i].data_disk;
+
+        return disk->has_file && strchr(disk->file.data, '{');
+}
+
 /* As the restores do, for a machine that comes later. */
 static void mark_with_backup(Scene *scene) {
         char json[512];
@@ -566,7 +574,7 @@ START_TEST(test_a_machine_that_was_off_since_before_the_backup_claims_nothing) {
                 ck_assert(runs_only_on(sim, 1, "a.service"));
                 ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
                 ck_assert(!record_has(sim, "a.service", "diverged"));
-                ck_assert(!sim->machines[0].data_disk.has_file);
+                ck_assert(!has_saved_record(sim, 0));
                 scene_done(&scene);
         }
 }
@@ -720,7 +728,7 @@ START_TEST(test_data_that_is_forgotten_stays_so) {
                                         rig_remove(&sim->rig, name);
                         }
                         rig_run_ms(&sim->rig, step < 2 ? 60000 : 310000);
-                        ck_assert(sim->machines[0].data_disk.has_file == (step < 2));
+                        ck_assert(has_saved_record(sim, 0) == (step < 2));
                 }
                 sim_stop(sim, 0);
                 follow(sim, 0);
@@ -744,7 +752,7 @@ START_TEST(test_a_machine_that_has_missed_a_rename_does_not_bring_the_former_nam
         ck_assert(!rig_has(&sim->rig, "data/a.service"));
         ck_assert(is_recorded_on(sim, "b.service", 1));
         ck_assert(!record_has(sim, "b.service", "diverged"));
-        ck_assert(!sim->machines[0].data_disk.has_file);
+        ck_assert(!has_saved_record(sim, 0));
         scene_done(&scene);
 }
 END_TEST
@@ -763,7 +771,7 @@ START_TEST(test_a_machine_has_followed_once_it_has_told_of_its_data) {
         ck_assert(!disk->has_file);
         rig_run_ms(&sim->rig, 60000);
         sim_power_off(sim, 1);
-        ck_assert_int_eq(buf_append_string(&disk->file, "b.service 1 2 3 {\nc.serv"), 0);
+        ck_assert_int_eq(buf_append_string(&disk->file, "b.service current 1 2 3 {\nc.serv"), 0);
         restore(&scene, future);
 
         (void)snprintf(key, sizeof(key), "awaited/%s", sim->machines[1].id);
@@ -781,6 +789,141 @@ START_TEST(test_a_machine_has_followed_once_it_has_told_of_its_data) {
         ck_assert(is_recorded_on(sim, "a.service", 1));
         ck_assert(record_has(sim, "a.service", "/srv/a"));
         ck_assert_ptr_null(strstr(disk->file.data, "c.serv"));
+        scene_done(&scene);
+}
+END_TEST
+
+/* Nothing marks the assignment in a snapshot of etcd. The unit has moved, or got another folder. */
+START_TEST(test_an_outdated_assignment_starts_nothing_until_a_request) {
+        for (unsigned i = 0; i < 4; i++) {
+                Scene scene;
+                Sim *sim = create_before_backup(&scene);
+
+                if (i & 1)
+                        switch_data(sim, 0, 1);
+                for (unsigned k = 0; k < 3 && !(i & 1); k++)
+                        submit_for(sim, 0, "DataPath=/srv/b\n", LAUNCHED);
+                rig_run_ms(&sim->rig, 2000);
+                sim_power_off(sim, 1);
+                restore(&scene, 0);
+                for (unsigned k = 0; k < 1 + i / 2; k++) {
+                        sim_power_off(sim, 0);
+                        follow(sim, 0);
+                        rig_run_ms(&sim->rig, 100000);
+                        ck_assert_msg(starts(sim, 0, "a.service") == 0, "case %u", i);
+                        ck_assert(
+                                says(sim, 0, "a.service", "newer data may be on another machine"));
+                }
+                apply(&scene, "a.service", with_folder, LAUNCHED);
+                sim_power_off(sim, 0);
+                follow(sim, 0);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert_msg(runs_only_on(sim, 0, "a.service"), "case %u", i);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+START_TEST(test_an_outdated_assignment_for_the_same_folder_starts_the_unit) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+
+        submit_for(sim, 0, "DataPath=/srv/a\n", LAUNCHED);
+        restore(&scene, 0);
+        sim_power_off(sim, 0);
+        follow_all(sim, 0);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_machine_remembers_only_the_latest_data_that_has_left) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+        unsigned n_left = 0;
+        char name[32];
+
+        for (unsigned k = 0; k <= SAVED_LEFT_MAX; k++) {
+                (void)snprintf(name, sizeof(name), "data/a@%u.service", k);
+                sim_submit(sim, name + strlen("data/"), with_folder, LAUNCHED);
+                rig_run_ms(&sim->rig, 2000);
+                sim_destroy(sim, name + strlen("data/"));
+                rig_run_ms(&sim->rig, 10000);
+                rig_remove(&sim->rig, name);
+        }
+        rig_run_ms(&sim->rig, 10000);
+        for (const char *at = sim->machines[0].data_disk.file.data; (at = strstr(at, " left "));
+             at++)
+                n_left++;
+        ck_assert_uint_eq(n_left, SAVED_LEFT_MAX);
+        ck_assert_ptr_null(strstr(sim->machines[0].data_disk.file.data, "a@0.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+/* The backup has it as unloaded. It has got another folder, and has moved to machine 1. */
+START_TEST(test_a_copy_that_runs_keeps_running_while_it_is_listed_as_diverged) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+
+        apply(&scene, "a.service", with_folder, JOB_STATE_INACTIVE);
+        back_up(&scene);
+        submit_for(sim, 1, "DataPath=/srv/b\n", LAUNCHED);
+        for (uint64_t k = 0; k < 2; k++) {
+                restore(&scene, future + k);
+                mark_with_backup(&scene);
+                follow_all(sim, 0);
+                ck_assert(runs_only_on(sim, 1, "a.service"));
+                ck_assert(record_has(sim, "a.service", "\"diverged\":true"));
+        }
+        apply(&scene, "a.service", text_for(sim, 1, "DataPath=/srv/b\n"), LAUNCHED);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
+        ck_assert(!record_has(sim, "a.service", "diverged"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_diverged_copy_is_listed_after_each_restore_until_it_is_dismissed) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+        _cleanup_(freep) char *record = strdup(rig_get(&sim->rig, "data/a.service"));
+
+        switch_data(sim, 0, 1);
+        rig_run_ms(&sim->rig, 2000);
+        sim_power_off(sim, 1);
+        for (uint64_t k = 0; k < 3; k++) {
+                restore(&scene, future + k);
+                mark_unconfirmed(sim, 0);
+                mark_with_backup(&scene);
+                follow(sim, 0);
+                if (k == 0)
+                        apply(&scene, "a.service", with_folder, LAUNCHED);
+                follow(sim, 1);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert_msg(runs_only_on(sim, 0, "a.service"), "restore %u", (unsigned)k);
+                ck_assert(record_has(sim, "a.service", "\"diverged\":true") == (k < 2));
+                if (k == 1)
+                        rig_set(&sim->rig, "data/a.service", record);
+        }
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_unit_that_has_begun_again_elsewhere_keeps_running) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+
+        sim_destroy(sim, "a.service");
+        rig_run_ms(&sim->rig, 60000);
+        rig_remove(&sim->rig, "data/a.service");
+        submit_for(sim, 1, "DataPath=/srv/a\n", LAUNCHED);
+        restore(&scene, 0);
+        mark_unconfirmed(sim, 0);
+        mark_with_backup(&scene);
+        follow_all(sim, 0);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+        ck_assert(record_has(sim, "a.service", "\"diverged\":true"));
         scene_done(&scene);
 }
 END_TEST
@@ -814,6 +957,12 @@ int main(void) {
                 test_data_that_is_forgotten_stays_so,
                 test_a_machine_that_has_missed_a_rename_does_not_bring_the_former_name_back,
                 test_a_machine_has_followed_once_it_has_told_of_its_data,
+                test_an_outdated_assignment_starts_nothing_until_a_request,
+                test_an_outdated_assignment_for_the_same_folder_starts_the_unit,
+                test_a_machine_remembers_only_the_latest_data_that_has_left,
+                test_a_copy_that_runs_keeps_running_while_it_is_listed_as_diverged,
+                test_a_diverged_copy_is_listed_after_each_restore_until_it_is_dismissed,
+                test_a_unit_that_has_begun_again_elsewhere_keeps_running,
         };
 
         return tests_run("sim restored data", tests, ELEMENTSOF(tests));

@@ -1,24 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/newer.h"
-
-#include <sys/param.h>
+#include "fleetctl/rollout/checks/newer.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
-#include "fleetctl/client/data.h"
 #include "fleetctl/client/secrets.h"
+#include "fleetctl/rollout/checks/unplaced.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/health.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
-
-enum { NAMES_MAX = 5 };
 
 static uint64_t find_held(const char *name, void *userdata) {
         const StrList *pins = userdata;
@@ -44,12 +39,6 @@ void newer_list_secrets(const Snapshot *snapshot, const SecretList *secrets, Str
         FOREACH_IN_ARRAY (const UnitState, state, snapshot->states.states,
                           snapshot->states.n_states)
                 must(secret_list_find_outdated(secrets, &state->secrets, ret_names));
-}
-
-/* Is the unit loaded or started with `file`, by a new request? */
-static bool is_requested(const Change *change) {
-        return change->file && change->desired != JOB_STATE_INACTIVE &&
-               change_needs_request(change) && change->kind != CHANGE_PRUNE;
 }
 
 /* --- secrets --- */
@@ -92,7 +81,7 @@ static int check_pins(const Change *change, const Snapshot *snapshot, const Secr
 /* After a restore, any unit may hold a newer value of a secret, not only those that were read. */
 static bool needs_all_states(Client *client, const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (is_requested(change) && secret_is_used(change->file))
+                if (change_is_requested(change) && secret_is_used(change->file))
                         return client_may_be_restored(client);
         return false;
 }
@@ -113,7 +102,7 @@ static int check_secrets(Client *client, const Changes *changes, const Snapshot 
         r = secrets_list(client, &secrets, diag);
         newer_list_secrets(snapshot, &secrets, &outdated);
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
-                if (is_requested(&changes->items[i]))
+                if (change_is_requested(&changes->items[i]))
                         r = check_pins(&changes->items[i], snapshot, &secrets, &outdated, diag);
         return r;
 }
@@ -123,7 +112,7 @@ static int read_users_of_secrets(Client *client, const Changes *changes, Snapsho
         _cleanup_(strlist_done) StrList prefixes = { 0 };
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (is_requested(change) && secret_is_used(change->file))
+                if (change_is_requested(change) && secret_is_used(change->file))
                         name_add_family(change->name, &prefixes);
         return prefixes.n_items > 0 ? snapshot_read(client, &prefixes, ret_snapshot, diag) : 0;
 }
@@ -150,7 +139,7 @@ static bool warn_of_content(const Changes *changes, const UnitState *state) {
         const ServiceName service = service_name(state->name);
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                if (!is_requested(change) || !change_brings_content(change) ||
+                if (!change_is_requested(change) || !change_brings_content(change) ||
                     !streq(service_name(change->name).text, service.text) ||
                     newer_only_in_secrets(state, change->file))
                         continue;
@@ -160,13 +149,6 @@ static bool warn_of_content(const Changes *changes, const UnitState *state) {
                 return true;
         }
         return false;
-}
-
-static bool names_machine(const Change *change) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-
-        must(requirements_new(&requirements, change->file, change->name));
-        return requirements->machine_id;
 }
 
 static bool shares_data(const Change *heir, const Change *pruned) {
@@ -183,10 +165,10 @@ static bool ignores_doubt(const Changes *changes, const Change *change) {
         if (change->kind == CHANGE_AWAIT || !change->current || !change->current->options)
                 return change->kind == CHANGE_AWAIT;
         if (change->kind == CHANGE_CONTENT)
-                return change->desired != JOB_STATE_INACTIVE && !names_machine(change);
+                return change->desired != JOB_STATE_INACTIVE && !change_names_machine(change);
         FOREACH_IN_ARRAY (const Change, heir, changes->items, changes->n_items)
                 if (change->kind == CHANGE_PRUNE && heir->kind == CHANGE_CREATE &&
-                    shares_data(heir, change) && !names_machine(heir))
+                    shares_data(heir, change) && !change_names_machine(heir))
                         return true;
         return false;
 }
@@ -221,86 +203,6 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
         return 0;
 }
 
-static bool may_begin_empty(const Change *change) {
-        return is_requested(change) && !(change->current && change->current->machine_id) &&
-               !change->is_global && !unit_name_is_template(change->name) &&
-               unit_data_is_local(change->file) && !names_machine(change);
-}
-
-/* The record that the unit will go by: one that it takes over, or its own; or NULL. */
-static const DataRecord *find_record(const DataList *data, const Change *change) {
-        _cleanup_(strlist_done) StrList names = { 0 };
-        const DataRecord *found = NULL;
-
-        for (size_t i = 0; !found && i < change->data_of.n_items; i++)
-                found = data_list_find(data, change->data_of.items[i]);
-        found = found ?: data_list_find(data, change->name);
-        must(unit_data_list(change->file, change->name, &names));
-        FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
-                if (!found && !record->has_unit && unit_data_overlaps(&names, &record->names) &&
-                    unit_data_may_be_renamed(record->unit, change->name))
-                        found = record;
-        return found;
-}
-
-/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit. */
-static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot) {
-        const Unit *unit = snapshot_unit(snapshot, record->unit);
-
-        return record->claimed > 0 && !record->is_switched && !record->is_forgotten &&
-               !(unit && unit->machine_id);
-}
-
-/* A machine tells a restored store of its data as soon as it is back. */
-static int refuse_if_awaited(Client *client, const char *unit, Diag *diag) {
-        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(freep) char *names = NULL;
-        const StrList *awaited = &cluster.awaited;
-        const int r = client_list_awaited(client, &cluster, diag);
-
-        if (r < 0 || awaited->n_items == 0)
-                return r;
-        names = must_have(
-                strlist_join(&(StrList){ awaited->items, MIN(awaited->n_items, NAMES_MAX) }, ", "));
-        return diag_set(
-                diag, -ESTALE,
-                "the latest data of %s may be on a machine that is not back since the restore: %s%s. Start fleet or run fleetd follow there; remove a machine that is gone with fleetctl remove; or give the unit a MachineID=",
-                unit, names, awaited->n_items > NAMES_MAX ? " and others" : "");
-}
-
-/* The warning is for machines that the store does not know. The epoch is the time of the restore. */
-static int check_unknown_data(Client *client, const Changes *changes, const Snapshot *snapshot,
-                              Diag *diag) {
-        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(data_list_done) DataList data = { 0 };
-        bool has_any = false, has_asked = false;
-        int r;
-
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                has_any |= may_begin_empty(change);
-        if (!has_any || client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
-            MAX(cluster.epoch, cluster.restored_s) + CLUSTER_RESTORE_RECENT_S < env_system_wall_s())
-                return 0;
-        r = client_list_data(client, &data, diag);
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
-                const Change *change = &changes->items[i];
-                const DataRecord *record;
-
-                if (!may_begin_empty(change))
-                        continue;
-                record = find_record(&data, change);
-                if (!has_asked && (!record || is_unconfirmed(record, snapshot))) {
-                        has_asked = true;
-                        r = refuse_if_awaited(client, change->name, diag);
-                }
-                if (r == 0 && !record)
-                        cli_warn(
-                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
-                                change->name);
-        }
-        return r == -EOPNOTSUPP ? 0 : r;
-}
-
 void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
         const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -332,5 +234,5 @@ int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot
         }
         r = r ?: check_secrets(client, changes, snapshot, diag);
         r = r ?: check_states(changes, snapshot, diag);
-        return r ?: check_unknown_data(client, changes, snapshot, diag);
+        return r ?: unplaced_check(client, changes, snapshot, diag);
 }

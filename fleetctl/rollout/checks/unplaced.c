@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/checks/unplaced.h"
+
+#include <sys/param.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/cli.h"
+#include "fleetctl/client/access.h"
+#include "fleetctl/client/data.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
+#include "lib/model/machine-name.h"
+#include "lib/unit/data/data.h"
+#include "lib/unit/unit-name.h"
+
+enum { NAMES_MAX = 5 };
+
+static bool may_begin_empty(const Change *change) {
+        return change_is_requested(change) && !(change->current && change->current->machine_id) &&
+               !change->is_global && !unit_name_is_template(change->name) &&
+               unit_data_is_local(change->file) && !change_names_machine(change);
+}
+
+/* The record that the unit will go by: one that it takes over, or its own; or NULL. */
+static const DataRecord *find_record(const DataList *data, const Change *change) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const DataRecord *found = NULL;
+
+        for (size_t i = 0; !found && i < change->data_of.n_items; i++)
+                found = data_list_find(data, change->data_of.items[i]);
+        found = found ?: data_list_find(data, change->name);
+        must(unit_data_list(change->file, change->name, &names));
+        FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
+                if (!found && !record->has_unit && unit_data_overlaps(&names, &record->names) &&
+                    unit_data_may_be_renamed(record->unit, change->name))
+                        found = record;
+        return found;
+}
+
+/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit. */
+static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot) {
+        const Unit *unit = snapshot_unit(snapshot, record->unit);
+
+        return record->claimed > 0 && !record->is_switched && !record->is_forgotten &&
+               !(unit && unit->machine_id);
+}
+
+/* A machine tells a restored store of its data as soon as it is back. */
+static int refuse_if_awaited(Client *client, const char *unit, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(freep) char *names = NULL;
+        const StrList *awaited = &cluster.awaited;
+        const int r = client_list_awaited(client, &cluster, diag);
+
+        if (r < 0 || awaited->n_items == 0)
+                return r;
+        names = must_have(
+                strlist_join(&(StrList){ awaited->items, MIN(awaited->n_items, NAMES_MAX) }, ", "));
+        return diag_set(
+                diag, -ESTALE,
+                "the latest data of %s may be on a machine that is not back since the restore: %s%s. Start fleet or run fleetd follow there; remove a machine that is gone with fleetctl remove; or give the unit a MachineID=",
+                unit, names, awaited->n_items > NAMES_MAX ? " and others" : "");
+}
+
+static int refuse_if_diverged(const DataRecord *record, const char *unit, Diag *diag) {
+        const DataCopy *copy = data_record_diverged(record);
+
+        if (!copy)
+                return 0;
+        return diag_set(
+                diag, -ESTALE,
+                "%s has data on machine %s, and a diverged copy on machine %s. To use that copy, give the unit MachineID=%s; to dismiss it, run: fleetctl data forget %s",
+                unit, machine_name(record->machine, record->hostname, false).text,
+                machine_name(copy->machine, copy->hostname, false).text, copy->machine,
+                record->unit);
+}
+
+/* Do the changes give the record's unit other folders, so that it leaves some of `names` behind? */
+static bool gives_up(const Changes *changes, const DataRecord *record, const StrList *names) {
+        _cleanup_(strlist_done) StrList kept = { 0 };
+
+        if (!unit_data_overlaps(names, &record->names))
+                return false;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind == CHANGE_CONTENT && change->file &&
+                    streq(change->name, record->unit)) {
+                        must(unit_data_list(change->file, change->name, &kept));
+                        return !unit_data_overlaps(names, &kept);
+                }
+        return false;
+}
+
+/* For a unit without a record. It may be a renamed one whose former name is used for other data. */
+static int check_reused_name(const Changes *changes, const Change *change, const DataList *data,
+                             Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_data_list(change->file, change->name, &names));
+        FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items) {
+                if (record->is_forgotten || !unit_data_may_be_renamed(record->unit, change->name))
+                        continue;
+                if (gives_up(changes, record, &names))
+                        return diag_set(
+                                diag, -ESTALE,
+                                "%s names the data that %s gives up on machine %s, but would not take it over. If it is a rename, apply that first, and use the former name afterwards; otherwise apply the change of %s first",
+                                change->name, record->unit,
+                                machine_name(record->machine, record->hostname, false).text,
+                                record->unit);
+                FOREACH_IN_ARRAY (const DataCopy, copy, record->left, record->n_left)
+                        if (unit_data_overlaps(&names, &copy->names) &&
+                            !unit_data_overlaps(&names, &record->names))
+                                cli_warn(
+                                        "%s names data that %s has left on machine %s, but may begin empty on any machine. To use that data, give it MachineID=%s",
+                                        change->name, record->unit,
+                                        machine_name(copy->machine, copy->hostname, false).text,
+                                        copy->machine);
+        }
+        return 0;
+}
+
+/* The epoch is the time of the restore. */
+static bool was_restored_recently(Client *client) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+
+        return client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 &&
+               MAX(cluster.epoch, cluster.restored_s) + CLUSTER_RESTORE_RECENT_S >=
+                       env_system_wall_s();
+}
+
+/* The warning is for machines that the restored store does not know. */
+int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
+        _cleanup_(data_list_done) DataList data = { 0 };
+        bool has_any = false, has_asked = false, is_restored;
+        int r;
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_any |= may_begin_empty(change);
+        if (!has_any)
+                return 0;
+        is_restored = was_restored_recently(client);
+        r = client_list_data(client, &data, diag);
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                const Change *change = &changes->items[i];
+                const DataRecord *record;
+
+                if (!may_begin_empty(change))
+                        continue;
+                record = find_record(&data, change);
+                r = record ? refuse_if_diverged(record, change->name, diag)
+                           : check_reused_name(changes, change, &data, diag);
+                if (r == 0 && is_restored && !has_asked &&
+                    (!record || is_unconfirmed(record, snapshot))) {
+                        has_asked = true;
+                        r = refuse_if_awaited(client, change->name, diag);
+                }
+                if (r == 0 && is_restored && !record)
+                        cli_warn(
+                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
+                                change->name);
+        }
+        return r == -EOPNOTSUPP ? 0 : r;
+}
