@@ -94,7 +94,7 @@ class Assignments(ClusterTest):
         machine = self.machines[0]
         self.start_exclusive()
         pid, folder = machine.main_pid("one.service"), machine.root / "run/systemd/system/one.service.d"
-        for path in list(folder.glob("*fleet-exclusive.conf")):
+        for path in [*machine.root.glob("run/systemd/system*/one.service.d/*fleet-exclusive.conf"), folder.parent / "fleet-exclusive.d/one.service"]:
             path.unlink()
         (folder / "50-fleet-exclusive.conf").write_text("[Unit]\nBindsTo=fleet-guard.service\nAfter=fleet-guard.service\n")
         machine.exec("systemctl", "daemon-reload").ok()

@@ -131,14 +131,26 @@ class Exclusive(ClusterTest):
 
     def test_a_stop_that_takes_longer_than_the_file_says_is_cut_short(self):
         folder = f"/etc/systemd/system/{NAME}.d"
-        longer = f"mkdir {folder}; printf '[Service]\\nTimeoutStopSec=1h\\n' >{folder}/override.conf"
+        longer = f"mkdir {folder}; printf '[Service]\\nTimeoutStopSec=1h\\nKillMode=process\\n' >{folder}/override.conf"
         self.addCleanup(self.first.exec, "rm", "-r", folder)
         self.first.exec("sh", "-ec", f"systemctl revert {NAME}; {longer}; systemctl daemon-reload").ok()
-        self.assertEqual(self.first.show(NAME, "TimeoutStopUSec"), "1h")
+        self.assertEqual(self.first.show(NAME, "TimeoutStopUSec", "KillMode"), ["1h", "control-group"])
+        self.first.exec("systemctl", "kill", "fleet-guard.service").ok()
+        let_pass(2)  # the time is not over, and the stop goes on
         self.first.cut()
         self.wait_moved()
         self.first.heal()
         self.wait_one_again()
+
+    def test_a_restarted_fleetd_does_not_trust_a_damaged_unit(self):
+        for damage in f"sed -i /^Exclusive=/d /run/fleet/units/{NAME}", f"systemctl disable --runtime {NAME}":
+            with self.subTest(damage):
+                self.first.cut()
+                self.first.exec("sh", "-ec", f"{damage}; systemctl daemon-reload; systemctl restart --no-block fleet").ok()
+                self.wait_moved()
+                self.first.heal()
+                self.wait_one_again()
+                self.first, self.other = self.other, self.first
 
     def test_without_etcd_it_stops_everywhere_and_comes_back(self):
         self.cluster.members[0].stop()

@@ -128,9 +128,9 @@ static void set_spare_drop_in(const char *link_directory, const char *name, bool
             access(folder, F_OK) < 0)
                 return;
         if (is_wanted)
-                (void)drop_in_link(folder, name, drop_in_name, FLEET_EXCLUSIVE_CONF);
+                (void)drop_in_link(folder, name, last_name, FLEET_EXCLUSIVE_CONF);
         else
-                (void)drop_in_remove(folder, name, drop_in_name);
+                (void)drop_in_remove(folder, name, last_name);
 }
 
 static int add_to_list(const char *link_directory, const char *name, const UnitFile *file) {
@@ -172,5 +172,10 @@ bool guard_has_drop_in(const char *link_directory, const char *name) {
 
 bool guard_is_bound(const char *link_directory, const char *name) {
         return guard_has_drop_in(link_directory, name) ||
+               drop_in_exists(link_directory, list_name, name);
+}
+
+bool guard_is_complete(const char *link_directory, const char *name) {
+        return drop_in_exists(link_directory, name, last_name) &&
                drop_in_exists(link_directory, list_name, name);
 }

@@ -34,3 +34,6 @@ bool guard_is_needed(const char *name, const UnitFile *file);
  * for that, which somebody may have removed? */
 bool guard_is_bound(const char *link_directory, const char *name);
 bool guard_has_drop_in(const char *link_directory, const char *name);
+
+/* Does the unit have all that this version's guard_bind() writes? */
+bool guard_is_complete(const char *link_directory, const char *name);

@@ -269,11 +269,13 @@ static void adopt_isolation(HostSystemd *host, const char *name) {
 }
 
 /* Rewrites the guard's drop-in from an older fleetd, which lacks the settings for killing the unit. One
- * that was removed stays so: the guard may have ended, and systemd would then stop the unit. */
+ * that was removed stays so: the guard may have ended, and systemd would then stop the unit. A complete
+ * one stays as it is, since somebody may have edited the file. */
 static void adopt_guard(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
         if (!guard_is_bound(host->link_directory, name) ||
+            guard_is_complete(host->link_directory, name) ||
             unit_directory_parse(&host->directory, name, &file) < 0)
                 return;
         if (!guard_has_drop_in(host->link_directory, name) && guard_is_needed(name, file))
