@@ -191,6 +191,7 @@ static void on_timer(LoopTimer *timer) {
         Lease *lease = container_of(timer, Lease, timer);
         int r;
 
+        store_note_lateness(lease->store, loop_now_us(lease->loop) - timer->deadline_us);
         if (lease->id == 0 && (lease->wanted_ttl_s == 0 || store_postpone(lease->store, timer)))
                 return;
 

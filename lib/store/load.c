@@ -16,6 +16,7 @@ enum {
         SPREAD_SHARE = 16, /* store_spread_us() is a timeout's extra time divided by this */
 
         STALL_US = 3 * US_PER_S, /* so long without any answer counts as an outage */
+        HANG_US = 2 * US_PER_S,  /* and so does a timer of this daemon that is so late */
         BEHIND_US = US_PER_S,    /* etcd refuses renewals while it is this far behind with writes */
 
         /* A writer rests for up to this many times as long as a slow write took. */
@@ -93,6 +94,11 @@ void store_load_note_return(Store *store, uint64_t away_us, bool has_stalled) {
                                   loop_now_us(store->loop) + STORE_CATCH_UP_US -
                                           QUICK_RETRY_MAX_US + retry_us +
                                           MIN(REST_ANSWERS * away_us, rest_us));
+}
+
+void store_note_lateness(Store *store, uint64_t late_us) {
+        if (late_us >= HANG_US)
+                store_load_note_return(store, late_us, true);
 }
 
 /* A list may take long by itself, so only other requests show a stall. */

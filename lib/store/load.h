@@ -30,6 +30,10 @@ typedef enum StoreShare {
 /* The time by which `ttl_s` exceeds the lease time of small clusters, divided by `share`; or 0. */
 uint64_t store_ttl_share_us(int64_t ttl_s, StoreShare share);
 
+/* A timer for a request has fired `late_us` late. If this daemon has hung, so has a store that it
+ * serves, and store_has_just_resumed() becomes true. */
+void store_note_lateness(Store *store, uint64_t late_us);
+
 /* How long recent requests have taken, if that is at least STORE_SLOW_US; otherwise 0. */
 uint64_t store_slowness_us(const Store *store);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "lib/registry/lease.h"
+#include "lib/store/space.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"
 
@@ -95,6 +96,23 @@ START_TEST(test_registry_lease_grant) {
         ck_assert_int_eq(f.lease.ttl_s, TTL_S);
         ck_assert_uint_eq(f.lease.valid_until_us, f.rig.env.now_us - US_PER_MS + TTL_S * US_PER_S);
         ck_assert(is_there(&f, f.lease.id));
+        stop(&f);
+}
+END_TEST
+
+/* The daemon may serve the store, so other machines have had to hold their reports back. */
+START_TEST(test_a_hang_counts_as_an_outage) {
+        Fixture f;
+
+        set_up(&f);
+        start(&f, 0);
+        rig_run_ms(&f.rig, 60000);
+        ck_assert(!store_has_just_resumed(f.rig.stores[0]));
+        f.rig.env.now_us += 8 * US_PER_S;
+        rig_run_ms(&f.rig, 1);
+        ck_assert(store_has_just_resumed(f.rig.stores[0]));
+        rig_run_ms(&f.rig, 15000);
+        ck_assert(!store_has_just_resumed(f.rig.stores[0]));
         stop(&f);
 }
 END_TEST
@@ -601,6 +619,7 @@ int main(void) {
                 test_lease_cut_and_healed,
                 test_one_request_in_ten_is_lost,
                 test_renew_early,
+                test_a_hang_counts_as_an_outage,
                 test_lease_stop,
         };
 
