@@ -333,6 +333,7 @@ static void on_host_closed(void *userdata) {
 static void on_flushed(Agent *agent) {
         agent_exclusive_close(agent);
         agent_saved_data_close(agent);
+        agent_restore_time_close(agent);
         loop_defer_cancel(&agent->leaving);
         loop_hook_remove(&agent->hook);
         registry_follow_stop(&agent->follow);
@@ -413,6 +414,7 @@ Agent *agent_free(Agent *agent) {
                 agent_unit_free(unit);
         agent_boot_free(agent);
         agent_saved_data_free(agent);
+        agent_restore_time_free(agent);
         hash_map_done(&agent->units);
         hash_map_done(&agent->files);
         registry_write_clear(&agent->write);

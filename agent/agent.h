@@ -103,6 +103,10 @@ bool agent_knows_down(const Agent *agent, const char *name);
  * ended there. Call before agent_set_lease(). */
 void agent_set_alone_from(Agent *agent, uint64_t until_us);
 
+/* This run accepts a store that an earlier one has found emptied or restored. The agent notes that
+ * there, once. Returns 0 or -ENOMEM. */
+int agent_note_restore(Agent *agent);
+
 /* Tell the agent that the lease cannot expire before `until_us` (env_now_us()); `ttl_us` is its TTL.
  * The agent stops its Exclusive units shortly before that, unless a later call extends the time. */
 void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us);

@@ -56,6 +56,7 @@ const AgentFeature *const agent_features[] = {
         &found_feature,        /* restore/found.c: keeps units that the restored store lacks here */
         &local_data_feature,   /* restore/local-data.c: starts no unit on data that may be stale */
         &record_data_feature,  /* restore/record-data.c: records data that the store has lost */
+        &restore_time_feature, /* restore/restore-time.c: notes a restore of etcd in the store */
         &held_secrets_feature, /* restore/held-secrets.c: reports secret versions after a restore */
         &hold_feature,         /* order/hold.c: keeps systemd from starting it too early */
         NULL,

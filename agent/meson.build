@@ -48,6 +48,7 @@ agent = static_library('agent', [
     'restore/held-secrets.c',
     'restore/local-data.c',
     'restore/record-data.c',
+    'restore/restore-time.c',
     'restore/saved-data.c',
     'units/announce.c',
     'units/data-check.c',

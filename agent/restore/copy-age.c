@@ -6,13 +6,15 @@
 #include "lib/unit/data/data.h"
 
 void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
-                      const StrList *names, const char *machine, int64_t base) {
+                      CopyDetails details, const char *machine, int64_t base) {
         if (record->is_deleted || record->is_bad)
                 return;
         if (record->key.kind == RECORD_UNIT) {
                 home->generation = record->unit.generation;
                 home->requested = (uint64_t)(base + record->mod_revision);
                 home->request_s = record->unit.at_s;
+                home->has_new_request = details.request_s > 0 &&
+                                        home->request_s > details.request_s;
                 return;
         }
         if (record->key.kind == RECORD_PLACEMENT) {
@@ -25,7 +27,8 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
         home->to_exceed = record->data.claimed;
         /* Only a restored etcd counts from a lower revision again. */
         home->claimed = record->data.claimed <= home->written ? record->data.claimed : 0;
-        home->has_other_names = names && unit_data_differs(names, &record->data.names);
+        home->has_other_names = details.names &&
+                                unit_data_differs(details.names, &record->data.names);
         home->id = record->data.id;
         home->is_unused = record->data.use == DATA_UNUSED && record->data.n_left == 0;
         home->is_here = streq(record->data.machine, machine);
@@ -39,7 +42,7 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
 
 /* A restored store uses the lost generations again, so a lower one does not rule that out. */
 static bool has_later_request(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
-        if (home->generation > copy->generation)
+        if (home->generation > copy->generation || home->has_new_request)
                 return true;
         return copy->written < epoch_base ? home->request_s >= epoch_base / REGISTRY_EPOCH_REVISIONS
                                           : home->requested > copy->written;

@@ -18,6 +18,7 @@ typedef struct StoredHome {
         uint64_t to_exceed;   /* DataRecord.claimed in any case: a claim must be higher */
         uint64_t moved_s;     /* when the unit last moved, if that was to another machine; else 0 */
         uint32_t id;          /* of the copy that data/ has as the current one */
+        bool has_new_request; /* that time is later than any that this machine has seen */
         bool is_unused;       /* no unit has been active on that copy yet */
         bool is_here;         /* data/ names this machine */
         bool has_other_names; /* it has none of the copy's folders and volumes */
@@ -25,10 +26,9 @@ typedef struct StoredHome {
         bool is_diverged;     /* and as diverged */
 } StoredHome;
 
-/* Take in one of those records. `names` are those of the copy, or NULL; `machine` is this machine's ID,
- * and `base` that of the store. */
+/* Take in one of those records. `machine` is this machine's ID, and `base` that of the store. */
 void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *copy,
-                      const StrList *names, const char *machine, int64_t base);
+                      CopyDetails details, const char *machine, int64_t base);
 
 typedef enum CopyAge {
         COPY_UNKNOWN, /* also if there is no copy, or the store has the unit's data here */

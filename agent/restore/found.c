@@ -193,8 +193,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->key.kind == RECORD_UNIT)
                 take_request(found, record);
         if (found->copy.id != 0)
-                stored_home_take(&found->home, record, &found->copy, agent_saved_names(found->unit),
-                                 agent->machine, registry_base(agent->registry));
+                stored_home_take(&found->home, record, &found->copy,
+                                 agent_saved_details(found->unit), agent->machine,
+                                 registry_base(agent->registry));
         if (registry_follow_is_synced(follow))
                 found_set(found, found_judge(found));
 }

@@ -4,15 +4,16 @@
  *
  * The machine saves each record data/<unit> that names it (saved-data.h). It reads the record whenever
  * the unit's assignment changes, and watches it once the unit is no longer assigned here. A change that
- * it sees happen is meant: the data was moved, renamed or forgotten, and only its ID is kept.
+ * it sees happen is meant: the data was moved, renamed or forgotten, and only that is remembered.
  * A difference that it finds on a new connection may come from a restore. Then copy_remedy() decides:
  *
  *   the store has no such record    it is written again, unless this machine has missed a rename
  *   it has an older copy elsewhere  found.c claims the unit
  *   the other copy has been chosen  this one is added to the record as diverged, for an admin to see
  *
- * Nothing marks the assignments in a snapshot of etcd. But one that is older than what this machine has
- * saved can only come from a restore, and is compared before the unit may start.
+ * Nothing marks the assignments in a snapshot of etcd. So before a unit starts on data that it has
+ * left, or by an assignment older than the saved one, the machine checks that the store has not gone
+ * back.
  */
 
 #include "agent/restore/copy-age.h"
@@ -63,8 +64,6 @@ typedef struct Records {
         RegistryFollow search; /* lists all records of data */
         LoopTimer wake, reread;
         int64_t view_revision; /* Agent.view_revision when all entries were last due */
-        uint64_t connection;
-        int64_t first_revision; /* the same when that connection was new */
 } Records;
 
 typedef struct RecordsSlot {
@@ -76,6 +75,10 @@ DEFINE_AGENT_STATE(slot_of, RecordsSlot, record_data_feature)
 
 static uint64_t connection_of(const Agent *agent) {
         return store_stats(registry_store(agent->registry)).n_connections;
+}
+
+static CopyDetails details_of(const SavedData *saved) {
+        return saved ? (CopyDetails){ &saved->record.names, saved->request_s } : (CopyDetails){ 0 };
 }
 
 static void mark_due(Records *records, SavedData *saved) {
@@ -123,8 +126,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 read_again(comparison);
                 return;
         }
-        stored_home_take(&comparison->home, record, &saved->copy, &saved->record.names,
-                         agent->machine, registry_base(agent->registry));
+        stored_home_take(&comparison->home, record, &saved->copy, details_of(saved), agent->machine,
+                         registry_base(agent->registry));
         if (record->key.kind != RECORD_DATA)
                 return;
         comparison->revision = record->mod_revision;
@@ -251,12 +254,13 @@ static int adopt_name(Records *records, const SavedData *saved, const char *name
         AgentUnit *unit = agent_find(records->table.agent, name);
         DataRecord record = saved->record;
 
-        if (other && other->copy.written >= saved->copy.written)
+        if (other && other->state != SAVED_LEFT && other->copy.written >= saved->copy.written)
                 return 0;
         record.from = NULL;
         other = saved_set_copy(&records->table, name, &saved->copy);
         if (!other || (record.machine && saved_set_record(&records->table, other, &record) < 0))
                 return -ENOMEM;
+        other->request_s = saved->request_s;
         other->connection = 0;
         if (other->comparison)
                 read_again(other->comparison);
@@ -331,7 +335,14 @@ static void search_begin(Records *records) {
 
 /* ---- decisions */
 
+static uint64_t read_revision(const Comparison *comparison) {
+        return (uint64_t)(registry_base(comparison->records->table.agent->registry) +
+                          comparison->follow.revision);
+}
+
 static void drop(Records *records, SavedData *saved) {
+        saved->copy.written = read_revision(saved->comparison);
+        saved->connection = connection_of(records->table.agent);
         comparison_free(saved);
         saved_set_state(&records->table, saved, SAVED_LEFT);
 }
@@ -344,6 +355,10 @@ static void agree(Records *records, SavedData *saved) {
 
         saved->connection = connection_of(agent);
         saved_set_state(&records->table, saved, is_here ? SAVED_CURRENT : SAVED_DIVERGED);
+        if (is_here && comparison->home.request_s != saved->request_s) {
+                saved->request_s = comparison->home.request_s;
+                records->table.is_outdated = true;
+        }
         comparison->history = (CopyHistory){ 0 };
         set_state(comparison, COMPARISON_WATCHING);
         if (!comparison->stored.machine ||
@@ -400,18 +415,34 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
 
 static void save_assignment(const AgentUnit *unit, bool had_data);
 
+/* For SAVED_LEFT. If a diverged copy is listed, commands make the user choose, so no unit has to
+ * wait. */
+static void note_revival(Records *records, SavedData *saved) {
+        const Comparison *comparison = saved->comparison;
+
+        /* A restored etcd counts from a lower revision, and its later records are no old ones. */
+        if (!comparison->home.is_here && read_revision(comparison) < saved->copy.written) {
+                saved->copy.written = read_revision(comparison);
+                records->table.is_outdated = true;
+        }
+        saved->is_revived |= comparison->home.written <= saved->copy.written;
+        saved->is_revived &= comparison->home.is_here &&
+                             (comparison->is_assigned ||
+                              !data_record_diverged(&comparison->stored));
+        saved->connection = connection_of(records->table.agent);
+}
+
 /* The saved record stays as it is, since it is newer than the store's. But an outdated assignment is
- * accepted if it is for the same data, or a user has asked for it while this machine was there. */
-static void compare_names(Records *records, SavedData *saved, AgentUnit *unit) {
-        const StoredHome *home = &saved->comparison->home;
-        const bool fits = saved->state != SAVED_LEFT && !home->has_other_names;
-        const bool is_requested = (int64_t)home->requested >
-                                  registry_base(unit->agent->registry) + records->first_revision;
+ * accepted if it fits the data, or if a user has made a request since it was held back. */
+static void compare_names(SavedData *saved, AgentUnit *unit) {
+        const bool fits = saved->state == SAVED_LEFT ? !saved->is_revived
+                                                     : !saved->comparison->home.has_other_names;
 
         saved->names = fits ? DATA_NAMES_FIT : DATA_NAMES_DIFFER;
+        saved->held = saved->held ?: unit->assignment.generation;
         comparison_free(saved);
         agent_mark(unit);
-        if (saved->is_outdated && (fits || is_requested)) {
+        if (saved->is_outdated && (fits || saved->held != unit->assignment.generation)) {
                 saved->is_outdated = false;
                 save_assignment(unit, true);
         }
@@ -426,10 +457,6 @@ static bool decide(Records *records, SavedData *saved) {
 
         if (comparison && comparison->state == COMPARISON_WRITING)
                 return true;
-        if (saved->state == SAVED_LEFT && !saved->is_outdated) {
-                comparison_free(saved);
-                return true;
-        }
         if (!comparison || comparison->is_assigned != is_assigned) {
                 comparison_free(saved);
                 return records->n_busy < READS_MAX &&
@@ -443,8 +470,14 @@ static bool decide(Records *records, SavedData *saved) {
             !comparison->is_listed)
                 return true;
 
+        if (saved->state == SAVED_LEFT)
+                note_revival(records, saved);
         if (unit && (unit->assignment.is_unconfirmed || saved->is_outdated))
-                compare_names(records, saved, unit);
+                compare_names(saved, unit);
+        else if (saved->state == SAVED_LEFT && saved->is_revived)
+                set_state(saved->comparison, COMPARISON_WATCHING);
+        else if (saved->state == SAVED_LEFT)
+                comparison_free(saved);
         else if (comparison->home.is_here || (comparison->home.is_diverged && !is_assigned))
                 agree(records, saved);
         else if (is_assigned)
@@ -459,7 +492,10 @@ static void mark_unwatched(Records *records) {
         FOREACH_IN_MAP (SavedData, saved, &records->table.entries, node) {
                 const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
 
-                if (!saved->comparison && saved->state != SAVED_LEFT &&
+                if (saved->state == SAVED_LEFT &&
+                    saved->connection == connection_of(records->table.agent))
+                        continue;
+                if (!saved->comparison &&
                     (!unit || unit->assignment.data_id == 0 || !saved->record.machine))
                         mark_due(records, saved);
         }
@@ -480,9 +516,6 @@ static void records_turn(Agent *agent) {
                 if (records->view_revision != agent->view_revision)
                         mark_unwatched(records);
                 records->view_revision = agent->view_revision;
-                if (records->connection != connection_of(agent))
-                        records->first_revision = agent->view_revision;
-                records->connection = connection_of(agent);
                 list_splice(&due, &records->due);
                 while ((node = list_pop(&due)))
                         if (!decide(records, container_of(node, SavedData, due_node)))
@@ -580,8 +613,8 @@ void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy) {
                 saved->was_found = true;
 }
 
-const StrList *agent_saved_names(const AgentUnit *unit) {
-        return saved_of(unit) ? &saved_of(unit)->record.names : NULL;
+CopyDetails agent_saved_details(const AgentUnit *unit) {
+        return details_of(saved_of(unit));
 }
 
 DataNames agent_data_names(const AgentUnit *unit) {
@@ -608,15 +641,14 @@ static void save_assignment(const AgentUnit *unit, bool had_data) {
         if (saved && unit->assignment_revision != 0 && (copy.id != 0 || had_data)) {
                 saved->connection = connection_of(unit->agent);
                 saved->was_found = false;
+                saved->held = 0;
         }
 }
 
-/* Without a restore, generations only rise, and only a new request returns to a copy that was left. */
+/* Without a restore, generations only rise. */
 static bool is_outdated(const LocalCopy *assigned, const SavedData *saved) {
-        if (saved->state == SAVED_LEFT)
-                return assigned->id == saved->copy.id &&
-                       assigned->generation <= saved->copy.generation;
-        return assigned->id != 0 && assigned->generation < saved->copy.generation;
+        return assigned->id != 0 &&
+               (saved->state == SAVED_LEFT || assigned->generation < saved->copy.generation);
 }
 
 static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {

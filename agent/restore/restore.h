@@ -57,8 +57,14 @@ bool agent_is_comparing_data(const Agent *agent);
 /* Save this copy unless the unit has a saved one. The disk may have been full when it was assigned. */
 void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy);
 
-/* The names of the unit's data, as this machine last knew them; or NULL. Borrowed. */
-const StrList *agent_saved_names(const AgentUnit *unit);
+/* What else this machine last knew of a unit with local data. Zeroed if it has saved nothing. */
+typedef struct CopyDetails {
+        const StrList *names; /* of the data; borrowed */
+        uint64_t request_s;   /* the time of the unit's last request */
+} CopyDetails;
+
+/* Those of this unit. */
+CopyDetails agent_saved_details(const AgentUnit *unit);
 
 typedef enum DataNames {
         DATA_NAMES_UNREAD, /* the unit is marked when they have been read */
@@ -66,7 +72,7 @@ typedef enum DataNames {
         DATA_NAMES_DIFFER, /* since the backup, the unit has left that data, as for other folders */
 } DataNames;
 
-/* Is the assignment older than one that this machine has had, and not yet known to fit its data? */
+/* May the assignment be older than what this machine has saved, and not fit its data? */
 bool agent_has_outdated_assignment(const AgentUnit *unit);
 
 /* For such an assignment, or an unconfirmed one: how do the store's names of the data compare with the
@@ -75,3 +81,9 @@ DataNames agent_data_names(const AgentUnit *unit);
 
 /* Decide again whether the store must be told of the unit's data. */
 void agent_compare_data(const AgentUnit *unit);
+
+/* restore-time.c */
+
+/* For the agent's close, and for agent_free(). */
+void agent_restore_time_close(Agent *agent);
+void agent_restore_time_free(Agent *agent);

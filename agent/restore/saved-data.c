@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The file's first line is "1 MACHINE". Each other one is "UNIT STATE ID GENERATION WRITTEN RECORD",
- * with the numbers of a LocalCopy, and the record as JSON or "-". */
+/* The file's first line is "1 MACHINE". Each other one is "UNIT STATE ID GENERATION WRITTEN REQUEST
+ * RECORD", with the numbers of a LocalCopy, and the record as JSON or "-". */
 
 #include "agent/restore/saved-data.h"
 
@@ -83,6 +83,7 @@ void saved_set_state(SavedTable *table, SavedData *saved, SavedState state) {
                 data_record_done(&saved->record);
         }
         saved->state = state;
+        saved->is_revived = false;
         table->is_outdated = true;
 }
 
@@ -94,14 +95,15 @@ static int take_line(SavedTable *table, char *line) {
         const char *unit = strsep(&line, " "), *state_name = strsep(&line, " ");
         SavedState state = SAVED_CURRENT;
         LocalCopy copy = { 0 };
+        uint64_t request_s;
         SavedData *saved;
         int json_at = 0, r = 0;
 
         while (line && state < _SAVED_STATE_MAX && !streq(state_name, state_names[state]))
                 state++;
         if (!line || state == _SAVED_STATE_MAX || unit_name_check(unit, NULL) < 0 ||
-            sscanf(line, "%" SCNu32 " %" SCNu64 " %" SCNu64 " %n", &copy.id, &copy.generation,
-                   &copy.written, &json_at) != 3 ||
+            sscanf(line, "%" SCNu32 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &copy.id,
+                   &copy.generation, &copy.written, &request_s, &json_at) != 4 ||
             copy.id == 0)
                 return -EBADMSG;
         if (!streq(line + json_at, "-"))
@@ -112,6 +114,7 @@ static int take_line(SavedTable *table, char *line) {
         if (!saved)
                 return -ENOMEM;
         saved_set_state(table, saved, state);
+        saved->request_s = request_s;
         return record.machine ? saved_set_record(table, saved, &record) : 0;
 }
 
@@ -144,9 +147,9 @@ static int take_text(SavedTable *table, const char *text) {
 /* ---- writing */
 
 static int append_entry(Buf *out, const SavedData *saved) {
-        int r = buf_printf(out, "%s %s %" PRIu32 " %" PRIu64 " %" PRIu64 " ", saved->node.key,
-                           state_names[saved->state], saved->copy.id, saved->copy.generation,
-                           saved->copy.written);
+        int r = buf_printf(out, "%s %s %" PRIu32 " %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
+                           saved->node.key, state_names[saved->state], saved->copy.id,
+                           saved->copy.generation, saved->copy.written, saved->request_s);
 
         if (r == 0)
                 r = saved->record.machine ? schema_append(&data_record_schema, &saved->record, out)

@@ -174,7 +174,7 @@ static void print_restored(const char *path, const char *from, const SqliteResto
         (void)printf(
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\nAn Exclusive unit may be stopped, and then starts with the content of the backup.\n");
         (void)printf(
-                "A unit whose local data has moved since stays on its new machine, if that still has the unit.\nOtherwise it waits, and `fleetctl data list` may omit the newest copy, or list it as stale.\n");
+                "A unit whose local data has moved since stays on its new machine, or waits until that is back.\n");
 }
 
 /* A restart before this message, while the backup is being checked, would go unnoticed. */

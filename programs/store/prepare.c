@@ -91,13 +91,14 @@ typedef struct Homes {
         StrList in_backup;
         StrList confirmed; /* by the file that is replaced */
         DataList later;    /* that file's records; `has_unit` if the backup has one, too */
-        bool has_replaced; /* that file has been read */
+        StrList restored;  /* the units that have records of data in the backup */
         uint64_t revision; /* of the backup, plus its origin */
 } Homes;
 
 static void homes_done(Homes *homes) {
         strlist_done(&homes->in_backup);
         strlist_done(&homes->confirmed);
+        strlist_done(&homes->restored);
         data_list_done(&homes->later);
 }
 
@@ -141,7 +142,6 @@ static void read_confirmed(StorePlaceOptions options, const char *replaced, int6
         for (size_t i = 0; r == 0 && i < homes.n_items; i++)
                 if (!strlist_has(&doubts, homes.items[i]))
                         r = strlist_add(&known->confirmed, homes.items[i]);
-        known->has_replaced = r == 0;
         store_place_close(&place);
         (void)unlink(path);
 }
@@ -167,6 +167,8 @@ static int note_restored_data(const Record *record, void *userdata) {
         DataRecord *later = (DataRecord *)data_list_find(&homes->later, record->key.unit);
         char home[PATH_MAX];
 
+        if (strlist_add(&homes->restored, record->key.unit) < 0)
+                return -ENOMEM;
         if (!later)
                 return 0;
         later->has_unit = true;
@@ -189,7 +191,8 @@ static int mark_data(const Record *record, void *userdata) {
 }
 
 /* Data that the backup does not know stays on its disk. Without its record, a unit that is applied
- * again would begin empty anywhere. A renamed unit finds its data by the record of its former name. */
+ * again would begin empty anywhere. A renamed unit finds its data by the backup's record of its former
+ * name. */
 static int keep_later_data(const Homes *homes) {
         int r = 0;
 
@@ -198,7 +201,7 @@ static int keep_later_data(const Homes *homes) {
                 const char *unit = TAKE(data.unit);
 
                 data.is_switched = data_record_is_certain(&data);
-                if (!data.has_unit && !data.from)
+                if (!data.has_unit && !(data.from && strlist_has(&homes->restored, data.from)))
                         r = blocking_queue_record(homes->store, RECORD_DATA, unit, &data);
         }
         return r;
@@ -232,13 +235,12 @@ static void warn_of_moves(const Homes *homes) {
  * knows (agent/restore/local-data.c). This must be the first change of the copy, so that the
  * assignments stay older than later ones. */
 static int mark_local_data(const StorePlaceOptions *options, const StoreReplaced *replaced,
-                           int64_t revision, bool *ret_has_replaced, Diag *diag) {
+                           int64_t revision, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(homes_done) Homes homes = { &place.blocking };
         int r;
 
         read_confirmed(*options, replaced->path, MAX(replaced->seen, revision), &homes);
-        *ret_has_replaced = homes.has_replaced;
         r = store_place_open(&place, options, diag) ?: blocking_read_closed(homes.store, diag);
         if (r < 0 || homes.store->closed_at > 0)
                 return r;
@@ -258,16 +260,16 @@ static int note_cluster(const Record *record, void *userdata) {
 }
 
 /* This machine's copy of the record has the epoch, which the backup may lack. */
-static int queue_cluster(BlockingStore *store, const ClusterRecord *own, bool has_lost_data,
+static int queue_cluster(BlockingStore *store, const ClusterRecord *own, bool is_restored,
                          Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
         ClusterRecord cluster;
         const int r = blocking_read(store, RECORD_CLUSTER, note_cluster, &stored, diag);
 
-        if (r < 0 || (own->epoch == 0 && !has_lost_data))
+        if (r < 0 || (own->epoch == 0 && !is_restored))
                 return r;
         cluster = own->epoch > 0 ? *own : stored;
-        if (has_lost_data)
+        if (is_restored)
                 cluster.restored_s = env_system_wall_s();
         return blocking_queue_record(store, RECORD_CLUSTER, "", &cluster);
 }
@@ -276,7 +278,6 @@ int store_prepare(const char *path, const char *from, const StoreReplaced *repla
                   SqliteSummary *ret_summary, Diag *diag) {
         const ClusterRecord *cluster = replaced->cluster;
         int64_t base = replaced->base;
-        bool has_replaced = false;
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, NULL, diag);
@@ -287,16 +288,14 @@ int store_prepare(const char *path, const char *from, const StoreReplaced *repla
         base = MAX(base, (int64_t)(cluster->epoch * REGISTRY_EPOCH_REVISIONS));
         if (r == 0 && from) {
                 r = builtin_file_backup(NULL, from, NULL, path, true, ret_summary, diag);
-                r = r
-                            ?: mark_local_data(&options, replaced, ret_summary->revision,
-                                               &has_replaced, diag);
+                r = r ?: mark_local_data(&options, replaced, ret_summary->revision, diag);
                 r = r ?: renumber(&options, base, diag);
         }
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
         r = r
                     ?: queue_cluster(&place.blocking, cluster,
-                                     from && !has_replaced && place.blocking.closed_at == 0, diag);
+                                     from && place.blocking.closed_at == 0, diag);
         if (r == 0 && base > 0)
                 r = blocking_queue_record(&place.blocking, RECORD_ORIGIN, "",
                                           &(OriginRecord){ (uint64_t)base });

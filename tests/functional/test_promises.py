@@ -436,6 +436,7 @@ class OldStore(PromiseTest):
         self.restart_all()
         self.assert_nothing_stopped(watch)
         wait_for(lambda: not later.is_active("later.service"), what="what the snapshot does not know ends with the restart")
+        wait_for(lambda: "restored" in (self.cluster.record("cluster") or {}), what="commands know of the restore")
 
         self.etcd_forgets(watch)
         self.restart_all()

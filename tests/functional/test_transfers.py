@@ -809,13 +809,17 @@ class StoreGoesBackBeforeRename(TransferTest):
         self.cluster.wait_for_machines(self.machines, WAIT_S)
         self.apply("renamed", f"MachineID={self.m3.id}").ok()
         self.assertTrue(self.m3.is_active("renamed.service"))
-        self.m3.power_off()
+        self.m3.exec("sh", "-ec", "systemctl stop fleet.socket fleet.service; rm /var/lib/fleet/data-records", timeout_s=30).ok()
 
         # The doubt outlasts the unit.
         self.go_back()
         self.m1.exec("sh", "-ec", "cd /root/site; rm *.service; cat >other.service", stdin=service()).ok()
         self.m1.fleetctl("apply", "--prune=all", "--healthy-for=0", "/root/site").ok()
+        self.assertIn("a machine that is not back since the restore: m3.", self.apply("db").err)
+        self.m3.begin_daemon()
+        self.cluster.wait_for_machines(self.machines, WAIT_S)
         self.assertIn("a restored store has missed a move", str(self.apply("db")))
+        self.m3.power_off()
         self.assertEqual((self.m2.root / "var/lib/db/starts").read_text(), "m2\n")
 
         self.go_back()
@@ -910,7 +914,10 @@ class DivergedData(FolderTest):
         self.assertNotIn("diverged", self.data("list").ok())
 
         self.apply(db="new").ok()
+        self.cluster.fleetctl("undrain", "m3").ok()
+        self.cluster.fleetctl("drain", "m2").ok()
         self.assertIn("old.service names data that db.service has left on machine", self.apply(old="db", db="new").err)
+        self.assertIn("db.service names the data that old.service gives up on machine", self.apply(db="db").err)
 
 
 class StoreGoesBackWhileStopped(TransferTest):

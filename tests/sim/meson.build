@@ -15,7 +15,8 @@ sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
   link_with: [rig, fakes, agent, engine, api],
   include_directories: root)
 
-foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'restored-data', 'rollout', 'socket-moves', 'standby', 'ttl', 'unhealthy', 'wait-for']
+foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'restored-data',
+                'rollout', 'saved-data', 'socket-moves', 'standby', 'ttl', 'unhealthy', 'wait-for']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', c_args: stride, dependencies: unit_test, link_with: sim_cluster, include_directories: root),
     suite: ['sim', {'cluster': 'slow', 'jobs': ['slow', 'twice'], 'overload': ['slow', 'twice']}.get(name, [])], env: ['CK_FORK=no'], timeout: 120)

@@ -145,3 +145,27 @@ void follow_all(Sim *sim, size_t first) {
         }
         rig_run_ms(&sim->rig, 100000);
 }
+
+uint32_t switch_data(Sim *sim, size_t from, size_t to) {
+        const char *member = strstr(rig_get(&sim->rig, "data/a.service"), "\"id\":");
+        const uint32_t former = (uint32_t)strtoul(member + strlen("\"id\":"), NULL, 10);
+        const uint32_t id = data_id_next(former, (uint64_t)to << 32);
+        char json[256];
+
+        (void)snprintf(json, sizeof(json),
+                       "{\"id\":%u,\"left\":[{\"id\":%u,\"machine\":\"%s\"}],"
+                       "\"machine\":\"%s\",\"switched\":true}",
+                       id, former, sim->machines[from].id, sim->machines[to].id);
+        rig_set(&sim->rig, "data/a.service", json);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(fake_machine_unit_is_active(sim->machines[to].fake, "a.service"));
+        return id;
+}
+
+void set_data(Sim *sim, size_t i, uint32_t id) {
+        char json[128];
+
+        (void)snprintf(json, sizeof(json), "{\"id\":%u,\"machine\":\"%s\"}", id,
+                       sim->machines[i].id);
+        rig_set(&sim->rig, "data/a.service", json);
+}

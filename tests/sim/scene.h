@@ -71,3 +71,10 @@ void request_again(Scene *scene, const char *more, JobState desired);
 
 /* Start all daemons, one after the other, and let things settle. */
 void follow_all(Sim *sim, size_t first);
+
+/* As `data restore --to` does: the unit gets another copy of its data, without a request. Returns the
+ * copy's ID. */
+uint32_t switch_data(Sim *sim, size_t from, size_t to);
+
+/* Replace the record of the unit's data by one that has only this copy. */
+void set_data(Sim *sim, size_t i, uint32_t id);

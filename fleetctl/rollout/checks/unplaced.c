@@ -8,6 +8,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/data.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/machine-name.h"
@@ -76,19 +77,23 @@ static int refuse_if_diverged(const DataRecord *record, const char *unit, Diag *
                 record->unit);
 }
 
-/* Do the changes give the record's unit other folders, so that it leaves some of `names` behind? */
-static bool gives_up(const Changes *changes, const DataRecord *record, const StrList *names) {
+/* The change that prunes the record's unit or gives it other folders, so that it leaves some of `names`
+ * behind; or NULL. */
+static const Change *find_giver(const Changes *changes, const DataRecord *record,
+                                const StrList *names) {
         _cleanup_(strlist_done) StrList kept = { 0 };
 
         if (!unit_data_overlaps(names, &record->names))
-                return false;
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->kind == CHANGE_CONTENT && change->file &&
-                    streq(change->name, record->unit)) {
-                        must(unit_data_list(change->file, change->name, &kept));
-                        return !unit_data_overlaps(names, &kept);
-                }
-        return false;
+                return NULL;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                if (!streq(change->name, record->unit))
+                        continue;
+                if (change->kind != CHANGE_CONTENT || !change->file)
+                        return change->kind == CHANGE_PRUNE ? change : NULL;
+                must(unit_data_list(change->file, change->name, &kept));
+                return unit_data_overlaps(names, &kept) ? NULL : change;
+        }
+        return NULL;
 }
 
 /* For a unit without a record. It may be a renamed one whose former name is used for other data. */
@@ -98,9 +103,11 @@ static int check_reused_name(const Changes *changes, const Change *change, const
 
         must(unit_data_list(change->file, change->name, &names));
         FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items) {
+                const Change *giver = find_giver(changes, record, &names);
+
                 if (record->is_forgotten || !unit_data_may_be_renamed(record->unit, change->name))
                         continue;
-                if (gives_up(changes, record, &names))
+                if (giver && giver->kind == CHANGE_CONTENT)
                         return diag_set(
                                 diag, -ESTALE,
                                 "%s names the data that %s gives up on machine %s, but would not take it over. If it is a rename, apply that first, and use the former name afterwards; otherwise apply the change of %s first",
@@ -119,13 +126,43 @@ static int check_reused_name(const Changes *changes, const Change *change, const
         return 0;
 }
 
-/* The epoch is the time of the restore. */
+static bool changes_folders(const Change *change) {
+        _cleanup_(strlist_done) StrList former = { 0 }, names = { 0 };
+
+        if (!change_is_requested(change) || !newer_has_data(change) ||
+            change_names_machine(change) || change->data_of.n_items > 0)
+                return false;
+        must(unit_data_list(change->current->options, change->name, &former));
+        must(unit_data_list(change->file, change->name, &names));
+        return unit_data_differs(&former, &names);
+}
+
+/* A unit stays on its machine when it gets other folders, even if another unit leaves them
+ * elsewhere. */
+static int check_other_folders(const Changes *changes, const Change *change, const DataList *data,
+                               Diag *diag) {
+        const DataRecord *own = data_list_find(data, change->name);
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_data_list(change->file, change->name, &names));
+        FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
+                if (own && !streq(own->machine, record->machine) && !record->is_forgotten &&
+                    unit_data_may_be_renamed(record->unit, change->name) &&
+                    find_giver(changes, record, &names))
+                        return diag_set(
+                                diag, -ESTALE,
+                                "%s names the data that %s gives up on machine %s, but would stay on another machine. To use that data, give it MachineID=%s; otherwise apply the change of %s first",
+                                change->name, record->unit,
+                                machine_name(record->machine, record->hostname, false).text,
+                                record->machine, record->unit);
+        return 0;
+}
+
 static bool was_restored_recently(Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
 
         return client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 &&
-               MAX(cluster.epoch, cluster.restored_s) + CLUSTER_RESTORE_RECENT_S >=
-                       env_system_wall_s();
+               cluster_record_is_just_restored(&cluster, env_system_wall_s());
 }
 
 /* The warning is for machines that the restored store does not know. */
@@ -135,7 +172,7 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
         int r;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                has_any |= may_begin_empty(change);
+                has_any |= may_begin_empty(change) || changes_folders(change);
         if (!has_any)
                 return 0;
         is_restored = was_restored_recently(client);
@@ -144,7 +181,9 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
                 const Change *change = &changes->items[i];
                 const DataRecord *record;
 
-                if (!may_begin_empty(change))
+                if (changes_folders(change))
+                        r = check_other_folders(changes, change, &data, diag);
+                if (r < 0 || !may_begin_empty(change))
                         continue;
                 record = find_record(&data, change);
                 r = record ? refuse_if_diverged(record, change->name, diag)

@@ -46,7 +46,7 @@ typedef struct ClusterRecord {
         /* ID of the member that has the lock for restarts and defragmentation, or NULL. */
         const char *busy;
         ClusterBackup backup;
-        /* When `fleetd store restore` last went back without the replaced file's records; or 0. */
+        /* The time of the last `fleetd store restore`, or restore of etcd that was noticed; or 0. */
         uint64_t restored_s;
         /* Only for GET cluster?awaited=true: the machines that are not back since a restore. */
         StrList awaited;
@@ -54,6 +54,12 @@ typedef struct ClusterRecord {
         const char *unknown; /* JSON members that this version does not know, as text; or NULL */
 } ClusterRecord;
 DECLARE_RECORD(ClusterRecord, cluster_record)
+
+/* Was there a restore of any kind within CLUSTER_RESTORE_RECENT_S? The epoch is the time of one. */
+static inline bool cluster_record_is_just_restored(const ClusterRecord *record, uint64_t now_s) {
+        return record->epoch + CLUSTER_RESTORE_RECENT_S >= now_s ||
+               record->restored_s + CLUSTER_RESTORE_RECENT_S >= now_s;
+}
 
 /* The member on this machine, or NULL. Borrowed. */
 const ClusterMember *cluster_record_member(const ClusterRecord *record, const char *machine);
