@@ -137,13 +137,25 @@ class Exclusive(ClusterTest):
         self.assertEqual(self.first.show(NAME, "TimeoutStopUSec", "KillMode"), ["1h", "control-group"])
         self.first.exec("systemctl", "kill", "fleet-guard.service").ok()
         let_pass(2)  # the time is not over, and the stop goes on
+        self.assertNotEqual(self.first.exec("systemctl", "stop", "fleet-guard-unbound.service").rc, 0)
         self.first.cut()
         self.wait_moved()
         self.first.heal()
         self.wait_one_again()
 
+    def test_a_fleetd_that_starts_without_the_file_stops_the_unit_before_it_frees_the_lock(self):
+        self.addCleanup(self.cluster.fleetctl, "undrain", self.first.name)
+        self.first.exec("sh", "-ec", f"kill -STOP $(systemctl show -P MainPID fleet.service); rm /run/fleet/units/{NAME}").ok()
+        self.other.exec("systemd-run", "fleetctl", "drain", self.first.name).ok()
+        wait_for(lambda: self.cluster.record(f"placement/{NAME}").get("machine") != self.first.id, 10)
+        self.first.exec("systemctl", "kill", "--signal=KILL", "fleet.service").ok()
+        self.wait_moved()
+        self.wait_one_again()
+        wait_for(lambda: self.first.exec("find", "/run/systemd/system", "-name", f"{NAME}*").ok() == "", 10)
+
     def test_a_restarted_fleetd_does_not_trust_a_damaged_unit(self):
-        for damage in f"sed -i /^Exclusive=/d /run/fleet/units/{NAME}", f"systemctl disable --runtime {NAME}":
+        edit = f"sed -i /^Exclusive=/d /run/fleet/units/{NAME}"
+        for damage in edit, f"systemctl disable --runtime {NAME}", f"systemctl revert {NAME}; {edit}":
             with self.subTest(damage):
                 self.first.cut()
                 self.first.exec("sh", "-ec", f"{damage}; systemctl daemon-reload; systemctl restart --no-block fleet").ok()

@@ -16,6 +16,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
+#include "lib/host/files/unit-directory.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 
@@ -178,4 +179,18 @@ bool guard_is_bound(const char *link_directory, const char *name) {
 bool guard_is_complete(const char *link_directory, const char *name) {
         return drop_in_exists(link_directory, name, last_name) &&
                drop_in_exists(link_directory, list_name, name);
+}
+
+int guard_scan(const char *link_directory, int (*fn)(const char *name, void *userdata),
+               void *userdata) {
+        _cleanup_(directory_closep) DIR *folder = NULL;
+        char path[PATH_MAX];
+        int r = 0;
+
+        if (drop_in_locate(link_directory, list_name, "", path) == 0)
+                folder = opendir(path);
+        for (const struct dirent *entry; r == 0 && folder && (entry = readdir(folder));)
+                if (unit_directory_is_unit(entry->d_name))
+                        r = fn(entry->d_name, userdata);
+        return r;
 }

@@ -37,3 +37,7 @@ bool guard_has_drop_in(const char *link_directory, const char *name);
 
 /* Does the unit have all that this version's guard_bind() writes? */
 bool guard_is_complete(const char *link_directory, const char *name);
+
+/* Call `fn` with each unit that guard_bind() has bound, until it fails. Returns 0, or that error. */
+int guard_scan(const char *link_directory, int (*fn)(const char *name, void *userdata),
+               void *userdata);

@@ -284,6 +284,15 @@ static void adopt_guard(HostSystemd *host, const char *name) {
                 (void)unit_directory_set_stale(&host->directory, true);
 }
 
+/* `systemctl revert` removes all drop-ins, whereas an older fleetd that makes a unit an ordinary one
+ * leaves that for isolation. Only the next load, whose content is verified, may undo the rest. */
+static bool is_reverted_exclusive(const HostSystemd *host, const char *name) {
+        const char *directory = host->link_directory;
+
+        return guard_is_bound(directory, name) && !guard_has_drop_in(directory, name) &&
+               !isolation_is_set(directory, name);
+}
+
 static int adopt(const char *name, void *userdata) {
         HostSystemd *host = userdata;
         char hash[UNIT_HASH_BYTES];
@@ -297,12 +306,22 @@ static int adopt(const char *name, void *userdata) {
         r = host_entry_add(&host->base, name, &entry);
         if (r == 0) {
                 memcpy(entry->unit.hash, hash, UNIT_HASH_BYTES);
-                adopt_isolation(host, name);
+                if (!is_reverted_exclusive(host, name)) {
+                        adopt_isolation(host, name);
+                        adopt_guard(host, name);
+                }
                 if (systemd_outcome_adopt(host, name))
                         (void)unit_directory_set_stale(&host->directory, true);
-                adopt_guard(host, name);
         }
         return r;
+}
+
+/* An Exclusive unit may run although its file is gone, and must be stopped before its lock is freed. */
+static int adopt_exclusive(const char *name, void *userdata) {
+        HostSystemd *host = userdata;
+        HostEntry *entry;
+
+        return host_entry_unit(&host->base, name) ? 0 : host_entry_add(&host->base, name, &entry);
 }
 
 int systemd_files_adopt(HostSystemd *host) {
@@ -314,5 +333,6 @@ int systemd_files_adopt(HostSystemd *host) {
                         LOG_NOTICE,
                         "Cannot watch %s: %s; changes by hand are noticed only at the next start of fleet",
                         host->directory.path, strerror(-r));
-        return unit_directory_scan(&host->directory, adopt, host);
+        return unit_directory_scan(&host->directory, adopt, host)
+                       ?: guard_scan(host->link_directory, adopt_exclusive, host);
 }
