@@ -3,6 +3,7 @@
 #include "agent/boot/writer.h"
 
 #include "agent/core/step.h"
+#include "agent/restore/restore.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 
@@ -121,13 +122,16 @@ static bool keeps_former(const AgentUnit *unit) {
 
 static int append_unit(const AgentUnit *unit, bool with_started, Buf *out) {
         const int64_t revision = registry_base(unit->agent->registry) + unit->assignment_revision;
+        ScheduleRecord assignment = unit->assignment;
         _cleanup_(freep) char *json = NULL;
         int r;
 
         if (unit->assignment_state != AGENT_ASSIGNMENT_KNOWN)
                 return keeps_former(unit) ? append_text(out, "schedule/", unit->name, "") : 0;
 
-        r = schedule_record_encode(&unit->assignment, &json);
+        /* A boot without the store cannot compare it again. */
+        assignment.is_unconfirmed |= agent_has_outdated_assignment(unit);
+        r = schedule_record_encode(&assignment, &json);
         r = r ?: copy_append(out, "schedule/", unit->name, (uint64_t)revision, json, strlen(json));
         if (r == 0 && with_started && has_started(unit))
                 r = append_text(out, "started/", unit->name, unit->assignment.file);

@@ -29,6 +29,7 @@ void stored_home_take(StoredHome *home, const Record *record, const LocalCopy *c
         home->claimed = record->data.claimed <= home->written ? record->data.claimed : 0;
         home->has_other_names = details.names &&
                                 unit_data_differs(details.names, &record->data.names);
+        home->is_below_peak = (home->claimed ?: home->written) < details.peak;
         home->id = record->data.id;
         home->is_unused = record->data.use == DATA_UNUSED && record->data.n_left == 0;
         home->is_here = streq(record->data.machine, machine);
@@ -62,7 +63,8 @@ bool copy_is_unrecorded(const LocalCopy *copy, const StoredHome *home, uint64_t 
                (home->is_unused && has_begun_again(copy, home, epoch_base));
 }
 
-CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+static CopyAge age_by_assignment(const LocalCopy *copy, const StoredHome *home,
+                                 uint64_t epoch_base) {
         /* `fleetd restore` raises all revisions; the other restores keep those of the records. */
         const bool predates_epoch = copy->written < epoch_base;
         const bool has_gone_back = predates_epoch || home->written < copy->written;
@@ -91,6 +93,14 @@ CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_b
                 return COPY_STALE;
         /* The list may be incomplete, so a copy that it lacks is newer only after a restore. */
         return has_gone_back ? newer : COPY_UNKNOWN;
+}
+
+/* After the restore of an early backup, this machine has an early assignment for its latest data. A
+ * later backup may then call that stale. */
+CopyAge copy_age(const LocalCopy *copy, const StoredHome *home, uint64_t epoch_base) {
+        const CopyAge age = age_by_assignment(copy, home, epoch_base);
+
+        return age == COPY_STALE && home->is_below_peak ? COPY_FORKED : age;
 }
 
 CopyRemedy copy_remedy(const LocalCopy *copy, const StoredHome *home, const CopyHistory *history,

@@ -19,6 +19,7 @@ typedef struct StoredHome {
         uint64_t moved_s;     /* when the unit last moved, if that was to another machine; else 0 */
         uint32_t id;          /* of the copy that data/ has as the current one */
         bool has_new_request; /* that time is later than any that this machine has seen */
+        bool is_below_peak;   /* data/ is older than CopyDetails.peak */
         bool is_unused;       /* no unit has been active on that copy yet */
         bool is_here;         /* data/ names this machine */
         bool has_other_names; /* it has none of the copy's folders and volumes */

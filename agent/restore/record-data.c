@@ -16,6 +16,8 @@
  * back.
  */
 
+#include <sys/param.h>
+
 #include "agent/restore/copy-age.h"
 #include "agent/restore/saved-data.h"
 #include "lib/base/log.h"
@@ -78,7 +80,8 @@ static uint64_t connection_of(const Agent *agent) {
 }
 
 static CopyDetails details_of(const SavedData *saved) {
-        return saved ? (CopyDetails){ &saved->record.names, saved->request_s } : (CopyDetails){ 0 };
+        return saved ? (CopyDetails){ &saved->record.names, saved->request_s, saved->peak }
+                     : (CopyDetails){ 0 };
 }
 
 static void mark_due(Records *records, SavedData *saved) {
@@ -415,27 +418,34 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
 
 static void save_assignment(const AgentUnit *unit, bool had_data);
 
-/* For SAVED_LEFT. If a diverged copy is listed, commands make the user choose, so no unit has to
- * wait. */
+static bool is_revived(const SavedData *saved) {
+        return saved->state == SAVED_LEFT && saved->copy.written == SAVED_REVIVED;
+}
+
+/* For SAVED_LEFT: has the store gone back to a time when the data was here? If it lists a diverged
+ * copy, commands make the user choose, so no unit has to wait. */
 static void note_revival(Records *records, SavedData *saved) {
         const Comparison *comparison = saved->comparison;
+        uint64_t written = saved->copy.written;
 
-        /* A restored etcd counts from a lower revision, and its later records are no old ones. */
-        if (!comparison->home.is_here && read_revision(comparison) < saved->copy.written) {
-                saved->copy.written = read_revision(comparison);
-                records->table.is_outdated = true;
-        }
-        saved->is_revived |= comparison->home.written <= saved->copy.written;
-        saved->is_revived &= comparison->home.is_here &&
-                             (comparison->is_assigned ||
-                              !data_record_diverged(&comparison->stored));
+        /* Only a new connection can show that: a restored etcd gives later records low revisions,
+         * too. */
+        if (!comparison->home.is_here || comparison->stored.is_forgotten)
+                written = MIN(written, SAVED_REVIVED - 1);
+        else if (!comparison->is_assigned && data_record_diverged(&comparison->stored))
+                written = MIN(written, comparison->home.written - 1);
+        else if (saved->connection != connection_of(records->table.agent) &&
+                 comparison->home.written <= written)
+                written = SAVED_REVIVED;
+        records->table.is_outdated |= written != saved->copy.written;
+        saved->copy.written = written;
         saved->connection = connection_of(records->table.agent);
 }
 
 /* The saved record stays as it is, since it is newer than the store's. But an outdated assignment is
  * accepted if it fits the data, or if a user has made a request since it was held back. */
 static void compare_names(SavedData *saved, AgentUnit *unit) {
-        const bool fits = saved->state == SAVED_LEFT ? !saved->is_revived
+        const bool fits = saved->state == SAVED_LEFT ? !is_revived(saved)
                                                      : !saved->comparison->home.has_other_names;
 
         saved->names = fits ? DATA_NAMES_FIT : DATA_NAMES_DIFFER;
@@ -444,6 +454,7 @@ static void compare_names(SavedData *saved, AgentUnit *unit) {
         agent_mark(unit);
         if (saved->is_outdated && (fits || saved->held != unit->assignment.generation)) {
                 saved->is_outdated = false;
+                agent_copy_outdated(unit->agent);
                 save_assignment(unit, true);
         }
 }
@@ -474,7 +485,7 @@ static bool decide(Records *records, SavedData *saved) {
                 note_revival(records, saved);
         if (unit && (unit->assignment.is_unconfirmed || saved->is_outdated))
                 compare_names(saved, unit);
-        else if (saved->state == SAVED_LEFT && saved->is_revived)
+        else if (is_revived(saved))
                 set_state(saved->comparison, COMPARISON_WATCHING);
         else if (saved->state == SAVED_LEFT)
                 comparison_free(saved);

@@ -61,6 +61,8 @@ void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy);
 typedef struct CopyDetails {
         const StrList *names; /* of the data; borrowed */
         uint64_t request_s;   /* the time of the unit's last request */
+        uint64_t
+                peak; /* LocalCopy.written of the latest assignment that a restore has undone; or 0 */
 } CopyDetails;
 
 /* Those of this unit. */

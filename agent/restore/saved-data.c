@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The file's first line is "1 MACHINE". Each other one is "UNIT STATE ID GENERATION WRITTEN REQUEST
- * RECORD", with the numbers of a LocalCopy, and the record as JSON or "-". */
+ * PEAK RECORD", with the numbers of a SavedData, and the record as JSON or "-". */
 
 #include "agent/restore/saved-data.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
@@ -31,6 +32,8 @@ SavedData *saved_set_copy(SavedTable *table, const char *unit, const LocalCopy *
         if (!saved)
                 return NULL;
         table->is_outdated |= !local_copy_equals(&saved->copy, copy);
+        if (saved->state == SAVED_CURRENT && copy->written < saved->copy.written)
+                saved->peak = MAX(saved->peak, saved->copy.written);
         saved_set_state(table, saved, SAVED_CURRENT);
         if (saved->copy.id != copy->id)
                 data_record_done(&saved->record);
@@ -80,10 +83,10 @@ void saved_set_state(SavedTable *table, SavedData *saved, SavedState state) {
                 return;
         if (state == SAVED_LEFT) {
                 limit_left(table);
+                saved->peak = 0;
                 data_record_done(&saved->record);
         }
         saved->state = state;
-        saved->is_revived = false;
         table->is_outdated = true;
 }
 
@@ -95,15 +98,15 @@ static int take_line(SavedTable *table, char *line) {
         const char *unit = strsep(&line, " "), *state_name = strsep(&line, " ");
         SavedState state = SAVED_CURRENT;
         LocalCopy copy = { 0 };
-        uint64_t request_s;
+        uint64_t request_s, peak;
         SavedData *saved;
         int json_at = 0, r = 0;
 
         while (line && state < _SAVED_STATE_MAX && !streq(state_name, state_names[state]))
                 state++;
         if (!line || state == _SAVED_STATE_MAX || unit_name_check(unit, NULL) < 0 ||
-            sscanf(line, "%" SCNu32 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &copy.id,
-                   &copy.generation, &copy.written, &request_s, &json_at) != 4 ||
+            sscanf(line, "%" SCNu32 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %n", &copy.id,
+                   &copy.generation, &copy.written, &request_s, &peak, &json_at) != 5 ||
             copy.id == 0)
                 return -EBADMSG;
         if (!streq(line + json_at, "-"))
@@ -115,6 +118,7 @@ static int take_line(SavedTable *table, char *line) {
                 return -ENOMEM;
         saved_set_state(table, saved, state);
         saved->request_s = request_s;
+        saved->peak = peak;
         return record.machine ? saved_set_record(table, saved, &record) : 0;
 }
 
@@ -147,9 +151,10 @@ static int take_text(SavedTable *table, const char *text) {
 /* ---- writing */
 
 static int append_entry(Buf *out, const SavedData *saved) {
-        int r = buf_printf(out, "%s %s %" PRIu32 " %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
-                           saved->node.key, state_names[saved->state], saved->copy.id,
-                           saved->copy.generation, saved->copy.written, saved->request_s);
+        int r = buf_printf(
+                out, "%s %s %" PRIu32 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " ",
+                saved->node.key, state_names[saved->state], saved->copy.id, saved->copy.generation,
+                saved->copy.written, saved->request_s, saved->peak);
 
         if (r == 0)
                 r = saved->record.machine ? schema_append(&data_record_schema, &saved->record, out)

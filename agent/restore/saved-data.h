@@ -9,6 +9,9 @@
 
 enum { SAVED_LEFT_MAX = 128 }; /* entries that are SAVED_LEFT; the oldest is dropped */
 
+/* LocalCopy.written of such an entry while the store is back at a time before the data had left. */
+#define SAVED_REVIVED UINT64_MAX
+
 /* What has become of a copy of data. */
 typedef enum SavedState {
         SAVED_CURRENT,  /* it is the unit's data, as far as this machine knows */
@@ -22,14 +25,13 @@ typedef struct SavedData {
         HashNode node;
         SavedState state;
         LocalCopy copy; /* with SAVED_LEFT, `written` is a revision at which the data had left */
-        uint64_t request_s; /* the time of the unit's last request that this machine has seen */
-        DataRecord record;  /* owned; zeroed until it has been read */
+        uint64_t request_s, peak; /* as in CopyDetails */
+        DataRecord record;        /* owned; zeroed until it has been read */
 
         /* For record-data.c; these are not in the file. */
         uint64_t connection; /* StoreStats.n_connections when the store last agreed; or 0 */
         DataNames names;     /* only while the assignment is unconfirmed, or `is_outdated` */
         bool is_outdated;    /* as agent_has_outdated_assignment() */
-        bool is_revived;     /* it is SAVED_LEFT, and the store has gone back to before that */
         uint64_t held;  /* the generation of the first assignment that was found not to fit; or 0 */
         bool was_found; /* the unit was here up to a restore */
         struct Comparison *comparison;

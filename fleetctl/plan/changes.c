@@ -59,13 +59,14 @@ bool changes_are_none(const Changes *changes) {
 
 /* --- states --- */
 
-/* Does the unit's machine still report other content, as it does while pulling an image? */
+/* Does the unit's machine hold it back, or still report other content, as while pulling an image? */
 static bool lags(const Change *change, const Snapshot *cluster) {
         const char *machine = change->current->machine_id;
         const UnitState *state = machine ? states_find(&cluster->states, change->name, machine)
                                          : NULL;
 
-        return state && state->hash && !streq(state->hash, change->becomes);
+        return state && (unit_state_doubts_data(state) ||
+                         (state->hash && !streq(state->hash, change->becomes)));
 }
 
 static bool is_on_its_way(const Change *change, const Snapshot *cluster) {

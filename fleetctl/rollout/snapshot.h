@@ -38,5 +38,10 @@ static inline bool unit_state_is_newer(const UnitState *state) {
         return state->is_differing && state->hash && *state->hash;
 }
 
+/* Does the machine hold the unit back after a restore, because newer data may be elsewhere? */
+static inline bool unit_state_doubts_data(const UnitState *state) {
+        return state->is_differing && !unit_state_is_newer(state);
+}
+
 /* The desired state of a unit; inactive for NULL, or if it is not known. */
 JobState unit_desired(const Unit *unit);

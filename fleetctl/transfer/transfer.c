@@ -6,6 +6,7 @@
 #include "fleetctl/client/data.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/rollout/checks/unplaced.h"
 #include "fleetctl/transfer/request.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/start-watch.h"
@@ -33,6 +34,22 @@ static int check_local(const Request *request, Diag *diag) {
                 request->unit);
 }
 
+/* After a restore of the store, the record may name older data. A copy of that would look current. */
+static int check_chosen(const Request *request, const char *name, Diag *diag) {
+        const DataRecord *data = data_list_find(&request->data, name);
+        const Unit *unit = snapshot_unit(&request->cluster, name);
+        const Page *states = &request->cluster.states;
+
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (streq_optional(state->name, name) && unit_state_doubts_data(state))
+                        return diag_set(diag, -ESTALE,
+                                        "%s %s. Choose its data first; see: fleetctl doctor", name,
+                                        health_why_data_in_doubt);
+        if (!data || (unit && unit->machine_id))
+                return 0;
+        return unplaced_check_record(request->client, data, &request->cluster, diag);
+}
+
 static int check_readable(const Request *request, Diag *diag) {
         const int r = check_local(request, diag);
 
@@ -46,7 +63,7 @@ static int check_readable(const Request *request, Diag *diag) {
                         "the data of %s is on machine %s, which is not in the cluster; if that is lost for good, run: fleetctl data restore %s",
                         request->unit, request_machine_name(request, request->home->machine).text,
                         request->unit);
-        return 0;
+        return check_chosen(request, request->unit, diag);
 }
 
 /* Leaves the request without a machine if none is named, and the unit's own is gone. */
@@ -267,6 +284,8 @@ static int move(Request *request, Diag *diag) {
         }
         request->asked.source = request->home->machine;
         r = request_relocate(request, diag);
+        for (size_t i = 1; r == 0 && i < request->asked.n_parts; i++)
+                r = check_chosen(request, request->asked.parts[i].unit, diag);
         if (r < 0)
                 return r;
 

@@ -390,3 +390,22 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
                                 "a machine was lost before it confirmed the stop");
         return r;
 }
+
+void lost_list_names(Client *client, StrList *ret_names) {
+        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(strlist_done) StrList gone = { 0 }, absent = { 0 };
+
+        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0)
+                return;
+        FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
+                if (event->kind == EVENT_GONE && event->machine &&
+                    find_last(&page, event->machine, query.kinds) == event)
+                        xstrlist_add(&gone, event->machine);
+        list_absent(client, &gone, &absent); /* the history may lag */
+        FOREACH_IN_ARRAY (char *const, id, absent.items, absent.n_items)
+                must(strlist_addf(
+                        ret_names, "%s (%s)",
+                        machine_name(*id, find_last(&page, *id, query.kinds)->hostname, false).text,
+                        *id));
+}

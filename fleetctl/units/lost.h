@@ -38,3 +38,7 @@ void lost_warn(Client *client, const Found *found, const LostWatch *watch);
 /* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if such a machine was lost
  * during the command, or if the unit is damaged. */
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag);
+
+/* Append "NAME (ID)" for each machine that the history has as gone, and that was not evicted or
+ * removed. Errors are ignored. */
+void lost_list_names(Client *client, StrList *ret_names);

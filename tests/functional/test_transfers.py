@@ -803,6 +803,8 @@ class StoreGoesBackBeforeRename(TransferTest):
         self.m3.exec("sh", "-ec", "systemctl stop fleet.socket fleet.service; rm /var/lib/fleet/data-records", timeout_s=30).ok()
 
         self.assertRegex(self.go_back(), f"db.service has moved.*MachineID={self.m3.id}")
+        for words in ("move", "db", "--to=m1"), ("backup", "db"):
+            self.assertIn("Choose its data first", self.data(*words).err)
         for name in "db", "renamed":
             self.assertIn("Name that machine in MachineID=", self.apply(name, "HealthyFor=0").err)
         self.m3.begin_daemon()
@@ -909,8 +911,9 @@ class DivergedData(FolderTest):
         self.assertEqual((result.rc, self.runs_on("db")), (1, []))
         self.assertIn(f"To use that copy, give the unit MachineID={self.m3.id}", result.err)
         self.assertRegex(self.data("forget", "db").ok(), r"diverged copy on machine .*m3.*\n.*keeps its data on machine .*m2")
-        self.apply(db="db").ok()
-        self.assertEqual(self.runs_on("db"), ["m2"])
+        result = self.apply(db="db")
+        self.assertIn("the restored store has the data of db.service on machine m2", result.err)
+        self.assertEqual((result.rc, self.runs_on("db")), (0, ["m2"]))
         self.assertNotIn("diverged", self.data("list").ok())
 
         self.apply(db="new").ok()
@@ -918,6 +921,7 @@ class DivergedData(FolderTest):
         self.cluster.fleetctl("drain", "m2").ok()
         self.assertIn("old.service names data that db.service has left on machine", self.apply(old="db", db="new").err)
         self.assertIn("db.service names the data that old.service gives up on machine", self.apply(db="db").err)
+        self.assertIn("db.service names the data that old.service gives up on machine", self.apply(db="new db").err)
 
 
 class StoreGoesBackWhileStopped(TransferTest):
@@ -944,5 +948,6 @@ class StoreIsLostAgain(TransferTest):
             self.m1.exec("fleetd", "restore", "--force", timeout_s=180).ok()
         self.cluster.wait_for_machines(self.machines, WAIT_S)
         self.cluster.fleetctl("restart", "--healthy-for=0", "db").ok()
+        wait_for(lambda: "not followed" not in self.m1.fleetctl("doctor").out, WAIT_S)
         self.cluster.put_unit("new.service", service(fleet_lines=["Data=local"]))
         self.assertIn("the restored store knows no data of new.service", self.cluster.fleetctl("start", "new.service").err)

@@ -351,7 +351,8 @@ START_TEST(test_a_machine_has_followed_once_it_has_told_of_its_data) {
         ck_assert(!disk->has_file);
         rig_run_ms(&sim->rig, 60000);
         sim_power_off(sim, 1);
-        ck_assert_int_eq(buf_append_string(&disk->file, "b.service current 1 2 3 4 {\nc.serv"), 0);
+        ck_assert_int_eq(buf_append_string(&disk->file, "b.service current 1 2 3 4 0 {\nc.serv"),
+                         0);
         restore(&scene, future);
 
         (void)snprintf(key, sizeof(key), "awaited/%s", sim->machines[1].id);
@@ -526,6 +527,10 @@ START_TEST(test_the_first_request_does_not_start_a_unit_on_data_that_it_has_left
         for (unsigned k = 0; k < 200; k++) /* the revision passes the lost ones */
                 await_machine(sim, 2, true);
         apply(&scene, "a.service", with_folder, LAUNCHED);
+        mark_with_backup(&scene); /* any write will do */
+        sim_power_off(sim, 0);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 60000);
         ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
         ck_assert(says(sim, 0, "a.service", "newer data may be on another machine"));
         apply(&scene, "a.service", with_folder, LAUNCHED);
@@ -584,6 +589,53 @@ START_TEST(test_a_late_machine_knows_a_later_request_by_its_time) {
 }
 END_TEST
 
+START_TEST(test_a_unit_whose_data_was_forgotten_starts_after_a_restart_of_fleetd) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+        char json[512];
+
+        apply(&scene, "a.service", with_folder, JOB_STATE_INACTIVE);
+        (void)snprintf(json, sizeof(json), "{\"forgotten\":true,%s",
+                       rig_get(&sim->rig, "data/a.service") + 1);
+        rig_set(&sim->rig, "data/a.service", json);
+        rig_run_ms(&sim->rig, 10000);
+        ck_assert(!has_saved_record(sim, 0));
+        sim_stop(sim, 0);
+        follow(sim, 0);
+        submit_for(sim, 0, "DataPath=/srv/a\n", LAUNCHED);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+/* The unit has moved to machine 1 and back. The first snapshot is from before that, and the second, whose
+ * records this test puts back by hand, from between the moves. */
+START_TEST(test_a_later_snapshot_does_not_make_the_latest_data_stale) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+        char between[512];
+
+        switch_data(sim, 0, 1);
+        (void)snprintf(between, sizeof(between), "{\"switched\":true,%s",
+                       rig_get(&sim->rig, "data/a.service") + 1);
+        for (unsigned k = 0; k < 200; k++)
+                await_machine(sim, 2, k % 2 == 0);
+        switch_data(sim, 1, 0);
+        restore(&scene, 0);
+        follow_all(sim, 0);
+        sim_stop(sim, 0);
+        sim_stop(sim, 1);
+        rig_set(&sim->rig, "data/a.service", between);
+        follow(sim, 1);
+        rig_run_ms(&sim->rig, 10000);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        ck_assert(record_has(sim, "a.service", "\"diverged\":true"));
+        scene_done(&scene);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_unit_that_the_backup_lacks_finds_its_data_whatever_became_of_it,
@@ -606,6 +658,8 @@ int main(void) {
                 test_the_first_request_does_not_start_a_unit_on_data_that_it_has_left,
                 test_a_new_unit_in_an_emptied_store_does_not_wait_for_data_that_has_left,
                 test_a_late_machine_knows_a_later_request_by_its_time,
+                test_a_unit_whose_data_was_forgotten_starts_after_a_restart_of_fleetd,
+                test_a_later_snapshot_does_not_make_the_latest_data_stale,
         };
 
         return tests_run("sim saved data", tests, ELEMENTSOF(tests));

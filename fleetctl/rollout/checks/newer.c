@@ -217,7 +217,7 @@ void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
                                               &page, &(Diag){ 0 }) < 0)
                 return;
         FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
-                if (state->name && state->is_differing && !unit_state_is_newer(state) &&
+                if (state->name && unit_state_doubts_data(state) &&
                     strlist_has(&names, state->name))
                         cli_warn(
                                 "%s %s. This command ends that wait: without MachineID=, its next start uses the data of the backup's machine",

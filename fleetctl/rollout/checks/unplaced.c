@@ -9,6 +9,7 @@
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/data.h"
 #include "fleetctl/rollout/checks/newer.h"
+#include "fleetctl/units/lost.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/machine-name.h"
@@ -16,6 +17,13 @@
 #include "lib/unit/unit-name.h"
 
 enum { NAMES_MAX = 5 };
+
+/* What is known of a restore within CLUSTER_RESTORE_RECENT_S. */
+typedef enum Restore {
+        RESTORE_NONE,
+        RESTORE_FOLLOWED, /* `fleetd restore`, whose machines are all awaited */
+        RESTORE_IN_PLACE, /* of the store's file or of etcd: machines that are away may be unknown */
+} Restore;
 
 static bool may_begin_empty(const Change *change) {
         return change_is_requested(change) && !(change->current && change->current->machine_id) &&
@@ -39,21 +47,16 @@ static const DataRecord *find_record(const DataList *data, const Change *change)
         return found;
 }
 
-/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit. */
-static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot) {
-        const Unit *unit = snapshot_unit(snapshot, record->unit);
-
-        return record->claimed > 0 && !record->is_switched && !record->is_forgotten &&
-               !(unit && unit->machine_id);
-}
-
 /* A machine tells a restored store of its data as soon as it is back. */
-static int refuse_if_awaited(Client *client, const char *unit, Diag *diag) {
+static int refuse_if_awaited(Client *client, const char *unit, Restore restore, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *names = NULL;
         const StrList *awaited = &cluster.awaited;
         const int r = client_list_awaited(client, &cluster, diag);
 
+        /* The store lists only machines that have joined by token. */
+        if (r == 0 && awaited->n_items == 0 && restore == RESTORE_IN_PLACE)
+                lost_list_names(client, &cluster.awaited);
         if (r < 0 || awaited->n_items == 0)
                 return r;
         names = must_have(
@@ -110,7 +113,7 @@ static int check_reused_name(const Changes *changes, const Change *change, const
                 if (giver && giver->kind == CHANGE_CONTENT)
                         return diag_set(
                                 diag, -ESTALE,
-                                "%s names the data that %s gives up on machine %s, but would not take it over. If it is a rename, apply that first, and use the former name afterwards; otherwise apply the change of %s first",
+                                "%s names the data that %s gives up on machine %s, but would not take it over. If it is a rename, apply that first, and use the former name afterwards; to start it empty, apply the change of %s first",
                                 change->name, record->unit,
                                 machine_name(record->machine, record->hostname, false).text,
                                 record->unit);
@@ -126,15 +129,25 @@ static int check_reused_name(const Changes *changes, const Change *change, const
         return 0;
 }
 
-static bool changes_folders(const Change *change) {
+/* Lists the data that a unit's new content adds, unless the user has said where the unit is to be. */
+static void list_gained(const Change *change, StrList *ret_gained) {
         _cleanup_(strlist_done) StrList former = { 0 }, names = { 0 };
 
         if (!change_is_requested(change) || !newer_has_data(change) ||
             change_names_machine(change) || change->data_of.n_items > 0)
-                return false;
+                return;
         must(unit_data_list(change->current->options, change->name, &former));
         must(unit_data_list(change->file, change->name, &names));
-        return unit_data_differs(&former, &names);
+        FOREACH_IN_ARRAY (char *const, name, names.items, names.n_items)
+                if (!unit_data_has(&former, *name))
+                        xstrlist_add(ret_gained, *name);
+}
+
+static bool gains_data(const Change *change) {
+        _cleanup_(strlist_done) StrList gained = { 0 };
+
+        list_gained(change, &gained);
+        return gained.n_items > 0;
 }
 
 /* A unit stays on its machine when it gets other folders, even if another unit leaves them
@@ -144,59 +157,93 @@ static int check_other_folders(const Changes *changes, const Change *change, con
         const DataRecord *own = data_list_find(data, change->name);
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        must(unit_data_list(change->file, change->name, &names));
+        list_gained(change, &names);
         FOREACH_IN_ARRAY (const DataRecord, record, data->items, data->n_items)
                 if (own && !streq(own->machine, record->machine) && !record->is_forgotten &&
                     unit_data_may_be_renamed(record->unit, change->name) &&
                     find_giver(changes, record, &names))
                         return diag_set(
                                 diag, -ESTALE,
-                                "%s names the data that %s gives up on machine %s, but would stay on another machine. To use that data, give it MachineID=%s; otherwise apply the change of %s first",
+                                "%s names the data that %s gives up on machine %s, but would stay on another machine. To go to that data, give it MachineID=%s; to start it empty, apply the change of %s first",
                                 change->name, record->unit,
                                 machine_name(record->machine, record->hostname, false).text,
                                 record->machine, record->unit);
         return 0;
 }
 
-static bool was_restored_recently(Client *client) {
+static Restore read_restore(Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
 
-        return client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 &&
-               cluster_record_is_just_restored(&cluster, env_system_wall_s());
+        if (client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
+            !cluster_record_is_just_restored(&cluster, env_system_wall_s()))
+                return RESTORE_NONE;
+        return cluster.restored_s >= cluster.epoch ? RESTORE_IN_PLACE : RESTORE_FOLLOWED;
 }
 
-/* The warning is for machines that the restored store does not know. */
+/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit.
+ * The records in a snapshot of etcd have no `claimed`. */
+static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot, Restore restore) {
+        const Unit *unit = snapshot_unit(snapshot, record->unit);
+
+        return (record->claimed > 0 || restore == RESTORE_IN_PLACE) && !record->is_switched &&
+               !record->is_forgotten && !(unit && unit->machine_id);
+}
+
+/* For machines that the restored store does not know. `record` is NULL or unconfirmed. */
+static void warn_of_unknown(const DataRecord *record, const char *unit, Restore restore) {
+        if (!record)
+                cli_warn(
+                        "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
+                        unit);
+        else if (restore == RESTORE_IN_PLACE)
+                cli_warn(
+                        "the restored store has the data of %s on machine %s. If it has moved to a machine that has not been back since the restore, give it that machine's MachineID=",
+                        unit, machine_name(record->machine, record->hostname, false).text);
+}
+
 int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         _cleanup_(data_list_done) DataList data = { 0 };
-        bool has_any = false, has_asked = false, is_restored;
+        bool has_any = false, has_asked = false;
+        Restore restore;
         int r;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                has_any |= may_begin_empty(change) || changes_folders(change);
+                has_any |= may_begin_empty(change) || gains_data(change);
         if (!has_any)
                 return 0;
-        is_restored = was_restored_recently(client);
+        restore = read_restore(client);
         r = client_list_data(client, &data, diag);
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
                 const DataRecord *record;
 
-                if (changes_folders(change))
+                if (gains_data(change))
                         r = check_other_folders(changes, change, &data, diag);
                 if (r < 0 || !may_begin_empty(change))
                         continue;
                 record = find_record(&data, change);
                 r = record ? refuse_if_diverged(record, change->name, diag)
                            : check_reused_name(changes, change, &data, diag);
-                if (r == 0 && is_restored && !has_asked &&
-                    (!record || is_unconfirmed(record, snapshot))) {
-                        has_asked = true;
-                        r = refuse_if_awaited(client, change->name, diag);
-                }
-                if (r == 0 && is_restored && !record)
-                        cli_warn(
-                                "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
-                                change->name);
+                if (r < 0 || restore == RESTORE_NONE ||
+                    (record && !is_unconfirmed(record, snapshot, restore)))
+                        continue;
+                r = has_asked ? 0 : refuse_if_awaited(client, change->name, restore, diag);
+                has_asked = true;
+                if (r == 0)
+                        warn_of_unknown(record, change->name, restore);
         }
         return r == -EOPNOTSUPP ? 0 : r;
+}
+
+int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
+                          Diag *diag) {
+        const Restore restore = read_restore(client);
+        int r = refuse_if_diverged(record, record->unit, diag);
+
+        if (r < 0 || restore == RESTORE_NONE || !is_unconfirmed(record, snapshot, restore))
+                return r;
+        r = refuse_if_awaited(client, record->unit, restore, diag);
+        if (r == 0)
+                warn_of_unknown(record, record->unit, restore);
+        return r;
 }

@@ -5,7 +5,12 @@
  * command from placing it where that record is missing or in doubt, unless the user names a machine. */
 
 #include "fleetctl/rollout/change.h"
+#include "lib/model/record/data/data.h"
 
 /* Returns 0, perhaps after warnings; -ESTALE with a message if the user has to choose the data; or as
  * client_call(). */
 int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);
+
+/* The same before the data of this record, whose unit has no machine, is backed up or moved. */
+int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
+                          Diag *diag);

@@ -131,7 +131,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states,
                               name.data);
         if (left_s > 0)
                 (void)fprintf(stderr, "; %" PRIu64 " s left", left_s);
-        if (state && state->is_differing && !unit_state_is_newer(state))
+        if (state && unit_state_doubts_data(state))
                 (void)fprintf(stderr, ". It %s; to use the data here, run: fleetctl start %s",
                               health_why_data_in_doubt, unit->name);
         (void)fputc('\n', stderr);

@@ -116,6 +116,16 @@ class Apply(ApplyTest):
         self.assertEqual(result.returncode, 1)
         self.assertIn("the states of units may be out of date", result.stderr)
 
+    def test_a_unit_that_its_machine_holds_back_is_not_as_the_folder_says(self):
+        self.apply_first()
+        self.cluster.states = self.cluster.unit_states()
+        [held] = [state for state in self.cluster.states if state["name"] == "db.service"]
+        held.update(differs=True, systemdActiveState="inactive", systemdSubState="dead")
+        del held["hash"]
+        result = self.run_raw("apply", "infra")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("newer data may be on another machine", result.stderr)
+
     def test_instances_take_turns(self):
         """Each instance has a request of its own, and the template comes last."""
         self.apply_first()
