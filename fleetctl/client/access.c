@@ -115,9 +115,10 @@ bool client_await_reports(Client *client) {
                 status = ask_until_current(client, LARGE_CATCH_UP_MS);
         if (status == HTTP_STATUS_CONFLICT)
                 return client_check_writable(client, &(Diag){ 0 }) == 0;
-        /* Without an answer, the store may be back just in time for the next request. */
+        /* Without an answer, the store may be back just in time for the next request. A damaged record
+         * `cluster`, which gets 500, says nothing about the states. */
         return status != HTTP_STATUS_PRECONDITION_FAILED && status != 0 &&
-               status < HTTP_STATUS_INTERNAL;
+               status <= HTTP_STATUS_INTERNAL;
 }
 
 int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag) {

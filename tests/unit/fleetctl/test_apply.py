@@ -111,7 +111,9 @@ class Apply(ApplyTest):
 
     def test_states_are_not_trusted_if_the_store_has_come_back_during_the_command(self):
         self.apply_first()
-        self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (500, "the store does not answer")
+        self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (500, "the record cluster cannot be read")
+        self.check("apply infra", out="Nothing to do: 5 units are as infra says.\n")
+        self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (504, "the store does not answer")
         result = self.run_raw("apply", "infra")
         self.assertEqual(result.returncode, 1)
         self.assertIn("the states of units may be out of date", result.stderr)
