@@ -114,9 +114,9 @@ static int on_writable(ApiCall *call, int status, const StoreReply *reply) {
         return read_record(call);
 }
 
-/* The built-in store counts as full until a write succeeds, but it knows when it last refused one. A
- * machine with a report to make keeps trying. etcd does not know, so each daemon asks for its status
- * from time to time (fleetd/status/status.c). */
+/* The built-in store knows when it last refused a write, and a machine with a report to make keeps
+ * trying. etcd does not know, so each daemon asks for its status from time to time
+ * (fleetd/status/status.c). */
 static int on_current(ApiCall *call, int status, const StoreReply *reply) {
         const Store *store = registry_store(call->api->registry);
         const bool is_builtin = status == 0 && !*reply->status.version;

@@ -269,8 +269,8 @@ static int batch_dispatch(SqliteBatch *batch, SqliteCall *call) {
                 call->store = (StoreStatus){ .version = "",
                                              .troubles = builtin->trouble,
                                              .has_leader = true,
-                                             .is_full = builtin->is_full,
                                              .was_full = builtin_state(builtin).was_full };
+                call->store.is_full = builtin->is_full; /* builtin_state() may have cleared it */
                 builtin_size(builtin, &call->store.size_bytes, &call->store.used_bytes);
                 return 0;
         }

@@ -347,6 +347,11 @@ SqliteState builtin_state(Builtin *builtin) {
         state.is_open = true;
         state.was_full = builtin->refused_us > 0 &&
                          loop_now_us(builtin->loop) - builtin->refused_us < STORE_CATCH_UP_US;
+        /* In an idle cluster, no write would show that there is space again. */
+        if (builtin->is_full && !state.was_full && builtin->engine->has_room(builtin->file)) {
+                builtin->is_full = false;
+                builtin_note_trouble(builtin, NULL);
+        }
         state.revision = builtin->engine->revision(builtin->file);
         state.compacted = builtin->engine->compacted(builtin->file);
         return state;

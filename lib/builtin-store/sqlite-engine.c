@@ -189,6 +189,7 @@ __attribute__((visibility("default"))) const SqliteEngine fleet_sqlite_engine = 
         .close = sqlite_file_close,
         .revision = engine_revision,
         .compacted = engine_compacted,
+        .has_room = sqlite_has_room,
         .identify = engine_identify,
         .verify = sqlite_file_verify,
         .is_moved = engine_is_moved,

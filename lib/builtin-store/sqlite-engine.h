@@ -106,6 +106,9 @@ typedef struct SqliteEngine {
         int64_t (*revision)(const SqliteFile *file);
         int64_t (*compacted)(const SqliteFile *file);
 
+        /* Does the file's disk have space for further changes? True if that is not known. */
+        bool (*has_room)(const SqliteFile *file);
+
         /* Return the number that identifies the file. If the file has none yet, store `drawn` as it. */
         int (*identify)(SqliteFile *file, int64_t drawn, int64_t *ret_identity, Diag *diag);
 

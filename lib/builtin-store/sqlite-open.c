@@ -317,7 +317,7 @@ static void sqlite_sync_log(SqliteFile *file) {
                 (void)log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
 }
 
-static bool sqlite_has_room(const SqliteFile *file) {
+bool sqlite_has_room(const SqliteFile *file) {
         struct statvfs disk;
 
         return statvfs(file->path, &disk) < 0 ||

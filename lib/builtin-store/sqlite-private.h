@@ -165,6 +165,9 @@ DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
 void sqlite_file_stamp(SqliteFile *file);
 SqliteChange sqlite_file_change(const SqliteFile *file);
 
+/* As SqliteEngine.has_room(). */
+bool sqlite_has_room(const SqliteFile *file);
+
 /* The engine's `verify`. */
 int sqlite_file_verify(SqliteFile *file, Diag *diag);
 

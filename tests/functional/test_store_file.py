@@ -110,6 +110,23 @@ class StoreFile(unittest.TestCase):
         self.sh(f"rm -f {STATE}/filler").ok()
         self.goes_on()
 
+    def test_an_idle_store_notices_that_there_is_space_again(self):
+        self.sh("mkdir -p /root/idle && printf '[Service]\\nExecStart=sleep infinity\\n[X-Fleet]\\nHealthyFor=0\\n' >/root/idle/idle.service").ok()
+        self.machine.fleetctl("apply", "/root/idle").ok()
+        self.addCleanup(self.machine.fleetctl, "destroy", "idle.service")
+        self.sh(f"cat /dev/zero >{STATE}/filler")
+        self.addCleanup(self.sh, f"rm -f {STATE}/filler")
+
+        def is_refused():
+            reply = self.put()
+            if reply.status == 201:
+                self.remove()
+            return reply.status >= 500
+
+        wait_for(is_refused, 20, "a change is refused")
+        self.sh(f"rm {STATE}/filler").ok()
+        self.assertIn("Nothing to do", self.machine.fleetctl("apply", "/root/idle").ok())
+
     def test_a_restart_on_a_disk_that_another_program_keeps_full(self):
         fill, drop_in = f"cat /dev/zero >>{STATE}/filler", "/run/systemd/system/fleet.service.d/fill.conf"
         self.addCleanup(self.sh, f"rm -f {drop_in} {STATE}/filler; systemctl daemon-reload")
