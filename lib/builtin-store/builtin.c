@@ -320,8 +320,10 @@ Builtin *builtin_free(Builtin *builtin) {
 
         assert(list_is_empty(&builtin->clients));
         if (builtin->file) {
-                /* If saving fails, the leases get their full TTL at the next start. */
-                if (builtin->engine->verify(builtin->file, NULL) == 0)
+                /* Unless they are saved, the leases get their full TTL at the next start. That start
+                 * must clear what is saved, and could not open the file without space for it. */
+                if (builtin->engine->has_room(builtin->file) &&
+                    builtin->engine->verify(builtin->file, NULL) == 0)
                         (void)sqlite_keep_leases(builtin, true, NULL);
                 builtin->engine->close(builtin->file);
         }

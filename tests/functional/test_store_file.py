@@ -110,20 +110,27 @@ class StoreFile(unittest.TestCase):
         self.sh(f"rm -f {STATE}/filler").ok()
         self.goes_on()
 
+    def is_refused(self):
+        reply = self.put()
+        if reply.status == 201:
+            self.remove()
+        return reply.status >= 500
+
+    def test_restarts_on_a_disk_that_has_room_for_one_last_write(self):
+        self.sh(f"cat /dev/zero >{STATE}/filler")
+        self.addCleanup(self.sh, f"rm -f {STATE}/filler")
+        wait_for(self.is_refused, 20, "a change is refused")
+        for _ in range(8):
+            self.sh(f"truncate -s -4096 {STATE}/filler; systemctl reset-failed fleet; systemctl restart fleet").ok()
+            wait_for(self.is_up, 10, "the store is open")
+
     def test_an_idle_store_notices_that_there_is_space_again(self):
         self.sh("mkdir -p /root/idle && printf '[Service]\\nExecStart=sleep infinity\\n[X-Fleet]\\nHealthyFor=0\\n' >/root/idle/idle.service").ok()
         self.machine.fleetctl("apply", "/root/idle").ok()
         self.addCleanup(self.machine.fleetctl, "destroy", "idle.service")
         self.sh(f"cat /dev/zero >{STATE}/filler")
         self.addCleanup(self.sh, f"rm -f {STATE}/filler")
-
-        def is_refused():
-            reply = self.put()
-            if reply.status == 201:
-                self.remove()
-            return reply.status >= 500
-
-        wait_for(is_refused, 20, "a change is refused")
+        wait_for(self.is_refused, 20, "a change is refused")
         self.sh(f"rm {STATE}/filler").ok()
         self.assertIn("Nothing to do", self.machine.fleetctl("apply", "/root/idle").ok())
 
