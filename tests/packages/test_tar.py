@@ -40,7 +40,8 @@ class Tar(FreshTest):
 
     def assert_selinux_labels_the_programs(self, machine):
         pattern = re.search(r'filecon "(.*)" file .* bin_t', sh(machine, "cat /usr/share/selinux/packages/fleet.cil"))[1]
-        self.assertEqual([file for file in sh(machine, "ls /usr/lib/fleet/fleet-*").split() if not re.fullmatch(pattern, file)], [])
+        programs = [file for file in sh(machine, "ls /usr/lib/fleet/fleet-*").split() if not file.endswith(".so")]
+        self.assertEqual([file for file in programs if not re.fullmatch(pattern, file)], [])
 
     def secure(self, store, other):
         """Use each copy of OpenSSL: in fleet-admin, in fleetctl, and in the modules for TLS and secrets, which nothing has loaded so far."""
