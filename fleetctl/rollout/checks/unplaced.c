@@ -171,13 +171,20 @@ static int check_other_folders(const Changes *changes, const Change *change, con
         return 0;
 }
 
-static Restore read_restore(Client *client) {
+/* Only a daemon that is too old to have the record may leave this open. */
+static int read_restore(Client *client, Restore *ret_restore, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        Diag why = { 0 };
+        const int r = client_get_cluster(client, &cluster, &why);
 
-        if (client_get_cluster(client, &cluster, &(Diag){ 0 }) < 0 ||
-            !cluster_record_is_just_restored(&cluster, env_system_wall_s()))
-                return RESTORE_NONE;
-        return cluster.restored_s >= cluster.epoch ? RESTORE_IN_PLACE : RESTORE_FOLLOWED;
+        *ret_restore = RESTORE_NONE;
+        if (r < 0 && r != -ENOENT && r != -EOPNOTSUPP)
+                return diag_set(diag, r, "cannot find out whether the store was restored: %s",
+                                diag_cause(&why, r));
+        if (r == 0 && cluster_record_is_just_restored(&cluster, env_system_wall_s()))
+                *ret_restore = cluster.restored_s >= cluster.epoch ? RESTORE_IN_PLACE
+                                                                   : RESTORE_FOLLOWED;
+        return 0;
 }
 
 /* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit.
@@ -211,8 +218,7 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
                 has_any |= may_begin_empty(change) || gains_data(change);
         if (!has_any)
                 return 0;
-        restore = read_restore(client);
-        r = client_list_data(client, &data, diag);
+        r = read_restore(client, &restore, diag) ?: client_list_data(client, &data, diag);
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
                 const DataRecord *record;
@@ -237,8 +243,9 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
 
 int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
                           Diag *diag) {
-        const Restore restore = read_restore(client);
-        int r = refuse_if_diverged(record, record->unit, diag);
+        Restore restore;
+        int r = read_restore(client, &restore, diag)
+                        ?: refuse_if_diverged(record, record->unit, diag);
 
         if (r < 0 || restore == RESTORE_NONE || !is_unconfirmed(record, snapshot, restore))
                 return r;

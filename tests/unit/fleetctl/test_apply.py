@@ -128,6 +128,13 @@ class Apply(ApplyTest):
         self.assertEqual(result.returncode, 1)
         self.assertIn("newer data may be on another machine", result.stderr)
 
+    def test_no_data_is_placed_unless_it_is_known_whether_the_store_was_restored(self):
+        self.file("pg.service", PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n")
+        self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (504, "the store does not answer")
+        result = self.run_raw("start", "pg.service")
+        self.assertEqual((result.returncode, self.writes()), (1, []))
+        self.assertIn("cannot find out whether the store was restored", result.stderr)
+
     def test_instances_take_turns(self):
         """Each instance has a request of its own, and the template comes last."""
         self.apply_first()
