@@ -72,16 +72,17 @@ static uint32_t exclusive_stop_s(const Unit *unit) {
                        : 0;
 }
 
-static void list_absent(Client *client, const StrList *machines, StrList *ret_absent) {
+static int list_absent(Client *client, const StrList *machines, StrList *ret_absent, Diag *diag) {
         _cleanup_(page_done) Page present = { 0 };
+        int r;
 
-        if (machines->n_items == 0 ||
-            client_list(client, LIST_MACHINES, (ListScope){ .machines = machines }, &present,
-                        &(Diag){ 0 }) < 0)
-                return;
-        for (size_t i = 0; i < machines->n_items; i++)
+        if (machines->n_items == 0)
+                return 0;
+        r = client_list(client, LIST_MACHINES, (ListScope){ .machines = machines }, &present, diag);
+        for (size_t i = 0; r == 0 && i < machines->n_items; i++)
                 if (!page_find_machine(&present, machines->items[i]))
                         xstrlist_add(ret_absent, machines->items[i]);
+        return r;
 }
 
 /* Returns the machine's last event of these kinds, or NULL. */
@@ -352,11 +353,15 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         _cleanup_(strlist_done) StrList just_gone = { 0 };
+        Diag cause = { 0 };
         bool is_needed;
         int r;
 
-        list_absent(client, &losses->watch->awaited, &losses->absent);
-        list_absent(client, &losses->watch->unrecorded, &just_gone);
+        r = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
+                    ?: list_absent(client, &losses->watch->unrecorded, &just_gone, &cause);
+        if (r < 0)
+                return diag_set(diag, r, "cannot find out whether a machine was lost meanwhile: %s",
+                                diag_cause(&cause, r));
         is_needed = losses->absent.n_items > 0 || just_gone.n_items > 0;
         if (is_needed)
                 sleep_ms(RECORDING_MS);
@@ -377,8 +382,11 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
 
 void lost_warn(Client *client, const Found *found, const LostWatch *watch) {
         _cleanup_(losses_done) Losses losses = { .found = found, .watch = watch };
+        Diag cause = { 0 };
+        const int r = find_losses(client, &losses, &cause);
 
-        (void)find_losses(client, &losses, &(Diag){ 0 });
+        if (r < 0)
+                cli_warn("%s", diag_cause(&cause, r));
 }
 
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag) {
@@ -391,21 +399,23 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
         return r;
 }
 
-void lost_list_names(Client *client, StrList *ret_names) {
+int lost_list_names(Client *client, StrList *ret_names, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         _cleanup_(strlist_done) StrList gone = { 0 }, absent = { 0 };
+        int r = client_history(client, &query, &page, diag);
 
-        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0)
-                return;
+        if (r < 0)
+                return r;
         FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
                 if (event->kind == EVENT_GONE && event->machine &&
                     find_last(&page, event->machine, query.kinds) == event)
                         xstrlist_add(&gone, event->machine);
-        list_absent(client, &gone, &absent); /* the history may lag */
+        r = list_absent(client, &gone, &absent, diag); /* the history may lag */
         FOREACH_IN_ARRAY (char *const, id, absent.items, absent.n_items)
                 must(strlist_addf(
                         ret_names, "%s (%s)",
                         machine_name(*id, find_last(&page, *id, query.kinds)->hostname, false).text,
                         *id));
+        return r;
 }

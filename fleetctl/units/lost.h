@@ -32,7 +32,7 @@ int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *sp
 void lost_warn_of_old_copies(Client *client, const Found *found);
 
 /* After both waits: warn of each unit that may still run on a lost machine which has not returned, and
- * was not evicted or removed. Errors are ignored. */
+ * was not evicted or removed, or that this is not known. */
 void lost_warn(Client *client, const Found *found, const LostWatch *watch);
 
 /* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if such a machine was lost
@@ -40,5 +40,5 @@ void lost_warn(Client *client, const Found *found, const LostWatch *watch);
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag);
 
 /* Append "NAME (ID)" for each machine that the history has as gone, and that was not evicted or
- * removed. Errors are ignored. */
-void lost_list_names(Client *client, StrList *ret_names);
+ * removed. Returns as client_history(). */
+int lost_list_names(Client *client, StrList *ret_names, Diag *diag);

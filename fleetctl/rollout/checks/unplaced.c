@@ -52,13 +52,18 @@ static int refuse_if_awaited(Client *client, const char *unit, Restore restore, 
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *names = NULL;
         const StrList *awaited = &cluster.awaited;
-        const int r = client_list_awaited(client, &cluster, diag);
+        Diag why = { 0 };
+        int r = client_list_awaited(client, &cluster, &why);
 
         /* The store lists only machines that have joined by token. */
         if (r == 0 && awaited->n_items == 0 && restore == RESTORE_IN_PLACE)
-                lost_list_names(client, &cluster.awaited);
-        if (r < 0 || awaited->n_items == 0)
-                return r;
+                r = lost_list_names(client, &cluster.awaited, &why);
+        if (r < 0)
+                return diag_set(diag, r,
+                                "cannot find out which machines are back since the restore: %s",
+                                diag_cause(&why, r));
+        if (awaited->n_items == 0)
+                return 0;
         names = must_have(
                 strlist_join(&(StrList){ awaited->items, MIN(awaited->n_items, NAMES_MAX) }, ", "));
         return diag_set(

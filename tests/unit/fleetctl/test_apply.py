@@ -6,6 +6,7 @@ import json
 import os
 import stat
 import sys
+import time
 import unittest
 
 import stub_api
@@ -134,6 +135,17 @@ class Apply(ApplyTest):
         result = self.run_raw("start", "pg.service")
         self.assertEqual((result.returncode, self.writes()), (1, []))
         self.assertIn("cannot find out whether the store was restored", result.stderr)
+
+    def test_no_data_is_placed_unless_it_is_known_which_machines_are_back(self):
+        self.file("pg.service", PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n")
+        self.cluster.replies.update({("GET", "/fleet/v1/cluster"): {"restored": int(time.time())}, ("GET", "/fleet/v1/data"): {}})
+        self.cluster.history = lambda query: [{"event": "gone", "machineID": "f" * 32, "hostname": "m9", "atMs": 5000, "revision": 1}]
+        for path, words in ((None, "not back since the restore: m9"), ("history", "cannot find out"), ("machines", "cannot find out")):
+            with self.subTest(path):
+                self.cluster.refuse = {("GET", f"/fleet/v1/{path}"): (504, "the store does not answer")}
+                result = self.run_raw("start", "pg.service")
+                self.assertEqual((result.returncode, self.writes()), (1, []))
+                self.assertIn(words, result.stderr)
 
     def test_instances_take_turns(self):
         """Each instance has a request of its own, and the template comes last."""

@@ -93,6 +93,12 @@ class Scopes(CommandTest):
         result = self.run_raw("--request-timeout=0.5", "stop", "db")
         self.assertEqual((result.returncode, "cannot check whether other units" in result.stderr), (0, True), result.stderr)
 
+    def test_a_stop_is_unconfirmed_if_it_is_unknown_whether_the_machine_was_lost(self):
+        self.cluster.refuse["GET", "/fleet/v1/machines"] = (504, "the store does not answer")
+        for command, code in ("stop db", 1), ("unload web@1", 0), ("destroy web@2", 0):
+            result = self.run_raw(*command.split())
+            self.assertEqual((result.returncode, "whether a machine was lost" in result.stderr), (code, True), result.stderr)
+
     def test_an_update_names_an_old_copy_but_not_the_one_that_it_has_moved(self):
         state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
         self.cluster.history = lambda query: [{**state, "event": "state", "atMs": 5000, "revision": 1}]
