@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"
@@ -20,7 +21,8 @@
 
 enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 256 bytes */ };
 
-/* Replaces the lease in the file. fleetd 2.0.0 cannot parse it, and acts as if there were no file. */
+/* Replaces the lease in the file; an epoch other than 0 follows. fleetd 2.0.0 cannot parse it, and acts
+ * as if there were no file. */
 static const char set_back_note[] = "set back\n";
 
 /* Removes the first line from the text and returns it. */
@@ -36,8 +38,9 @@ EarlierRun lease_file_read(const char *path, const char *machine, const char *pr
 
         if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0)
                 return run;
-        if (streq(text, set_back_note))
-                return (EarlierRun){ .was_set_back = true };
+        if (strncmp(text, set_back_note, strlen(set_back_note)) == 0)
+                return (EarlierRun){ .was_set_back = true,
+                                     .epoch = strtoull(text + strlen(set_back_note), NULL, 10) };
         if (sscanf(next_line(&rest), "%" SCNx64, (uint64_t *)&run.lease) != 1 || run.lease <= 0)
                 return (EarlierRun){ 0 };
 
@@ -51,8 +54,11 @@ EarlierRun lease_file_read(const char *path, const char *machine, const char *pr
         return run;
 }
 
-void lease_file_note_set_back(const char *path) {
-        if (file_write(path, set_back_note, strlen(set_back_note), 0600) < 0)
+void lease_file_note_set_back(const char *path, uint64_t epoch) {
+        char text[TEXT_BYTES];
+
+        (void)snprintf(text, sizeof(text), "%s%" PRIu64 "\n", set_back_note, epoch);
+        if (file_write(path, text, strlen(epoch > 0 ? text : set_back_note), 0600) < 0)
                 (void)unlink(path);
 }
 

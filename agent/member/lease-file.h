@@ -16,6 +16,7 @@ typedef struct EarlierRun {
         bool is_other_cluster;
         char machine[64];  /* its machine ID; "" if the file does not say */
         bool was_set_back; /* it stayed out of a store that was emptied or restored */
+        uint64_t epoch;    /* with that: the epoch that the machine had then */
 } EarlierRun;
 
 /* Read the file. An unreadable file counts as missing. `machine` and `prefix` (of the cluster's
@@ -23,7 +24,7 @@ typedef struct EarlierRun {
 EarlierRun lease_file_read(const char *path, const char *machine, const char *prefix);
 
 /* Replace the file by a note that sets `was_set_back` in the next run. On failure, remove it. */
-void lease_file_note_set_back(const char *path);
+void lease_file_note_set_back(const char *path, uint64_t epoch);
 
 /* Write the file atomically. Returns 0 or a negative errno. */
 int lease_file_write(const char *path, int64_t lease, const char *machine, const char *prefix);

@@ -212,7 +212,8 @@ static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) 
         /* The store's states of this machine are outdated but on this lease: the next run must not
          * take them for its own. */
         if (membership->lease_path)
-                lease_file_note_set_back(membership->lease_path);
+                lease_file_note_set_back(membership->lease_path,
+                                         registry_epoch(membership->registry));
         log_set_back(membership, revision, lost);
         if (membership_is_member(membership))
                 membership_drop(membership, "etcd is not what it was");

@@ -567,6 +567,12 @@ bool membership_was_set_back(const Membership *membership) {
         return membership->identity_change.run.was_set_back;
 }
 
+bool membership_was_restored_in_place(const Membership *membership) {
+        const EarlierRun *run = &membership->identity_change.run;
+
+        return run->was_set_back && run->epoch == registry_epoch(membership->registry);
+}
+
 uint64_t membership_alone_us(const Membership *membership) {
         return membership->claim.alone_us;
 }

@@ -6,6 +6,8 @@
 
 #include "agent/restore/restore.h"
 
+enum { SAME_RESTORE_S = 24 * 3600 };
+
 typedef struct RestoreTime {
         Agent *agent; /* back pointer */
         RegistryRead read;
@@ -23,12 +25,17 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                 agent_retry_request(self->agent, &self->timer);
 }
 
-/* A restore that is known already, perhaps from another machine, needs no second write. */
+/* Another machine may have noted this restore. But a snapshot can also hold the time of an earlier one. */
+static bool is_noted(const ClusterRecord *cluster, uint64_t now_s) {
+        return cluster->restored_s >= cluster->epoch &&
+               cluster->restored_s + SAME_RESTORE_S >= now_s;
+}
+
 static int write_time(RestoreTime *self, const Record *stored) {
         const uint64_t now_s = env_wall_us(loop_env(self->agent->loop)) / US_PER_S;
         Record next = { { RECORD_CLUSTER }, .cluster = stored->cluster };
 
-        if (stored->is_bad || cluster_record_is_just_restored(&stored->cluster, now_s))
+        if (stored->is_bad || is_noted(&stored->cluster, now_s))
                 return 0;
         next.cluster.restored_s = now_s;
         store_scope_bind(&self->agent->scope, &self->write.request);

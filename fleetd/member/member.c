@@ -67,10 +67,10 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
         daemon_note_hardware(daemon);
         agent_set_alone_from(daemon->agent, membership_alone_us(daemon->membership));
         agent_set_lease(daemon->agent, lease, revision);
-        if (membership_was_set_back(daemon->membership)) {
+        if (membership_was_set_back(daemon->membership))
                 engine_await_machines(daemon->engine, daemon_others_ttl_us(daemon));
+        if (membership_was_restored_in_place(daemon->membership))
                 (void)agent_note_restore(daemon->agent); /* one machine is enough */
-        }
         update_engine(daemon);
         update_available(daemon);
 }

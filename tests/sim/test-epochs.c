@@ -344,6 +344,81 @@ START_TEST(test_a_running_daemon_does_not_change_its_epoch) {
 }
 END_TEST
 
+/* The epoch tells `fleetd restore`, whose machines are all awaited, from a restore of etcd. */
+START_TEST(test_a_restarted_daemon_knows_whether_the_store_was_restored_in_place) {
+        for (unsigned i = 0; i < 4; i++) {
+                const uint64_t before = i & 1 ? past : 0, after = i & 2 ? future : before;
+                Scene scene;
+                Sim *sim = scene_init(&scene);
+                const SimMachine *machine = &sim->machines[0];
+
+                sim_stop(sim, 0);
+                set_epoch(sim, before);
+                follow(sim, 0);
+                back_up(&scene);
+                sim_submit(sim, "a.service", plain, LAUNCHED);
+                rig_run_ms(&sim->rig, 20000);
+                sim_cut(sim, 0, true);
+                rig_run_ms(&sim->rig, 1000);
+                ck_assert_int_eq(memory_store_roll_back(sim->rig.memory, scene.backup), 0);
+                set_epoch(sim, after);
+                sim_cut(sim, 0, false);
+                rig_run_ms(&sim->rig, 20000);
+                sim_stop(sim, 0);
+                follow(sim, 0);
+                ck_assert_msg(membership_was_set_back(machine->membership), "case %u", i);
+                ck_assert_int_eq(membership_was_restored_in_place(machine->membership),
+                                 before == after);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+static uint64_t restored_s(Sim *sim) {
+        _cleanup_(cluster_record_done) ClusterRecord record = { 0 };
+        const char *json = rig_get(&sim->rig, "cluster");
+
+        ck_assert_int_eq(cluster_record_decode(json, strlen(json), &record, NULL), 0);
+        return record.restored_s;
+}
+
+/* The snapshot may hold an earlier restore, and the store may refuse the write for a while. */
+START_TEST(test_the_time_of_a_restore_is_noted_unless_it_is_known) {
+        static const struct {
+                unsigned epoch_age_s, restore_age_s; /* 0 = there was none */
+                bool is_known;
+        } rows[] = {
+                { 0, 0, false },  { 0, 60, true },  { 0, 5 * 86400, false },
+                { 60, 0, false }, { 90, 60, true }, { 60, 90, false },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Scene scene;
+                Sim *sim = scene_init(&scene);
+                const uint64_t now_s = env_wall_us(loop_env(sim->machines[0].loop)) / US_PER_S;
+                const uint64_t epoch = rows[i].epoch_age_s ? now_s - rows[i].epoch_age_s : 0,
+                               before_s = rows[i].restore_age_s ? now_s - rows[i].restore_age_s : 0;
+                char json[96];
+
+                sim_stop(sim, 0);
+                (void)snprintf(json, sizeof(json), "{\"epoch\":%llu,\"restored\":%llu}",
+                               (unsigned long long)epoch, (unsigned long long)before_s);
+                rig_set(&sim->rig, "cluster", json);
+                follow(sim, 0);
+                memory_store_set_full(sim->rig.memory, true);
+                ck_assert_int_eq(agent_note_restore(sim->machines[0].agent), 0);
+                rig_run_ms(&sim->rig, 5000);
+                ck_assert_uint_eq(restored_s(sim), before_s);
+                memory_store_set_full(sim->rig.memory, false);
+                rig_run_ms(&sim->rig, 60000);
+                ck_assert_msg(rows[i].is_known ? restored_s(sim) == before_s
+                                               : restored_s(sim) > now_s,
+                              "row %zu", i);
+                scene_done(&scene);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_unit_that_has_moved_keeps_its_process,
@@ -362,6 +437,8 @@ int main(void) {
                 test_a_machine_has_followed_once_its_exclusive_units_have_stopped,
                 test_a_store_of_a_lower_epoch_is_not_believed,
                 test_a_running_daemon_does_not_change_its_epoch,
+                test_a_restarted_daemon_knows_whether_the_store_was_restored_in_place,
+                test_the_time_of_a_restore_is_noted_unless_it_is_known,
         };
 
         return tests_run("sim epochs", tests, ELEMENTSOF(tests));
