@@ -92,7 +92,7 @@ bool membership_is_set_back(const Membership *membership);
  * accepts that store, and the other machines are probably being restarted, too. */
 bool membership_was_set_back(const Membership *membership);
 
-/* The same, and the epoch has not changed since: it was not `fleetd restore` that set the store back. */
+/* The same, and the epoch has not changed since, as it would have with `fleetd restore`. */
 bool membership_was_restored_in_place(const Membership *membership);
 
 /* The time (env_now_us()) until which another machine may have used this machine's ID and run the units

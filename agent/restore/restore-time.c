@@ -25,7 +25,7 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                 agent_retry_request(self->agent, &self->timer);
 }
 
-/* Another machine may have noted this restore. But a snapshot can also hold the time of an earlier one. */
+/* Another machine may have noted this restore. But a snapshot can also hold an earlier one's time. */
 static bool is_noted(const ClusterRecord *cluster, uint64_t now_s) {
         return cluster->restored_s >= cluster->epoch &&
                cluster->restored_s + SAME_RESTORE_S >= now_s;
