@@ -110,7 +110,9 @@ static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         /* An assignment that is only missing from a list may be missing because of a restore. */
         if (former->data_id != 0 && unit->assignment_revision == 0 && !assignment)
                 return;
-        if (assignment && (assignment->data_id != 0 || assignment->exclusive_s > 0 || is_from_disk))
+        /* After the data has left, the link waits until record-data.c accepts the assignment. */
+        if (assignment && !agent_data_has_left(unit) &&
+            (assignment->data_id != 0 || assignment->exclusive_s > 0 || is_from_disk))
                 note_copy(unit, agent_assigned_copy(unit));
         else
                 agent_forget_copy(unit);

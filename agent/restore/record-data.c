@@ -456,6 +456,7 @@ static void compare_names(SavedData *saved, AgentUnit *unit) {
                 saved->is_outdated = false;
                 agent_copy_outdated(unit->agent);
                 save_assignment(unit, true);
+                agent_recall_copy(unit, &saved->copy);
         }
 }
 
@@ -633,6 +634,10 @@ DataNames agent_data_names(const AgentUnit *unit) {
 
         return saved && (saved->is_outdated || saved->record.names.n_items > 0) ? saved->names
                                                                                 : DATA_NAMES_FIT;
+}
+
+bool agent_data_has_left(const AgentUnit *unit) {
+        return saved_of(unit) && saved_of(unit)->state == SAVED_LEFT;
 }
 
 bool agent_has_outdated_assignment(const AgentUnit *unit) {

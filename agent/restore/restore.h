@@ -40,7 +40,8 @@ LocalCopy agent_unassigned_copy(const AgentUnit *unit);
 /* That of the unit's present assignment. The ID is 0 if there is none, or it has no local data. */
 LocalCopy agent_assigned_copy(const AgentUnit *unit);
 
-/* Make agent_unassigned_copy() return none; or this copy, so that the unit is a found one. */
+/* Make agent_unassigned_copy() return none; or this copy, so that the unit is a found one once it has
+ * no assignment. */
 void agent_forget_copy(const AgentUnit *unit);
 void agent_recall_copy(AgentUnit *unit, const LocalCopy *copy);
 
@@ -73,6 +74,9 @@ typedef enum DataNames {
         DATA_NAMES_FIT,
         DATA_NAMES_DIFFER, /* since the backup, the unit has left that data, as for other folders */
 } DataNames;
+
+/* Has this machine seen the unit's data move, or be renamed or forgotten, and not used it since? */
+bool agent_data_has_left(const AgentUnit *unit);
 
 /* May the assignment be older than what this machine has saved, and not fit its data? */
 bool agent_has_outdated_assignment(const AgentUnit *unit);

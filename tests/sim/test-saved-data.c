@@ -539,6 +539,67 @@ START_TEST(test_the_first_request_does_not_start_a_unit_on_data_that_it_has_left
 }
 END_TEST
 
+/* The first restore is of etcd, so the assignment has no mark. The machine only holds it back, and must
+ * not confirm it after the second. */
+START_TEST(test_a_unit_that_waits_for_its_data_still_does_after_another_restore) {
+        for (uint64_t epoch = 0; epoch <= future; epoch += future) {
+                Scene scene;
+                Sim *sim = create_before_backup(&scene);
+                unsigned n_starts;
+
+                submit_for(sim, 1, "DataPath=/srv/a\n", LAUNCHED);
+                rig_run_ms(&sim->rig, 60000);
+                sim_power_off(sim, 1);
+                n_starts = starts(sim, 0, "a.service");
+                restore(&scene, 0);
+                follow(sim, 0);
+                ck_assert(says(sim, 0, "a.service", "newer data may be on another machine"));
+                restore(&scene, epoch);
+                mark_unconfirmed(sim, 0);
+                follow(sim, 0);
+                rig_run_ms(&sim->rig, 60000);
+                ck_assert(says(sim, 0, "a.service", "newer data may be on another machine"));
+                ck_assert_uint_eq(starts(sim, 0, "a.service"), n_starts);
+                follow(sim, 1);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert(runs_only_on(sim, 1, "a.service"));
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+/* An Exclusive unit is off the host during a restore, so only its link shows that it was there. */
+START_TEST(test_a_unit_that_a_request_has_started_on_its_former_data_is_confirmed_there) {
+        static const char more[] = "DataPath=/srv/a\nExclusive=true\n";
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        follow(sim, 1);
+        submit_for(sim, 0, more, LAUNCHED);
+        back_up(&scene);
+        submit_for(sim, 1, more, LAUNCHED);
+        rig_run_ms(&sim->rig, 60000);
+        sim_power_off(sim, 1);
+        restore(&scene, 0);
+        await_machine(sim, 1, false);
+        await_machine(sim, 2, false);
+        follow(sim, 0);
+        request_again(&scene, more, LAUNCHED);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        back_up(&scene);
+        sim_cut(sim, 0, true);
+        rig_run_ms(&sim->rig, 60000);
+        restore(&scene, future);
+        mark_unconfirmed(sim, 0);
+        await_machine(sim, 1, false);
+        await_machine(sim, 2, false);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
 START_TEST(test_a_new_unit_in_an_emptied_store_does_not_wait_for_data_that_has_left) {
         Scene scene;
         Sim *sim = scene_init(&scene);
@@ -656,6 +717,8 @@ int main(void) {
                 test_a_diverged_copy_is_listed_after_each_restore_until_it_is_dismissed,
                 test_a_unit_that_has_begun_again_elsewhere_keeps_running,
                 test_the_first_request_does_not_start_a_unit_on_data_that_it_has_left,
+                test_a_unit_that_waits_for_its_data_still_does_after_another_restore,
+                test_a_unit_that_a_request_has_started_on_its_former_data_is_confirmed_there,
                 test_a_new_unit_in_an_emptied_store_does_not_wait_for_data_that_has_left,
                 test_a_late_machine_knows_a_later_request_by_its_time,
                 test_a_unit_whose_data_was_forgotten_starts_after_a_restart_of_fleetd,
