@@ -164,7 +164,7 @@ void maintenance_warn_of_newer(Maintenance *maintenance) {
                     0)
                 return;
         FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
-                if (state->is_differing && state->name && state->machine_id &&
+                if (unit_state_is_newer(state) && state->name && state->machine_id &&
                     (chosen->n_items == 0 || strlist_has(chosen, state->machine_id)))
                         cli_warn(
                                 "%s is newer than the restored store. If it moves or its machine boots, it gets the backup's content and secrets; see: fleetctl doctor",

@@ -32,16 +32,5 @@ static inline bool unit_may_be_held(const Unit *unit) {
         return unit && unit->machine_id && unit->why;
 }
 
-/* Does the copy come from a later request than the restored store knows? A differing state without a
- * hash does not count: that unit is only waiting for its local data. */
-static inline bool unit_state_is_newer(const UnitState *state) {
-        return state->is_differing && state->hash && *state->hash;
-}
-
-/* Does the machine hold the unit back after a restore, because newer data may be elsewhere? */
-static inline bool unit_state_doubts_data(const UnitState *state) {
-        return state->is_differing && !unit_state_is_newer(state);
-}
-
 /* The desired state of a unit; inactive for NULL, or if it is not known. */
 JobState unit_desired(const Unit *unit);

@@ -140,6 +140,17 @@ typedef struct UnitState {
 } UnitState;
 DECLARE_ENTITY(UnitState, unit_state)
 
+/* Does the copy come from a later request than the restored store knows? A differing state without a
+ * hash does not count: that unit is only waiting for its local data. */
+static inline bool unit_state_is_newer(const UnitState *state) {
+        return state->is_differing && state->hash && *state->hash;
+}
+
+/* Does the machine hold the unit back after a restore, because newer data may be elsewhere? */
+static inline bool unit_state_doubts_data(const UnitState *state) {
+        return state->is_differing && !unit_state_is_newer(state);
+}
+
 /* One page of a list. At most one of the arrays is used, depending on the list. */
 typedef struct Page {
         Unit *units; /* owned array, or NULL */
