@@ -228,7 +228,7 @@ static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *h
 
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
         _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
-        _cleanup_(lost_watch_done) LostWatch watch = { 0 };
+        _cleanup_(lost_watch_done) LostWatch watch = { .awaits_locks = how->confirms_stop };
         Diag diag = { 0 };
         int r;
 

@@ -313,7 +313,7 @@ void lost_list_machines(Client *client, const Found *found, LostWatch *watch) {
                 if (found_is_global(unit))
                         xstrlist_add(&globals, unit->name);
                 else if (unit->machine_id && !streq_optional(unit->current_state, "inactive") &&
-                         exclusive_stop_s(unit) == 0)
+                         (!watch->awaits_locks || exclusive_stop_s(unit) == 0))
                         xstrlist_add_once(&watch->awaited, unit->machine_id);
         if (globals.n_items > 0)
                 (void)client_list(client, LIST_STATES, (ListScope){ .units = &globals }, &states,
@@ -355,13 +355,10 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
         _cleanup_(strlist_done) StrList just_gone = { 0 };
         Diag cause = { 0 };
         bool is_needed;
-        int r;
+        int listed, r;
 
-        r = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
-                    ?: list_absent(client, &losses->watch->unrecorded, &just_gone, &cause);
-        if (r < 0)
-                return diag_set(diag, r, "cannot find out whether a machine was lost meanwhile: %s",
-                                diag_cause(&cause, r));
+        listed = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
+                         ?: list_absent(client, &losses->watch->unrecorded, &just_gone, &cause);
         is_needed = losses->absent.n_items > 0 || just_gone.n_items > 0;
         if (is_needed)
                 sleep_ms(RECORDING_MS);
@@ -377,6 +374,10 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
                 cli_warn("units may still run on the lost machine %s, until that returns",
                          losses->absent.items[i]);
         }
+        if (listed < 0)
+                return diag_set(diag, listed,
+                                "cannot find out whether a machine was lost meanwhile: %s",
+                                diag_cause(&cause, listed));
         return is_needed && is_transient(r) ? r : 0;
 }
 

@@ -12,12 +12,13 @@ typedef struct LostWatch {
         StrList awaited;    /* machines that have reported one of the units during the command */
         StrList unrecorded; /* machines that lack a state which the history still shows */
         uint64_t revision;  /* of the store before the request; 0 = not known */
+        bool awaits_locks;  /* the command's wait shows that an Exclusive unit has stopped anyway */
 } LostWatch;
 
 /* Free the members. */
 void lost_watch_done(LostWatch *watch);
 
-/* Before the request: note the machines of the units, except of Exclusive ones. Errors are ignored. */
+/* Before the request: note the units' machines, unless their locks are awaited. Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, LostWatch *watch);
 
 /* Before the request, for lost_confirm_stop(): note the revision. Errors are ignored. */

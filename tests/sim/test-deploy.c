@@ -512,21 +512,38 @@ START_TEST(test_stop_notices_a_loss_without_a_history) {
 }
 END_TEST
 
-/* The unit cannot move, so no other machine waits for its lock. The cluster has no history. */
+/* The unit cannot move, so no other machine waits for its lock. */
+static void cut_off_an_exclusive_unit(bool keeps_history) {
+        char text[256];
+
+        set_up();
+        site->sim.keeps_history = keeps_history;
+        for (size_t i = 0; keeps_history && i < SITE_MACHINES; i++)
+                sim_reload(&site->sim, i);
+        (void)snprintf(text, sizeof(text),
+                       "[Service]\nExecStart=/bin/a\n[X-Fleet]\nExclusive=true\nMachineID=%s\n",
+                       site->sim.machines[1].id);
+        append_to("single.service", text);
+        rig_run_ms(&site->sim.rig, 5000);
+        EXPECT(0, "apply %s", site->folder);
+        site_cut(site, 1, true);
+}
+
+START_TEST(test_unload_and_destroy_warn_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile) {
+        for (unsigned i = 0; i < 4; i++) {
+                cut_off_an_exclusive_unit(i & 1);
+                EXPECT(0, "%s single.service", i & 2 ? "destroy" : "unload");
+                EXPECT_SAID("may still run on the lost machine");
+                site_done(site);
+        }
+}
+END_TEST
+
 START_TEST(test_stop_awaits_an_exclusive_unit_on_a_lost_machine) {
         for (uint64_t before_ms = 0; before_ms <= 30000; before_ms += 30000) {
-                char text[256];
                 uint64_t cut_us;
 
-                set_up();
-                (void)snprintf(
-                        text, sizeof(text),
-                        "[Service]\nExecStart=/bin/a\n[X-Fleet]\nExclusive=true\nMachineID=%s\n",
-                        site->sim.machines[1].id);
-                append_to("single.service", text);
-                rig_run_ms(&site->sim.rig, 5000);
-                EXPECT(0, "apply %s", site->folder);
-                site_cut(site, 1, true);
+                cut_off_an_exclusive_unit(false);
                 cut_us = site->sim.rig.env.now_us;
                 rig_run_ms(&site->sim.rig, before_ms);
                 if (before_ms > 0)
@@ -691,6 +708,7 @@ int main(int argc, char **argv) {
                 test_a_former_version_that_fails_too_is_no_success,
                 test_stop_names_copies_on_lost_machines,
                 test_stop_notices_a_loss_without_a_history,
+                test_unload_and_destroy_warn_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile,
                 test_stop_awaits_an_exclusive_unit_on_a_lost_machine,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,
