@@ -16,6 +16,7 @@ enum { AWAITED_MAX = 100 }; /* names in an answer */
 typedef struct ClusterCall {
         ApiCall call;
         StrList awaited;
+        MachineName following; /* one that is back, but has not followed yet; or empty */
 } ClusterCall;
 
 static StrList *awaited_of(ApiCall *call) {
@@ -80,15 +81,27 @@ static int on_restored(ApiCall *call, const Record *record) {
                 return on_read(call, record);
         if (!store_has_outlasted_leases(registry_store(call->api->registry)))
                 return api_call_error(call, 409, "it is not known yet which machines are back");
-        return api_call_read_machines(call, read_keys);
+        return read_keys(call);
 }
 
+/* A machine that is back follows within seconds, so the client should wait for that. */
 static int read_restored(ApiCall *call) {
+        const char *following = container_of(call, ClusterCall, call)->following.text;
+
+        if (*following && awaited_of(call)->n_items == 0)
+                return api_call_error(
+                        call, 409, "machine %s is back, but has not finished following the restore",
+                        following);
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_restored);
 }
 
 static int take_awaited(ApiCall *call, const Record *record) {
-        return add_awaited(call, record->key.machine, record->awaited.hostname);
+        const char *machine = record->key.machine, *hostname = record->awaited.hostname;
+
+        if (!strlist_has(&call->machines, machine))
+                return add_awaited(call, machine, hostname);
+        container_of(call, ClusterCall, call)->following = machine_name(machine, hostname, false);
+        return 0;
 }
 
 static int read_awaited(ApiCall *call) {
@@ -132,7 +145,7 @@ static int get_start(ApiCall *call) {
         int r;
 
         if (list_parameter_is(call->exchange, "awaited", "true"))
-                return read_awaited(call);
+                return api_call_read_machines(call, read_awaited);
         if (list_parameter_is(call->exchange, "writable", "true"))
                 call->request_then = on_writable;
         else if (list_parameter_is(call->exchange, "current", "true"))

@@ -218,6 +218,22 @@ START_TEST(test_the_cluster_record_is_compared) {
 }
 END_TEST
 
+/* `fleetd follow` returns as soon as the machine is a member, before that has told of its data. */
+START_TEST(test_a_machine_that_is_still_following_is_not_away) {
+        static const char path[] = "/fleet/v1/cluster?awaited=true";
+        Fixture *f = fixture_new(100);
+
+        put(f, "/fleet/awaited/a", "{\"hostname\":\"one\"}");
+        put(f, "/fleet/awaited/b", "{\"hostname\":\"two\"}");
+        expect_part(f, "GET", path, NULL, 200, "\"awaited\":[\"one\",\"two\"]");
+        put(f, "/fleet/machine/a", "{}");
+        expect_part(f, "GET", path, NULL, 200, "\"awaited\":[\"two\"]");
+        put(f, "/fleet/machine/b", "{}");
+        expect_part(f, "GET", path, NULL, 409, "is back, but has not finished following");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_a_write_that_fills_the_store_may_have_been_made) {
         Fixture *f = fixture_new(100);
 
@@ -328,6 +344,7 @@ int main(void) {
                 test_a_removal_ends_the_leases_of_dropped_members,
                 test_doctor_names_the_way_to_etcd_3_6,
                 test_the_cluster_record_is_compared,
+                test_a_machine_that_is_still_following_is_not_away,
         };
 
         return tests_run("api quorum", tests, ELEMENTSOF(tests));
