@@ -139,6 +139,7 @@ static void add_instance(Work *work, const PlanInstance *instance) {
 static void gather_changes(Work *work, bool takes_instances) {
         const Plan *plan = &work->plan;
 
+        work->changes.are_named = true;
         for (size_t i = 0; i < plan->n_entries; i++)
                 add_entry(work, &plan->entries[i]);
         for (size_t i = 0; takes_instances && i < plan->n_instances; i++)

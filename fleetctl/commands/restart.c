@@ -143,6 +143,7 @@ static int gather_changes(Work *work, Diag *diag) {
 
         if (r < 0)
                 return r;
+        work->changes.are_named = true;
         for (size_t i = 0; i < work->found.n_units; i++)
                 add_unit(work, i);
         changes_examine(&work->changes, &work->snapshot);

@@ -100,6 +100,7 @@ typedef struct Changes {
         Change *items; /* owned array */
         size_t n_items;
         const Page *states; /* borrowed, or NULL; the dependencies that systemd reports */
+        bool are_named; /* the user has named the units that are to be started, loaded or restarted */
 } Changes;
 
 /* Free everything and zero the struct. */

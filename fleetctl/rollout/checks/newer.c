@@ -5,6 +5,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"
+#include "fleetctl/client/data.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/checks/unplaced.h"
 #include "fleetctl/units/expand.h"
@@ -107,16 +108,6 @@ static int check_secrets(Client *client, const Changes *changes, const Snapshot 
         return r;
 }
 
-static int read_users_of_secrets(Client *client, const Changes *changes, Snapshot *ret_snapshot,
-                                 Diag *diag) {
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change_is_requested(change) && secret_is_used(change->file))
-                        name_add_family(change->name, &prefixes);
-        return prefixes.n_items > 0 ? snapshot_read(client, &prefixes, ret_snapshot, diag) : 0;
-}
-
 /* --- contents and data --- */
 
 bool newer_has_data(const Change *change) {
@@ -164,6 +155,8 @@ static bool shares_data(const Change *heir, const Change *pruned) {
 static bool ignores_doubt(const Changes *changes, const Change *change) {
         if (change->kind == CHANGE_AWAIT || !change->current || !change->current->options)
                 return change->kind == CHANGE_AWAIT;
+        if (change->kind == CHANGE_STATE || change->kind == CHANGE_RESTART)
+                return !changes->are_named && change->desired != JOB_STATE_INACTIVE;
         if (change->kind == CHANGE_CONTENT)
                 return change->desired != JOB_STATE_INACTIVE && !change_names_machine(change);
         FOREACH_IN_ARRAY (const Change, heir, changes->items, changes->n_items)
@@ -173,23 +166,49 @@ static bool ignores_doubt(const Changes *changes, const Change *change) {
         return false;
 }
 
-static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *diag) {
+static int check_doubt(Client *client, const Changes *changes, const Change *change, Diag *diag) {
+        _cleanup_(data_list_done) DataList data = { 0 };
+        const bool keeps_content = change->kind <= CHANGE_RESTART;
+        const DataRecord *record;
+        int r;
+
+        if (ignores_doubt(changes, change))
+                return diag_set(
+                        diag, -ESTALE,
+                        "%s %s. Name that machine in MachineID=; or to use the data of the backup's machine, run: fleetctl %s %s%s",
+                        change->name, health_why_data_in_doubt, keeps_content ? "start" : "stop",
+                        change->name, keeps_content ? "" : ", and repeat this command");
+        if (!keeps_content || !change_needs_request(change) || !changes->are_named)
+                return 0;
+
+        r = client_list_data(client, &data, diag);
+        record = data_list_find(&data, change->name);
+        if (r == 0 && record)
+                r = unplaced_refuse_if_diverged(record, change->name, diag);
+        if (r == 0)
+                cli_warn(
+                        "%s has waited since a restore, because newer data may be on another machine. This command ends that wait, so that it uses the data of the backup's machine",
+                        change->name);
+        return r;
+}
+
+static int check_states(Client *client, const Changes *changes, const Snapshot *snapshot,
+                        Diag *diag) {
         ServiceName warned = { 0 };
 
         FOREACH_IN_ARRAY (const UnitState, state, snapshot->states.states,
                           snapshot->states.n_states) {
                 const Change *change;
+                int r;
 
                 if (!state->is_differing || !state->name)
                         continue;
                 change = changes_search(changes, state->name);
-                if (change && !unit_state_is_newer(state) && ignores_doubt(changes, change))
-                        return diag_set(
-                                diag, -ESTALE,
-                                "%s %s. Name that machine in MachineID=; or to use the data of the backup's machine, run: fleetctl %s %s%s",
-                                state->name, health_why_data_in_doubt,
-                                change->kind == CHANGE_AWAIT ? "start" : "stop", state->name,
-                                change->kind == CHANGE_AWAIT ? "" : ", and repeat this command");
+                r = change && unit_state_doubts_data(state)
+                            ? check_doubt(client, changes, change, diag)
+                            : 0;
+                if (r < 0)
+                        return r;
                 if (change && change->current && unit_state_is_newer(state) &&
                     newer_leaves_data(change, change->current->options, state->machine_id))
                         cli_warn(
@@ -203,15 +222,21 @@ static int check_states(const Changes *changes, const Snapshot *snapshot, Diag *
         return 0;
 }
 
-void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
+/* May its machine be holding the unit back from its data? Only its state tells. */
+static bool may_be_in_doubt(const Unit *unit) {
         const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
+
+        return unit && unit->options && unit->machine_id &&
+               streq(unit->current_state ?: inactive, inactive) &&
+               unit_data_is_local(unit->options);
+}
+
+void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page page = { 0 };
 
         FOREACH_IN_ARRAY (const Unit, unit, units, n_units)
-                if (unit->options && unit->machine_id &&
-                    streq(unit->current_state ?: inactive, inactive) &&
-                    unit_data_is_local(unit->options))
+                if (may_be_in_doubt(unit))
                         xstrlist_add(&names, unit->name);
         if (names.n_items == 0 || client_list(client, LIST_STATES, (ListScope){ .units = &names },
                                               &page, &(Diag){ 0 }) < 0)
@@ -224,15 +249,25 @@ void newer_warn_of_doubt(Client *client, const Unit *units, size_t n_units) {
                                 state->name, health_why_data_in_doubt);
 }
 
+static int read_needed(Client *client, const Changes *changes, Snapshot *ret_snapshot, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change_is_requested(change) &&
+                    (secret_is_used(change->file) || may_be_in_doubt(change->current)))
+                        name_add_family(change->name, &prefixes);
+        return prefixes.n_items > 0 ? snapshot_read(client, &prefixes, ret_snapshot, diag) : 0;
+}
+
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         _cleanup_(snapshot_done) Snapshot own = { 0 };
         int r = 0;
 
         if (snapshot->units.n_units == 0 && snapshot->states.n_states == 0) {
-                r = read_users_of_secrets(client, changes, &own, diag);
+                r = read_needed(client, changes, &own, diag);
                 snapshot = &own;
         }
         r = r ?: check_secrets(client, changes, snapshot, diag);
-        r = r ?: check_states(changes, snapshot, diag);
+        r = r ?: check_states(client, changes, snapshot, diag);
         return r ?: unplaced_check(client, changes, snapshot, diag);
 }

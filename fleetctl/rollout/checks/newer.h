@@ -9,7 +9,7 @@
 
 /* Check the changes of a command against what the machines report, and warn of contents and data that
  * the store lacks.
- * If `snapshot` is empty, the states of units with secrets are read. Returns 0; -ESTALE with a
+ * If `snapshot` is empty, the states that matter are read. Returns 0; -ESTALE with a
  * message if a unit would get an older secret than a machine holds, or if a unit needs the
  * user to choose which machine's data to use; or as snapshot_read(). */
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);

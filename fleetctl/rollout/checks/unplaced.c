@@ -47,21 +47,26 @@ static const DataRecord *find_record(const DataList *data, const Change *change)
         return found;
 }
 
-/* A machine tells a restored store of its data as soon as it is back. */
-static int refuse_if_awaited(Client *client, const char *unit, Restore restore, Diag *diag) {
+/* Waits for the machines that are back to tell the store of their data, and lists the others. */
+static int read_awaited(Client *client, Restore restore, StrList *ret_awaited, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(freep) char *names = NULL;
-        const StrList *awaited = &cluster.awaited;
         Diag why = { 0 };
         int r = client_list_awaited(client, &cluster, &why);
 
+        must(strlist_copy(&cluster.awaited, ret_awaited));
         /* The store lists only machines that have joined by token. */
-        if (r == 0 && awaited->n_items == 0 && restore == RESTORE_IN_PLACE)
-                r = lost_list_names(client, &cluster.awaited, &why);
+        if (r == 0 && ret_awaited->n_items == 0 && restore == RESTORE_IN_PLACE)
+                r = lost_list_names(client, ret_awaited, &why);
         if (r < 0)
                 return diag_set(diag, r,
                                 "cannot find out which machines are back since the restore: %s",
                                 diag_cause(&why, r));
+        return 0;
+}
+
+static int refuse_if_awaited(const StrList *awaited, const char *unit, Diag *diag) {
+        _cleanup_(freep) char *names = NULL;
+
         if (awaited->n_items == 0)
                 return 0;
         names = must_have(
@@ -72,7 +77,7 @@ static int refuse_if_awaited(Client *client, const char *unit, Restore restore, 
                 unit, names, awaited->n_items > NAMES_MAX ? " and others" : "");
 }
 
-static int refuse_if_diverged(const DataRecord *record, const char *unit, Diag *diag) {
+int unplaced_refuse_if_diverged(const DataRecord *record, const char *unit, Diag *diag) {
         const DataCopy *copy = data_record_diverged(record);
 
         if (!copy)
@@ -192,30 +197,47 @@ static int read_restore(Client *client, Restore *ret_restore, Diag *diag) {
         return 0;
 }
 
-/* Is the record only the backup's word? A machine confirms one by writing it, or by having its unit.
- * The records in a snapshot of etcd have no `claimed`. */
+/* Is a record, which may be NULL, missing from a restored store, or only the backup's word? A machine
+ * confirms one by writing it, or by having its unit. Those in a snapshot of etcd have no `claimed`. */
 static bool is_unconfirmed(const DataRecord *record, const Snapshot *snapshot, Restore restore) {
-        const Unit *unit = snapshot_unit(snapshot, record->unit);
+        const Unit *unit;
 
+        if (restore == RESTORE_NONE || !record)
+                return restore != RESTORE_NONE;
+        unit = snapshot_unit(snapshot, record->unit);
         return (record->claimed > 0 || restore == RESTORE_IN_PLACE) && !record->is_switched &&
                !record->is_forgotten && !(unit && unit->machine_id);
 }
 
-/* For machines that the restored store does not know. `record` is NULL or unconfirmed. */
-static void warn_of_unknown(const DataRecord *record, const char *unit, Restore restore) {
-        if (!record)
+/* For an unconfirmed record. The warnings are for machines that the restored store does not know. */
+static int check_unconfirmed(const DataRecord *record, const char *unit, Restore restore,
+                             const StrList *awaited, Diag *diag) {
+        const int r = refuse_if_awaited(awaited, unit, diag);
+
+        if (r == 0 && !record)
                 cli_warn(
                         "the restored store knows no data of %s, so it may begin empty on any machine. If it has had data on a machine that has not been back since the restore, give it that machine's MachineID=",
                         unit);
-        else if (restore == RESTORE_IN_PLACE)
+        else if (r == 0 && restore == RESTORE_IN_PLACE)
                 cli_warn(
                         "the restored store has the data of %s on machine %s. If it has moved to a machine that has not been back since the restore, give it that machine's MachineID=",
                         unit, machine_name(record->machine, record->hostname, false).text);
+        return r;
+}
+
+static bool places_unconfirmed(const Changes *changes, const DataList *data,
+                               const Snapshot *snapshot, Restore restore) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (restore != RESTORE_NONE && may_begin_empty(change) &&
+                    is_unconfirmed(find_record(data, change), snapshot, restore))
+                        return true;
+        return false;
 }
 
 int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag) {
         _cleanup_(data_list_done) DataList data = { 0 };
-        bool has_any = false, has_asked = false;
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        bool has_any = false;
         Restore restore;
         int r;
 
@@ -224,6 +246,11 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
         if (!has_any)
                 return 0;
         r = read_restore(client, &restore, diag) ?: client_list_data(client, &data, diag);
+        if (r == 0 && places_unconfirmed(changes, &data, snapshot, restore)) {
+                data_list_done(&data);
+                r = read_awaited(client, restore, &awaited, diag)
+                            ?: client_list_data(client, &data, diag);
+        }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
                 const DataRecord *record;
@@ -233,29 +260,38 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
                 if (r < 0 || !may_begin_empty(change))
                         continue;
                 record = find_record(&data, change);
-                r = record ? refuse_if_diverged(record, change->name, diag)
+                r = record ? unplaced_refuse_if_diverged(record, change->name, diag)
                            : check_reused_name(changes, change, &data, diag);
-                if (r < 0 || restore == RESTORE_NONE ||
-                    (record && !is_unconfirmed(record, snapshot, restore)))
-                        continue;
-                r = has_asked ? 0 : refuse_if_awaited(client, change->name, restore, diag);
-                has_asked = true;
-                if (r == 0)
-                        warn_of_unknown(record, change->name, restore);
+                if (r == 0 && is_unconfirmed(record, snapshot, restore))
+                        r = check_unconfirmed(record, change->name, restore, &awaited, diag);
         }
         return r == -EOPNOTSUPP ? 0 : r;
 }
 
+/* The caller has read the record before read_awaited(). */
+static int refuse_if_outdated(Client *client, const DataRecord *record, Diag *diag) {
+        _cleanup_(data_list_done) DataList data = { 0 };
+        const int r = client_list_data(client, &data, diag);
+        const DataRecord *now = data_list_find(&data, record->unit);
+
+        if (r < 0 || (now && now->id == record->id && streq(now->machine, record->machine)))
+                return r ?: unplaced_refuse_if_diverged(now, record->unit, diag);
+        return diag_set(
+                diag, -ESTALE,
+                "a machine has just told the restored store of other data of %s; repeat this command",
+                record->unit);
+}
+
 int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
                           Diag *diag) {
+        _cleanup_(strlist_done) StrList awaited = { 0 };
         Restore restore;
-        int r = read_restore(client, &restore, diag)
-                        ?: refuse_if_diverged(record, record->unit, diag);
+        const int r = read_restore(client, &restore, diag)
+                              ?: unplaced_refuse_if_diverged(record, record->unit, diag);
 
-        if (r < 0 || restore == RESTORE_NONE || !is_unconfirmed(record, snapshot, restore))
+        if (r < 0 || !is_unconfirmed(record, snapshot, restore))
                 return r;
-        r = refuse_if_awaited(client, record->unit, restore, diag);
-        if (r == 0)
-                warn_of_unknown(record, record->unit, restore);
-        return r;
+        return read_awaited(client, restore, &awaited, diag)
+                       ?: refuse_if_outdated(client, record, diag)
+                       ?: check_unconfirmed(record, record->unit, restore, &awaited, diag);
 }

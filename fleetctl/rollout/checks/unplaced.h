@@ -14,3 +14,6 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
 /* The same before the data of this record, whose unit has no machine, is backed up or moved. */
 int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
                           Diag *diag);
+
+/* Returns -ESTALE with a message for `unit` if the record lists a diverged copy, and otherwise 0. */
+int unplaced_refuse_if_diverged(const DataRecord *record, const char *unit, Diag *diag);

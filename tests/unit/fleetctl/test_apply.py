@@ -129,6 +129,31 @@ class Apply(ApplyTest):
         self.assertEqual(result.returncode, 1)
         self.assertIn("newer data may be on another machine", result.stderr)
 
+    def test_only_a_request_by_name_ends_the_wait_for_newer_data(self):
+        """The backup has the unit as stopped, so that apply would start it."""
+        text = PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n"
+        self.file("data/pg.service", text)
+        machine = self.cluster.machines[0]["id"]
+        record = {"unit": "pg.service", "machine": machine, "id": 1}
+        diverged = {**record, "left": [{"machine": "f" * 32, "id": 2, "diverged": True}]}
+        for command, data, words in (("apply data", record, "run: fleetctl start pg.service"), ("start pg", diverged, "a diverged copy"),
+                                     ("restart pg", diverged, "a diverged copy"), ("start --no-block pg", record, "This command ends that wait")):
+            with self.subTest(command):
+                self.cluster.add("pg.service", text, "loaded")
+                self.cluster.units["pg.service"]["currentState"] = "inactive"
+                self.cluster.states = [{"name": "pg.service", "machineID": machine, "differs": True, "systemdActiveState": "inactive"}]
+                self.cluster.replies["GET", "/fleet/v1/data"] = {"data": [data]}
+                result = self.run_raw(*command.split())
+                self.assertIn(words, result.stderr)
+                self.assertEqual((result.returncode, len(self.sent("POST", "/fleet/v1/units"))), (0, 1) if "ends" in words else (1, 0))
+
+    def test_the_data_is_read_again_once_the_machines_have_followed(self):
+        self.file("pg.service", PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n")
+        self.cluster.replies.update({("GET", "/fleet/v1/cluster"): {"epoch": int(time.time())}, ("GET", "/fleet/v1/data"): {}})
+        self.assertEqual(self.run_raw("start", "--no-block", "pg.service").returncode, 0)
+        paths = [path for _, path, _ in self.cluster.requests]
+        self.assertEqual(paths[paths.index("/fleet/v1/cluster?awaited=true") + 1], "/fleet/v1/data")
+
     def test_no_data_is_placed_unless_it_is_known_whether_the_store_was_restored(self):
         self.file("pg.service", PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n")
         self.cluster.refuse[("GET", "/fleet/v1/cluster")] = (504, "the store does not answer")
