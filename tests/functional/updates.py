@@ -184,7 +184,13 @@ class UpdateTest(ClusterTest):
         """Kill a service, and wait until the cluster knows."""
         machine = next(machine for machine in self.machines if machine.name == process.machine)
         machine.exec("kill", "-KILL", process.pid).ok()
-        wait_for(lambda: machine.id not in self.cluster.active_on(f"{process.unit}.service"), what=f"{process.unit} is reported as down")
+        unit = f"{process.unit}.service"
+
+        def is_reported():
+            """With Restart=, systemd passes through "failed", and fleetd may report that first."""
+            reported = [state["systemdActiveState"] for state in self.cluster.states() if (state["name"], state["machineID"]) == (unit, machine.id)]
+            return reported != ["active"] and reported == [machine.exec("systemctl", "show", "-P", "ActiveState", unit).ok().strip()]
+        wait_for(is_reported, what=f"{process.unit} is reported as down")
 
 
 def replicas(*versions, name="web"):
