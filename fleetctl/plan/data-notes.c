@@ -158,6 +158,11 @@ static bool note_move(const DataRecord *record, Change *change) {
                 NOTE(change,
                      "starts on empty data, unless you have copied its data from machine %s",
                      place_of(record).text);
+        else if (older->is_diverged)
+                NOTE(change,
+                     "starts on the diverged copy on machine %s; its data on machine %s stays there",
+                     machine_name(older->machine, older->hostname, false).text,
+                     place_of(record).text);
         else if (older != data_record_way_back(record))
                 NOTE(change,
                      "starts on older data, which it has left on machine %s, unless you have copied the newer data from machine %s",

@@ -147,6 +147,16 @@ class Apply(ApplyTest):
                 self.assertIn(words, result.stderr)
                 self.assertEqual((result.returncode, len(self.sent("POST", "/fleet/v1/units"))), (0, 1) if "ends" in words else (1, 0))
 
+    def test_a_diverged_copy_is_not_called_older(self):
+        text = PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n"
+        here, there = (machine["id"] for machine in self.cluster.machines[:2])
+        self.cluster.add("pg.service", text, "launched")
+        self.file("data/pg.service", text + f"MachineID={there}\n")
+        for is_diverged, words in (True, "starts on the diverged copy"), (False, "starts on older data"):
+            left = [{"machine": there, "id": 2, "diverged": is_diverged}]
+            self.cluster.replies["GET", "/fleet/v1/data"] = {"data": [{"unit": "pg.service", "machine": here, "id": 1, "left": left}]}
+            self.assertIn(words, self.run_raw("plan", "data").stdout)
+
     def test_the_data_is_read_again_once_the_machines_have_followed(self):
         self.file("pg.service", PROGRAM % 1 + "[X-Fleet]\nDataPath=/srv/pg\n")
         self.cluster.replies.update({("GET", "/fleet/v1/cluster"): {"epoch": int(time.time())}, ("GET", "/fleet/v1/data"): {}})
