@@ -92,6 +92,21 @@ static void print_table(const DataList *list, bool with_header) {
                           (TableRows){ NULL, rows, n_rows, sizeof(Row) }, with_header);
 }
 
+/* "stale" invites deleting a copy, but the unit may not have worked on any other. */
+static void warn_of_needed_copies(const DataList *list) {
+        (void)fflush(stdout);
+        FOREACH_IN_ARRAY (const DataRecord, record, list->items, list->n_items) {
+                const DataCopy *copy = data_record_way_back(record);
+
+                if (copy)
+                        cli_warn(
+                                "%s has not been active on machine %s yet. Keep the copy on machine %s, which may be the only one with its data",
+                                record->unit,
+                                machine_name(record->machine, record->hostname, false).text,
+                                machine_name(copy->machine, copy->hostname, false).text);
+        }
+}
+
 /* --- forget --- */
 
 /* "db" also finds db.container. */
@@ -159,6 +174,7 @@ static int run_on_records(Cli *cli, Diag *diag) {
                 json_print(&data_list_schema, &list);
         else
                 print_table(&list, !cli->options.no_legend);
+        warn_of_needed_copies(&list);
         return EXIT_OK;
 }
 

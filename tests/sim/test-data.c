@@ -421,6 +421,22 @@ START_TEST(test_a_revert_returns_to_the_data_that_it_left) {
 }
 END_TEST
 
+START_TEST(test_the_list_warns_of_a_stale_copy_that_is_still_needed) {
+        begin_with(LOCAL);
+        allowed = 1;
+        put("a.service", NEVER_STARTS, LOCAL ID_1);
+        expect("apply --no-revert", 1, "starts on empty data");
+        expect("data list", 0, "Keep the copy on machine host4");
+
+        put("a.service", NEWER, LOCAL ID_1);
+        expect("apply", 0, "");
+        ck_assert_uint_eq(machine_of('a', 0), 1);
+        expect("data list", 0, "stale");
+        ck_assert_ptr_null(strstr(ctl.output.data, "Keep"));
+        end();
+}
+END_TEST
+
 START_TEST(test_a_revert_stays_where_the_unit_has_been_active) {
         for (int is_pinned = 0; is_pinned < 2; is_pinned++) {
                 const char *lines = is_pinned ? LOCAL ID_4 : LOCAL;
@@ -559,6 +575,7 @@ int main(int argc, char **argv) {
                 test_a_new_unit_keeps_away_from_data_in_use,
                 test_a_start_after_a_destroy_is_a_rename,
                 test_a_revert_returns_to_the_data_that_it_left,
+                test_the_list_warns_of_a_stale_copy_that_is_still_needed,
                 test_a_revert_stays_where_the_unit_has_been_active,
                 test_either_content_makes_data_local,
                 test_apply_stops_nothing_for_what_fits_nowhere,
