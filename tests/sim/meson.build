@@ -58,6 +58,14 @@ test('sim stories with a standby', simulate, args: ['--standby', '--seeds', (24 
 test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: ['sim', 'slow'], timeout: 120)
 # A copy that was surplus before a restore hands over after it.
 test('sim handover across a restore', simulate, args: ['--seed', '803350300', '--steps', '8000'], suite: 'sim', timeout: 120)
+# Rare stories that the checks must accept.
+foreach title, arguments : {
+  'a successor fails while its old machine leaves': ['--seed', '700184'],
+  'a late renewal prolongs the lease of a former ID': ['--seed', '803350236', '--steps', '8000'],
+  'a surplus copy stays for one that is tied to it': ['--seed', '10000000000092', '--steps', '8000'],
+}
+  test('sim story, ' + title, simulate, args: arguments, suite: 'sim', timeout: 120)
+endforeach
 
 # Tests of the checks that the stories are judged by.
 foreach name : ['mirror', 'checks', 'story-check']

@@ -36,10 +36,9 @@ static const char *unit_differs(const Story *story, const StoryUnit *unit, const
         return NULL;
 }
 
-/* Does a copy rightly keep running on a machine to which the unit is no longer scheduled? That is
- * so if its successor has failed, lacks another unit, or is scheduled to a machine whose ID is
- * abandoned because no other machine fits. */
-static bool is_kept(const Story *story, size_t unit, size_t machine) {
+/* Does the machine run a surplus copy whose successor has failed, lacks another unit, or is scheduled
+ * to a machine whose ID is abandoned because no other machine fits? */
+static bool lacks_successor(const Story *story, size_t unit, size_t machine) {
         const MirrorUnit *record = &story->mirror.units[unit];
         const int successor = record->is_placed ? mirror_machine(&story->mirror, record->machine,
                                                                  strlen(record->machine))
@@ -50,6 +49,21 @@ static bool is_kept(const Story *story, size_t unit, size_t machine) {
                 story_lacks(story, &story->units[unit], (size_t)successor)) &&
                fake_machine_unit_is_active(story->sim.machines[machine].fake,
                                            story->units[unit].name);
+}
+
+/* Does a copy rightly keep running on a machine to which the unit is no longer scheduled? */
+static bool is_kept(const Story *story, size_t unit, size_t machine) {
+        const StoryUnit *role = &story->units[unit];
+
+        if (!story_is_tied(role))
+                return lacks_successor(story, unit, machine);
+        if (story->mirror.units[unit].rows[machine].exists ||
+            !fake_machine_unit_is_active(story->sim.machines[machine].fake, role->name))
+                return false;
+        for (size_t u = 0; u < story->options.n_units; u++)
+                if (story_is_tied(&story->units[u]) && lacks_successor(story, u, machine))
+                        return true;
+        return false;
 }
 
 /* The same for a unit on one machine. */

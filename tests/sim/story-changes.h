@@ -29,8 +29,9 @@ typedef struct StoryClone {
 /* An ID that a machine had before it got another one. */
 typedef struct StoryFormer {
         char id[33];
-        uint64_t since_us; /* when it got the new one */
-        bool is_gone;      /* its records were checked */
+        uint64_t since_us;   /* when it got the new one */
+        uint64_t renewed_us; /* the last renewal of its lease has arrived by then */
+        bool is_gone;        /* its records were checked */
 } StoryFormer;
 
 /* The changes of a story. */

@@ -56,6 +56,9 @@ static bool may_be_taken(const Story *story, const MirrorUnit *unit, const Story
                 return true;
         if (story_is_own(story, role, machine, now_us(story) - CAUSE_US))
                 return true;
+        /* It has failed there during its move from a machine that leaves. */
+        if (unit->is_moving && streq(unit->active[machine], "failed"))
+                return true;
         if (story->operations.is_on &&
             is_news(story, story_orders_cause_us(story, role, machine), leader))
                 return true;
@@ -258,6 +261,11 @@ static void check_start(Story *story, size_t machine, const StoryUnit *unit) {
                                       "%s starts on machine %zu, and still runs on machine %zu",
                                       unit->name, machine, i);
         }
+}
+
+bool story_is_tied(const StoryUnit *unit) {
+        return unit == unit->story->units || unit->kind == STORY_COMPANION ||
+               unit->kind == STORY_NEEDY;
 }
 
 bool story_is_exclusive(const StoryUnit *unit) {

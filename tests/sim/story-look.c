@@ -72,12 +72,28 @@ static bool is_awaited(const Story *story, const StoryUnit *unit) {
                mirror_machine(&story->mirror, record->machine, strlen(record->machine)) < 0;
 }
 
+/* Of units that MachineOf= ties together, all surplus copies stay until all successors are healthy. */
+static bool is_kept_by_another(const Story *story, const StoryUnit *unit, size_t machine) {
+        if (!story_is_tied(unit) || story->mirror.units[unit - story->units].rows[machine].exists)
+                return false;
+        for (size_t u = 0; u < story->options.n_units; u++) {
+                const StoryUnit *other = &story->units[u];
+
+                if (story_is_tied(other) && !story->mirror.units[u].rows[machine].exists &&
+                    fake_machine_unit_is_active(story->sim.machines[machine].fake, other->name) &&
+                    is_awaited(story, other))
+                        return true;
+        }
+        return false;
+}
+
 static void check_copies(Story *story, const StoryUnit *unit) {
         unsigned n = 0;
 
         for (size_t i = 0; i < story->options.n_machines; i++)
                 n += is_settled(story, i) && !story_is_withdrawn(story, unit, i) &&
-                     fake_machine_unit_is_active(story->sim.machines[i].fake, unit->name);
+                     fake_machine_unit_is_active(story->sim.machines[i].fake, unit->name) &&
+                     !is_kept_by_another(story, unit, i);
         if (n > 1 && !is_awaited(story, unit))
                 story_violate(story, "%u copies of %s on machines that have long been well", n,
                               unit->name);

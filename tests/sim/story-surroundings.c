@@ -10,6 +10,7 @@
 
 #include <check.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/failure/eviction-rule.h"
 #include "tests/sim/story.h"
@@ -211,6 +212,8 @@ static void identity_changes(Story *story, size_t i, uint64_t for_us) {
         static const StoryFault faults[] = { STORY_STOPPED, STORY_CRASHED, STORY_OFF };
         SimMachine *machine = &story->sim.machines[i];
         const char rest = story->mirror.machines[i].rest;
+        /* A renewal that was lost in the machine's last trouble may still be under way. */
+        const uint64_t renewed_us = MAX(now_us(story), story->machines[i].fine_us + late_us);
 
         if (rest == 'f' || story->changes.n_former == STORY_FORMER_MAX ||
             (story->changes.n_former > 0 &&
@@ -220,7 +223,8 @@ static void identity_changes(Story *story, size_t i, uint64_t for_us) {
                 return;
         story_begin_fault(story, i, faults[story_draw(story, ELEMENTSOF(faults))],
                           for_us % (DOWN_MAX_MS * US_PER_MS));
-        story->changes.former[story->changes.n_former] = (StoryFormer){ .since_us = now_us(story) };
+        story->changes.former[story->changes.n_former] = (StoryFormer){ .since_us = now_us(story),
+                                                                        .renewed_us = renewed_us };
         memcpy(story->changes.former[story->changes.n_former++].id, machine->id,
                sizeof(machine->id));
         mirror_rename(&story->mirror, i, rest ? (char)(rest + 1) : 'a', now_us(story));
@@ -284,7 +288,7 @@ static void look_at_former(Story *story) {
                 StoryFormer *former = &story->changes.former[f];
                 bool is_there;
 
-                if (former->is_gone || former->since_us + gone_us >= now_us(story) ||
+                if (former->is_gone || former->renewed_us + gone_us >= now_us(story) ||
                     !is_store_well(story, gone_us))
                         continue;
                 former->is_gone = true;

@@ -220,6 +220,7 @@ void story_check_rows_kept(Story *story);
 
 /* Is this a unit that may never run on two machines at once, including while it starts or stops? */
 bool story_is_exclusive(const StoryUnit *unit);
+bool story_is_tied(const StoryUnit *unit); /* it is the first unit, or has MachineOf= on that */
 void story_check_exclusive(Story *story, const StoryUnit *unit);
 
 /* story-user.c: send a user's request, or make a unit end by itself. */
