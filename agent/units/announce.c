@@ -539,8 +539,10 @@ static void announce_on_assignment(AgentUnit *unit, const ScheduleRecord *former
         Announcement *announcement = announcement_of(unit);
 
         unit->successor_group = 0;
+        /* During a withdrawal, the copy from before the trial still runs, and has clients. */
         if (announcement)
-                announcement->was_on_trial = former->is_on_trial && !agent_assignment(unit);
+                announcement->was_on_trial = former->is_on_trial && !agent_assignment(unit) &&
+                                             announcement->withdrawal == WITHDRAWAL_NONE;
 }
 
 static bool step_stops(AgentStep step) {

@@ -30,7 +30,7 @@ simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: 
 slowness = get_option('b_sanitize') == 'none' ? 1 : 8
 test('sim stories', simulate, args: ['--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: ['sim', 'slow', 'twice'], timeout: 120)
 # Seeds of stories that once broke a promise.
-foreach seed : ['366', '10000000002043', '373', '1958', '5230', '6172', '9391', '81781', '107119', '202550', '504677', '1221062523', '1566074156', '5000001295', '5000002017', '5000003178', '5000003788', '5000005018', '5000012812', '5000013196', '5000014268', '20261222258', '1003237747922', '1271828191665', '2002769172476', '3000000010609', '10000000000751']
+foreach seed : ['366', '10000000002043', '373', '1958', '5230', '6172', '9391', '81781', '107119', '202550', '504677', '1221062523', '1566074156', '5000001295', '5000002017', '5000003178', '5000003788', '5000005018', '5000012812', '5000013196', '5000014268', '20261222258', '1003237747922', '1271828191665', '2002769172476', '3000000010609', '7000000700250', '10000000000751']
   test('sim story ' + seed, simulate, args: ['--seed', seed, '--steps', '8000'], suite: 'sim', timeout: 120)
 endforeach
 # Two machines change their IDs while evictions are paused, late in the story.
