@@ -415,6 +415,7 @@ Agent *agent_free(Agent *agent) {
         agent_boot_free(agent);
         agent_saved_data_free(agent);
         agent_restore_time_free(agent);
+        agent_found_free(agent);
         hash_map_done(&agent->units);
         hash_map_done(&agent->files);
         registry_write_clear(&agent->write);

@@ -74,6 +74,10 @@ const Refusals *agent_found(const Agent *agent) {
         return &list_of(agent)->units;
 }
 
+void agent_found_free(Agent *agent) {
+        refusals_done(&list_of(agent)->units);
+}
+
 void agent_found_outdated(Agent *agent) {
         list_of(agent)->is_outdated = true;
 }

@@ -17,6 +17,9 @@ bool agent_may_claim_data(const AgentUnit *unit);
 /* Have the list of agent_found() rebuilt in the next turn. */
 void agent_found_outdated(Agent *agent);
 
+/* For agent_free(). */
+void agent_found_free(Agent *agent);
+
 /* local-data.c */
 
 /* Is the unit's assignment unconfirmed, and did this machine have the unit up to the restore? */

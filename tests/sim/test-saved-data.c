@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "agent/queries.h"
 #include "agent/restore/saved-data.h"
 #include "tests/sim/scene.h"
 #include "tests/unit/fault.h"
@@ -600,6 +601,20 @@ START_TEST(test_a_unit_that_a_request_has_started_on_its_former_data_is_confirme
 }
 END_TEST
 
+/* The program fails at its end if any allocation is left. */
+START_TEST(test_a_daemon_that_exits_while_it_confirms_data_frees_its_list) {
+        Scene scene;
+        Sim *sim = create_before_backup(&scene);
+
+        restore(&scene, 0);
+        mark_unconfirmed(sim, 0);
+        sim->machines[0].is_engine_disabled = true; /* so that no leader answers */
+        follow(sim, 0);
+        ck_assert_uint_eq(agent_found(sim->machines[0].agent)->n_entries, 1);
+        scene_done(&scene);
+}
+END_TEST
+
 START_TEST(test_a_new_unit_in_an_emptied_store_does_not_wait_for_data_that_has_left) {
         Scene scene;
         Sim *sim = scene_init(&scene);
@@ -719,6 +734,7 @@ int main(void) {
                 test_the_first_request_does_not_start_a_unit_on_data_that_it_has_left,
                 test_a_unit_that_waits_for_its_data_still_does_after_another_restore,
                 test_a_unit_that_a_request_has_started_on_its_former_data_is_confirmed_there,
+                test_a_daemon_that_exits_while_it_confirms_data_frees_its_list,
                 test_a_new_unit_in_an_emptied_store_does_not_wait_for_data_that_has_left,
                 test_a_late_machine_knows_a_later_request_by_its_time,
                 test_a_unit_whose_data_was_forgotten_starts_after_a_restart_of_fleetd,
