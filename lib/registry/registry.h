@@ -90,6 +90,11 @@ void registry_set_base(Registry *registry, int64_t base);
  * becomes epoch * REGISTRY_EPOCH_REVISIONS. So a generation shows which epoch it is from. */
 enum { REGISTRY_EPOCH_REVISIONS = 100000 };
 
+/* The epoch for the restore of a backup that was taken at `revision`, including the base. It is later
+ * than that and than the `former` epoch even if the clock is behind. It is at least `now_s`, to exceed
+ * the epoch of any restore that the caller does not know. */
+uint64_t registry_next_epoch(uint64_t former, uint64_t revision, uint64_t now_s);
+
 /* From now on, trust a store only after its epoch has been read. A store with a lower epoch than
  * `known` is treated as having lost changes. So is one with a higher epoch, unless it is the first
  * store that this registry accepts. Call this before the loop runs. */

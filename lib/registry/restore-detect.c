@@ -344,6 +344,12 @@ int64_t registry_epoch_base(const Registry *registry) {
         return (int64_t)MIN(registry->history.epoch, max) * REGISTRY_EPOCH_REVISIONS;
 }
 
+uint64_t registry_next_epoch(uint64_t former, uint64_t revision, uint64_t now_s) {
+        const uint64_t known = MAX(former, revision / REGISTRY_EPOCH_REVISIONS);
+
+        return MAX(known + 1, now_s);
+}
+
 uint64_t registry_store_epoch(const Registry *registry) {
         return registry->history.store_epoch;
 }

@@ -261,14 +261,12 @@ static const char *word_for(const Contents *contents, const FormerMachine *machi
 
 static void make_plan(const Setup *setup, Restore *restore) {
         const Contents *contents = &restore->contents;
-        const uint64_t now_s = env_system_wall_s();
-        uint64_t epoch = contents->head.revision / REGISTRY_EPOCH_REVISIONS;
+        const uint64_t epoch = registry_next_epoch(restore->former.epoch, contents->head.revision,
+                                                   env_system_wall_s());
         Edit *plan = &restore->plan;
 
-        /* Use at least the current time, to exceed the epoch of any restore that is unknown here. */
-        epoch = (epoch > restore->former.epoch ? epoch : restore->former.epoch) + 1;
         edit_done(plan);
-        plan_set_number(plan, "epoch", epoch > now_s ? epoch : now_s);
+        plan_set_number(plan, "epoch", epoch);
         plan_set_number(plan, "at", contents->head.at_s);
         plan_set_number(plan, "revision", contents->head.revision);
         plan_set_number(plan, "needs_tokens",

@@ -446,6 +446,20 @@ START_TEST(test_reconnection_ends_the_retry) {
 }
 END_TEST
 
+START_TEST(test_the_next_epoch_is_later_on_any_clock) {
+        const uint64_t base = 500 * (uint64_t)REGISTRY_EPOCH_REVISIONS;
+
+        ck_assert_uint_eq(registry_next_epoch(0, 7, 900), 900);
+        ck_assert_uint_eq(registry_next_epoch(500, base + 7, 900), 900);
+        /* A second restore in the same second, and a clock that is behind. */
+        ck_assert_uint_eq(registry_next_epoch(500, 7, 500), 501);
+        ck_assert_uint_eq(registry_next_epoch(500, 7, 100), 501);
+        /* The backup's revisions may have run past the next epochs. */
+        ck_assert_uint_eq(registry_next_epoch(498, base, 499), 501);
+        ck_assert_uint_eq(registry_next_epoch(498, base - 1, 499), 500);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_rolled_back,
@@ -462,6 +476,7 @@ int main(void) {
                 test_the_question_is_lost,
                 test_history_out_of_memory,
                 test_reconnection_ends_the_retry,
+                test_the_next_epoch_is_later_on_any_clock,
         };
 
         return tests_run("registry restore-detect", tests, ELEMENTSOF(tests));
