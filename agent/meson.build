@@ -42,6 +42,7 @@ agent = static_library('agent', [
     'order/wait-for.c',
     'requests/doctor.c',
     'requests/reboot.c',
+    'restore/comparison.c',
     'restore/copy-age.c',
     'restore/followers.c',
     'restore/found.c',

@@ -18,9 +18,7 @@
 
 #include <sys/param.h>
 
-#include "agent/restore/copy-age.h"
-#include "agent/restore/saved-data.h"
-#include "lib/base/log.h"
+#include "agent/restore/comparison.h"
 
 enum {
         READS_MAX = 32,   /* comparisons that are not complete */
@@ -29,45 +27,6 @@ enum {
         WAKE_US = 10 * US_PER_MS, /* until the next reads begin */
 };
 
-typedef enum ComparisonState {
-        COMPARISON_READING,
-        COMPARISON_AWAITS_SEARCH, /* the record is missing: it may have another name */
-        COMPARISON_SEARCHING,
-        COMPARISON_WRITING,
-        COMPARISON_FAILED,   /* the write has; `retry` reads the records again */
-        COMPARISON_WATCHING, /* the store agrees, or found.c is at work */
-        COMPARISON_OVER,     /* the entry is of no more use */
-} ComparisonState;
-
-/* Compares one saved record with the store. */
-typedef struct Comparison {
-        struct Records *records; /* back pointers */
-        SavedData *saved;
-        ListNode node; /* in Records.busy, unless the state is COMPARISON_WATCHING */
-        ComparisonState state;
-        bool is_assigned; /* the unit was when this began: its records are read only once */
-        bool is_listed;   /* the members below are complete, and no change is known */
-        RegistryFollow follow;
-        DataRecord stored; /* owned; zeroed if the record is missing or damaged */
-        int64_t revision;  /* of the record; 0 = there is none */
-        StoredHome home;
-        CopyHistory history;
-        CopyRemedy remedy; /* that is being written */
-        RegistryWrite write;
-        LoopTimer retry;
-} Comparison;
-
-/* Exists from the first unit with local data on. */
-typedef struct Records {
-        SavedTable table;
-        List due;  /* SavedData.due_node */
-        List busy; /* Comparison.node */
-        size_t n_comparisons, n_busy;
-        RegistryFollow search; /* lists all records of data */
-        LoopTimer wake, reread;
-        int64_t view_revision; /* Agent.view_revision when all entries were last due */
-} Records;
-
 typedef struct RecordsSlot {
         Records *records; /* owned; or NULL */
         AgentDisk *disk;  /* borrowed; or NULL */
@@ -75,181 +34,7 @@ typedef struct RecordsSlot {
 
 DEFINE_AGENT_STATE(slot_of, RecordsSlot, record_data_feature)
 
-static uint64_t connection_of(const Agent *agent) {
-        return store_stats(registry_store(agent->registry)).n_connections;
-}
-
-static CopyDetails details_of(const SavedData *saved) {
-        return saved ? (CopyDetails){ &saved->record.names, saved->request_s, saved->peak }
-                     : (CopyDetails){ 0 };
-}
-
-static void mark_due(Records *records, SavedData *saved) {
-        list_append_once(&records->due, &saved->due_node);
-        timer_set_in(records->table.agent->loop, &records->wake, 0);
-}
-
-static void set_state(Comparison *comparison, ComparisonState state) {
-        Records *records = comparison->records;
-
-        records->n_busy -= list_node_is_linked(&comparison->node);
-        list_remove(&comparison->node);
-        if (state != COMPARISON_WATCHING) {
-                list_append(&records->busy, &comparison->node);
-                records->n_busy++;
-        }
-        comparison->state = state;
-}
-
-/* ---- reading one unit's records */
-
-static void read_again(Comparison *comparison) {
-        comparison->is_listed = false;
-        registry_follow_refresh(&comparison->follow);
-}
-
-static void on_reset(RegistryFollow *follow) {
-        Comparison *comparison = container_of(follow, Comparison, follow);
-
-        comparison->is_listed = false;
-        data_record_done(&comparison->stored);
-        comparison->revision = 0;
-        comparison->home = (StoredHome){ 0 };
-}
-
-static void on_record(RegistryFollow *follow, const Record *record) {
-        Comparison *comparison = container_of(follow, Comparison, follow);
-        const Agent *agent = comparison->records->table.agent;
-        SavedData *saved = comparison->saved;
-
-        /* The unit's other records are only listed, so they are read again along with a change. */
-        if (registry_follow_is_synced(follow)) {
-                if (saved->connection != 0)
-                        saved->connection = connection_of(agent);
-                read_again(comparison);
-                return;
-        }
-        stored_home_take(&comparison->home, record, &saved->copy, details_of(saved), agent->machine,
-                         registry_base(agent->registry));
-        if (record->key.kind != RECORD_DATA)
-                return;
-        comparison->revision = record->mod_revision;
-        if (!record->is_bad && data_record_copy(&record->data, &comparison->stored) < 0)
-                registry_follow_restart(follow);
-}
-
-static void on_synced(RegistryFollow *follow) {
-        Comparison *comparison = container_of(follow, Comparison, follow);
-
-        comparison->is_listed = true;
-        mark_due(comparison->records, comparison->saved);
-}
-
-static void on_retry(LoopTimer *timer) {
-        Comparison *comparison = container_of(timer, Comparison, retry);
-
-        set_state(comparison, COMPARISON_READING);
-        read_again(comparison);
-}
-
-static void comparison_stop(Comparison *comparison) {
-        registry_follow_stop(&comparison->follow);
-        timer_clear(&comparison->retry);
-}
-
-/* No write may be pending. */
-static void comparison_free(SavedData *saved) {
-        Comparison *comparison = TAKE(saved->comparison);
-
-        if (!comparison)
-                return;
-        comparison_stop(comparison);
-        set_state(comparison, COMPARISON_WATCHING);
-        comparison->records->n_comparisons--;
-        registry_write_clear(&comparison->write);
-        data_record_done(&comparison->stored);
-        free(comparison);
-}
-
-static int comparison_begin(Records *records, SavedData *saved, bool is_assigned) {
-        static const RegistryFollowFns fns = { .on_reset = on_reset,
-                                               .on_record = on_record,
-                                               .on_synced = on_synced };
-        const char *unit = saved->node.key;
-        const RegistryFollowKey keys[] = {
-                { .key = { .kind = RECORD_DATA, .unit = unit }, .is_list_only = is_assigned },
-                { .key = { .kind = RECORD_UNIT, .unit = unit }, .is_list_only = true },
-                { .key = { .kind = RECORD_PLACEMENT, .unit = unit }, .is_list_only = true },
-        };
-        Comparison *comparison = malloc(sizeof(*comparison));
-
-        if (!comparison)
-                return -ENOMEM;
-        *comparison = (Comparison){ records, saved, .is_assigned = is_assigned,
-                                    .retry.fn = on_retry };
-        saved->comparison = comparison;
-        records->n_comparisons++;
-        set_state(comparison, COMPARISON_READING);
-        if (registry_follow_start(records->table.agent->registry, &comparison->follow, keys,
-                                  ELEMENTSOF(keys) - is_assigned, &fns) >= 0)
-                return 0;
-        comparison_free(saved);
-        return -ENOMEM;
-}
-
-/* ---- writing */
-
-static void write_ended(Comparison *comparison, int status) {
-        const Agent *agent = comparison->records->table.agent;
-        const char *unit = comparison->saved->node.key;
-
-        if (status != 0) {
-                set_state(comparison, COMPARISON_FAILED);
-                agent_retry_request(agent, &comparison->retry);
-                return;
-        }
-        if (comparison->remedy == COPY_LIST_AS_DIVERGED)
-                log_unit(
-                        LOG_WARNING, unit,
-                        "%s uses the data of another machine, but has had data here that the store did not know; to use that, give the unit MachineID=%s",
-                        unit, agent->machine);
-        else
-                log_unit(LOG_NOTICE, unit, "Told the store that the local data of %s is here",
-                         unit);
-        on_retry(&comparison->retry);
-}
-
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        Comparison *comparison = container_of(write, Comparison, write);
-
-        (void)revision;
-        if (!comparison->records->table.agent->is_closing)
-                write_ended(comparison, status);
-}
-
-static void write_begin(Comparison *comparison, CopyRemedy remedy) {
-        Agent *agent = comparison->records->table.agent;
-        const SavedData *saved = comparison->saved;
-        const RecordKey key = { RECORD_DATA, .unit = saved->node.key };
-        _cleanup_(data_record_done) DataRecord next = { 0 };
-        int r = copy_make_record(remedy, &saved->copy, &saved->record, agent->machine,
-                                 &comparison->stored, &next);
-
-        comparison->remedy = remedy;
-        set_state(comparison, COMPARISON_WRITING);
-        if (r == 0) {
-                store_scope_bind(&agent->scope, &comparison->write.request);
-                registry_write_begin(&comparison->write, agent->registry);
-                registry_write_if_open(&comparison->write);
-                registry_write_if_modified_at(&comparison->write, key, comparison->revision);
-                registry_write_put(&comparison->write, &(Record){ key, .data = next });
-                r = registry_write_commit(&comparison->write, on_written);
-        }
-        if (r < 0)
-                write_ended(comparison, r);
-}
-
-/* ---- the search for data that has another name in the store */
+/* ---- data that has another name in the store */
 
 /* Has the data judged under that name, too. Returns 0 or -ENOMEM. */
 static int adopt_name(Records *records, const SavedData *saved, const char *name) {
@@ -266,8 +51,8 @@ static int adopt_name(Records *records, const SavedData *saved, const char *name
         other->request_s = saved->request_s;
         other->connection = 0;
         if (other->comparison)
-                read_again(other->comparison);
-        mark_due(records, other);
+                comparison_read_again(other->comparison);
+        records_mark_due(records, other);
         /* It has only been renamed here, so this machine can confirm it. */
         if (saved->was_found && unit && unit->assignment.is_unconfirmed)
                 agent_recall_copy(unit, &saved->copy);
@@ -282,57 +67,16 @@ static void search_take(Comparison *comparison, const Record *record) {
         if (name == COPY_NAME_FOREIGN)
                 return;
         if (adopt_name(comparison->records, saved, unit) < 0)
-                write_ended(comparison, -ENOMEM);
+                comparison_fail(comparison);
         else if (name == COPY_NAME_LATER) {
-                set_state(comparison, COMPARISON_OVER);
-                mark_due(comparison->records, saved);
+                comparison_set_state(comparison, COMPARISON_OVER);
+                records_mark_due(comparison->records, saved);
         } else if (saved->record.machine) {
                 /* So the leader takes the two records for one copy (engine/view/data-rename.c). */
                 DataRecord linked = saved->record;
 
                 linked.from = unit;
                 (void)saved_set_record(&comparison->records->table, saved, &linked);
-        }
-}
-
-static void on_searched_record(RegistryFollow *follow, const Record *record) {
-        Records *records = container_of(follow, Records, search);
-
-        FOREACH_IN_LIST_SAFE (Comparison, comparison, &records->busy, node)
-                if (comparison->state == COMPARISON_SEARCHING && !record->is_bad)
-                        search_take(comparison, record);
-}
-
-static void on_searched(RegistryFollow *follow) {
-        Records *records = container_of(follow, Records, search);
-
-        registry_follow_stop(follow);
-        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node)
-                if (comparison->state == COMPARISON_SEARCHING) {
-                        comparison->state = COMPARISON_READING;
-                        comparison->history.was_missing = true;
-                        mark_due(records, comparison->saved);
-                }
-}
-
-/* One list serves all comparisons that wait for it. */
-static void search_begin(Records *records) {
-        static const RegistryFollowFns fns = { .on_record = on_searched_record,
-                                               .on_synced = on_searched };
-        static const RegistryFollowKey all = { .key.kind = RECORD_DATA, .is_list_only = true };
-        const Agent *agent = records->table.agent;
-
-        if (records->search.registry)
-                return;
-        FOREACH_IN_LIST (Comparison, comparison, &records->busy, node) {
-                if (comparison->state != COMPARISON_AWAITS_SEARCH)
-                        continue;
-                if (!records->search.registry &&
-                    registry_follow_start(agent->registry, &records->search, &all, 1, &fns) < 0) {
-                        agent_retry_request(agent, &records->wake);
-                        return;
-                }
-                comparison->state = COMPARISON_SEARCHING;
         }
 }
 
@@ -345,7 +89,7 @@ static uint64_t read_revision(const Comparison *comparison) {
 
 static void drop(Records *records, SavedData *saved) {
         saved->copy.written = read_revision(saved->comparison);
-        saved->connection = connection_of(records->table.agent);
+        saved->connection = comparison_connection(records->table.agent);
         comparison_free(saved);
         saved_set_state(&records->table, saved, SAVED_LEFT);
 }
@@ -356,17 +100,17 @@ static void agree(Records *records, SavedData *saved) {
         const Agent *agent = records->table.agent;
         const bool is_here = comparison->home.is_here;
 
-        saved->connection = connection_of(agent);
+        saved->connection = comparison_connection(agent);
         saved_set_state(&records->table, saved, is_here ? SAVED_CURRENT : SAVED_DIVERGED);
         if (is_here && comparison->home.request_s != saved->request_s) {
                 saved->request_s = comparison->home.request_s;
                 records->table.is_outdated = true;
         }
         comparison->history = (CopyHistory){ 0 };
-        set_state(comparison, COMPARISON_WATCHING);
+        comparison_set_state(comparison, COMPARISON_WATCHING);
         if (!comparison->stored.machine ||
             (is_here && saved_set_record(&records->table, saved, &comparison->stored) < 0))
-                write_ended(comparison, -ENOMEM);
+                comparison_fail(comparison);
         else if (comparison->is_assigned)
                 comparison_free(saved);
         else if (comparison->stored.is_forgotten)
@@ -383,13 +127,13 @@ static void claim(Comparison *comparison) {
         AgentUnit *unit = agent_unit(comparison->records->table.agent, saved->node.key);
 
         if (!unit) {
-                write_ended(comparison, -ENOMEM);
+                comparison_fail(comparison);
                 return;
         }
         comparison->history.was_claimed = true;
         agent_recall_copy(unit, &saved->copy);
-        set_state(comparison, COMPARISON_WATCHING);
-        mark_due(comparison->records, comparison->saved);
+        comparison_set_state(comparison, COMPARISON_WATCHING);
+        records_mark_due(comparison->records, comparison->saved);
 }
 
 static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) {
@@ -399,7 +143,7 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
 
         comparison->history.is_found = unit && agent_unassigned_copy(unit).id != 0;
         comparison->history.has_diverged = saved->state == SAVED_DIVERGED;
-        if (saved->connection != connection_of(agent) && !saved->record.is_forgotten)
+        if (saved->connection != comparison_connection(agent) && !saved->record.is_forgotten)
                 remedy = copy_remedy(&saved->copy, &comparison->home, &comparison->history,
                                      (uint64_t)registry_epoch_base(agent->registry));
         saved->connection = 0;
@@ -407,13 +151,13 @@ static void disagree(Records *records, SavedData *saved, const AgentUnit *unit) 
         if (remedy == COPY_DROP)
                 drop(records, saved);
         else if (remedy == COPY_SEARCH)
-                set_state(comparison, COMPARISON_AWAITS_SEARCH);
+                comparison_set_state(comparison, COMPARISON_AWAITS_SEARCH);
         else if (remedy == COPY_WAIT)
-                set_state(comparison, COMPARISON_WATCHING);
+                comparison_set_state(comparison, COMPARISON_WATCHING);
         else if (remedy == COPY_CLAIM)
                 claim(comparison);
         else
-                write_begin(comparison, remedy);
+                comparison_write(comparison, remedy);
 }
 
 static void save_assignment(const AgentUnit *unit, bool had_data);
@@ -434,12 +178,12 @@ static void note_revival(Records *records, SavedData *saved) {
                 written = MIN(written, SAVED_REVIVED - 1);
         else if (!comparison->is_assigned && data_record_diverged(&comparison->stored))
                 written = MIN(written, comparison->home.written - 1);
-        else if (saved->connection != connection_of(records->table.agent) &&
+        else if (saved->connection != comparison_connection(records->table.agent) &&
                  comparison->home.written <= written)
                 written = SAVED_REVIVED;
         records->table.is_outdated |= written != saved->copy.written;
         saved->copy.written = written;
-        saved->connection = connection_of(records->table.agent);
+        saved->connection = comparison_connection(records->table.agent);
 }
 
 /* The saved record stays as it is, since it is newer than the store's. But an outdated assignment is
@@ -487,7 +231,7 @@ static bool decide(Records *records, SavedData *saved) {
         if (unit && (unit->assignment.is_unconfirmed || saved->is_outdated))
                 compare_names(saved, unit);
         else if (is_revived(saved))
-                set_state(saved->comparison, COMPARISON_WATCHING);
+                comparison_set_state(saved->comparison, COMPARISON_WATCHING);
         else if (saved->state == SAVED_LEFT)
                 comparison_free(saved);
         else if (comparison->home.is_here || (comparison->home.is_diverged && !is_assigned))
@@ -505,11 +249,11 @@ static void mark_unwatched(Records *records) {
                 const AgentUnit *unit = agent_find(records->table.agent, saved->node.key);
 
                 if (saved->state == SAVED_LEFT &&
-                    saved->connection == connection_of(records->table.agent))
+                    saved->connection == comparison_connection(records->table.agent))
                         continue;
                 if (!saved->comparison &&
                     (!unit || unit->assignment.data_id == 0 || !saved->record.machine))
-                        mark_due(records, saved);
+                        records_mark_due(records, saved);
         }
 }
 
@@ -535,7 +279,7 @@ static void records_turn(Agent *agent) {
                 if (!list_is_empty(&records->due) && records->n_busy < READS_MAX &&
                     !timer_is_set(&records->wake))
                         timer_set_in(agent->loop, &records->wake, WAKE_US);
-                search_begin(records);
+                records_search(records);
         }
         saved_table_flush(&records->table);
 }
@@ -550,6 +294,7 @@ static Records *records_of(Agent *agent, const char *text) {
         slot->records = calloc(1, sizeof(Records));
         if (!slot->records)
                 return NULL;
+        slot->records->on_searched = search_take;
         slot->records->wake.fn = agent_wake;
         slot->records->reread.fn = on_reread;
         if (saved_table_init(&slot->records->table, agent, slot->disk, text) < 0)
@@ -611,8 +356,8 @@ static SavedData *save_copy(const AgentUnit *unit, const LocalCopy *copy) {
         if (!saved)
                 return NULL;
         if (saved->comparison)
-                read_again(saved->comparison);
-        mark_due(records, saved);
+                comparison_read_again(saved->comparison);
+        records_mark_due(records, saved);
         return saved;
 }
 
@@ -626,7 +371,7 @@ void agent_save_found_copy(const AgentUnit *unit, const LocalCopy *copy) {
 }
 
 CopyDetails agent_saved_details(const AgentUnit *unit) {
-        return details_of(saved_of(unit));
+        return saved_details(saved_of(unit));
 }
 
 DataNames agent_data_names(const AgentUnit *unit) {
@@ -646,7 +391,7 @@ bool agent_has_outdated_assignment(const AgentUnit *unit) {
 
 void agent_compare_data(const AgentUnit *unit) {
         if (saved_of(unit) && !unit->agent->is_closing)
-                mark_due(slot_of(unit->agent)->records, saved_of(unit));
+                records_mark_due(slot_of(unit->agent)->records, saved_of(unit));
 }
 
 static void save_assignment(const AgentUnit *unit, bool had_data) {
@@ -655,7 +400,7 @@ static void save_assignment(const AgentUnit *unit, bool had_data) {
 
         /* An assignment that is only missing from a list has no revision. */
         if (saved && unit->assignment_revision != 0 && (copy.id != 0 || had_data)) {
-                saved->connection = connection_of(unit->agent);
+                saved->connection = comparison_connection(unit->agent);
                 saved->was_found = false;
                 saved->held = 0;
         }
@@ -683,7 +428,7 @@ static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former)
         if (saved && (copy.id == 0 || unit->assignment.is_unconfirmed || saved->is_outdated)) {
                 saved->names = DATA_NAMES_UNREAD;
                 if (saved->comparison)
-                        read_again(saved->comparison);
+                        comparison_read_again(saved->comparison);
                 agent_compare_data(unit);
         }
         if (is_news && !agent_has_outdated_assignment(unit))

@@ -21,6 +21,11 @@ enum {
 static const char version[] = "1 ";
 static const char *const state_names[_SAVED_STATE_MAX] = { "current", "diverged", "left" };
 
+CopyDetails saved_details(const SavedData *saved) {
+        return saved ? (CopyDetails){ &saved->record.names, saved->request_s, saved->peak }
+                     : (CopyDetails){ 0 };
+}
+
 SavedData *saved_find(const SavedTable *table, const char *unit) {
         return (SavedData *)hash_map_get(&table->entries, unit);
 }

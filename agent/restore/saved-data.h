@@ -28,7 +28,7 @@ typedef struct SavedData {
         uint64_t request_s, peak; /* as in CopyDetails */
         DataRecord record;        /* owned; zeroed until it has been read */
 
-        /* For record-data.c; these are not in the file. */
+        /* For record-data.c and comparison.c; these are not in the file. */
         uint64_t connection; /* StoreStats.n_connections when the store last agreed; or 0 */
         DataNames names;     /* only while the assignment is unconfirmed, or `is_outdated` */
         bool is_outdated;    /* as agent_has_outdated_assignment() */
@@ -58,6 +58,9 @@ void saved_table_done(SavedTable *table);
 
 /* The unit's entry, or NULL. */
 SavedData *saved_find(const SavedTable *table, const char *unit);
+
+/* The details of this entry, which they borrow from; zeroed for NULL. */
+CopyDetails saved_details(const SavedData *saved);
 
 /* These change an entry, and have the file written soon. The first creates the entry if needed, makes
  * it current, and returns NULL if out of memory; the second returns 0 or -ENOMEM. */
