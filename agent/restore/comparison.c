@@ -183,7 +183,7 @@ static void on_searched_record(RegistryFollow *follow, const Record *record) {
 
         FOREACH_IN_LIST_SAFE (Comparison, comparison, &records->busy, node)
                 if (comparison->state == COMPARISON_SEARCHING && !record->is_bad)
-                        records->on_searched(comparison, record);
+                        records->take_searched(comparison, record);
 }
 
 static void on_searched(RegistryFollow *follow) {

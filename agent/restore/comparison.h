@@ -44,7 +44,7 @@ typedef struct Records {
         size_t n_comparisons, n_busy;
         RegistryFollow search; /* lists all records of data */
         /* Gets each of them, once for each comparison that is COMPARISON_SEARCHING. */
-        void (*on_searched)(Comparison *comparison, const Record *record);
+        void (*take_searched)(Comparison *comparison, const Record *record);
         LoopTimer wake, reread;
         int64_t view_revision; /* Agent.view_revision when all entries were last due */
 } Records;

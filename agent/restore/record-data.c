@@ -294,7 +294,7 @@ static Records *records_of(Agent *agent, const char *text) {
         slot->records = calloc(1, sizeof(Records));
         if (!slot->records)
                 return NULL;
-        slot->records->on_searched = search_take;
+        slot->records->take_searched = search_take;
         slot->records->wake.fn = agent_wake;
         slot->records->reread.fn = on_reread;
         if (saved_table_init(&slot->records->table, agent, slot->disk, text) < 0)
