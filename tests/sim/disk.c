@@ -51,16 +51,18 @@ static int disk_read(AgentDisk *agent, Buf *out) {
 
 static int disk_write(AgentDisk *agent, const char *bytes, size_t n_bytes) {
         SimDisk *disk = disk_of(agent);
+        Buf file = buf_make(FILE_MAX_BYTES);
 
         if (disk->is_off)
                 return -EIO;
         if (bytes && loop_now_us(disk->loop) < disk->full_until_us)
                 return -ENOSPC;
+        ck_assert_uint_lt(n_bytes, FILE_MAX_BYTES);
+        if (bytes && buf_append(&file, bytes, n_bytes) < 0)
+                return -ENOMEM;
         buf_done(&disk->file);
-        disk->file = buf_make(FILE_MAX_BYTES);
+        disk->file = file;
         disk->has_file = bytes != NULL;
-        if (bytes)
-                ck_assert_int_eq(buf_append(&disk->file, bytes, n_bytes), 0);
         return 0;
 }
 

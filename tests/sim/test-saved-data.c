@@ -360,14 +360,18 @@ START_TEST(test_a_machine_has_followed_once_it_has_told_of_its_data) {
         sim_start(sim, 1);
         store_memory_set_faults(sim->rig.stores[sim->machines[1].client],
                                 &(StoreFaults){ .latency_us = 10 * US_PER_MS });
-        while (membership_lease(sim->machines[1].membership) == 0)
+        for (unsigned ms = 0; membership_lease(sim->machines[1].membership) == 0; ms++) {
+                ck_assert_uint_lt(ms, 100000);
                 rig_run_ms(&sim->rig, 1);
+        }
         memory_store_set_full(sim->rig.memory, true);
         rig_run_ms(&sim->rig, 10000);
         ck_assert(rig_has(&sim->rig, key) && !rig_has(&sim->rig, "data/a.service"));
         memory_store_set_full(sim->rig.memory, false);
-        while (rig_has(&sim->rig, key))
+        for (unsigned ms = 0; rig_has(&sim->rig, key); ms++) {
+                ck_assert_uint_lt(ms, 100000);
                 rig_run_ms(&sim->rig, 1);
+        }
         ck_assert(is_recorded_on(sim, "a.service", 1));
         ck_assert(record_has(sim, "a.service", "/srv/a"));
         ck_assert_ptr_null(strstr(disk->file.data, "c.serv"));
@@ -712,6 +716,42 @@ START_TEST(test_a_later_snapshot_does_not_make_the_latest_data_stale) {
 }
 END_TEST
 
+/* Machine 1 has saved the data of a.service, or of its new name. Allocation `n` fails while it tells the
+ * restored store. Returns whether it got that far. */
+static bool tell_without_memory(bool is_renamed, size_t n) {
+        const char *name = is_renamed ? "b.service" : "a.service";
+        Scene scene;
+        Sim *sim = create_after_backup(&scene);
+        bool has_failed;
+
+        if (is_renamed)
+                back_up(&scene);
+        suffer(&scene, is_renamed ? FATE_RENAMED : FATE_DESTROYED);
+        sim_power_off(sim, 1);
+        restore(&scene, future);
+        follow(sim, 0);
+        sim_start(sim, 1);
+        fault_arm(n);
+        rig_run_ms(&sim->rig, 1000);
+        has_failed = fault_disarm();
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert_msg(is_recorded_on(sim, name, 1), "%s, allocation %zu", name, n);
+        ck_assert_msg(sim->machines[0].n_changes == 0, "%s, allocation %zu", name, n);
+        scene_done(&scene);
+        return has_failed;
+}
+
+START_TEST(test_a_machine_tells_of_its_data_whichever_allocation_fails) {
+        for (unsigned is_renamed = 0; is_renamed < 2; is_renamed++) {
+                size_t n = 0;
+
+                while (tell_without_memory(is_renamed, n))
+                        n++;
+                ck_assert_uint_gt(n, 10);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_unit_that_the_backup_lacks_finds_its_data_whatever_became_of_it,
@@ -739,6 +779,7 @@ int main(void) {
                 test_a_late_machine_knows_a_later_request_by_its_time,
                 test_a_unit_whose_data_was_forgotten_starts_after_a_restart_of_fleetd,
                 test_a_later_snapshot_does_not_make_the_latest_data_stale,
+                test_a_machine_tells_of_its_data_whichever_allocation_fails,
         };
 
         return tests_run("sim saved data", tests, ELEMENTSOF(tests));
