@@ -41,6 +41,17 @@ START_TEST(test_rest) {
 }
 END_TEST
 
+/* Urgent events are recorded before they are due. They must not add up to a long silence. */
+START_TEST(test_early_events_are_no_debt) {
+        Pace pace = { 0 };
+
+        (void)count(&pace, 10000, 10000);
+        for (uint64_t now_us = 10001; now_us <= 10005; now_us++)
+                pace_take(&pace, now_us, INTERVAL, BURST);
+        ck_assert_uint_eq(pace.due_us, 10005 + INTERVAL);
+}
+END_TEST
+
 /* Times do not underflow when the clock starts at zero. */
 START_TEST(test_early_clock) {
         Pace pace = { 0 };
@@ -52,7 +63,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_burst_then_one_per_interval, test_rest,
-                                       test_early_clock };
+                                       test_early_events_are_no_debt, test_early_clock };
 
         return tests_run("pace", tests, ELEMENTSOF(tests));
 }
