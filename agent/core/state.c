@@ -192,6 +192,12 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 (*feature)->report(unit, &state);
         if (!state.waits)
                 state.waits = unit_waits(unit);
+        /* As systemd shows it since version 254. "inactive" would say that the unit has ended. */
+        if (agent_unit_is_present(unit) && host_unit->is_restart_queued && !unit->op &&
+            !state.waits) {
+                state.active = "activating";
+                state.sub = "auto-restart-queued";
+        }
         if (!is_on_trial(unit, &state) && unit_endpoint(unit, &endpoint))
                 state.endpoint = endpoint_record_digest(&endpoint.record);
         return state;

@@ -110,6 +110,8 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
         if (state_assign(&entry->unit.active, active)) {
                 is_changed = true;
                 entry->unit.has_timed_out = false;
+                entry->unit.is_restart_queued = was_restarting && entry->unit.has_job &&
+                                                streq(active, "inactive");
                 if (STREQ_ANY(active, "activating", "active"))
                         entry->unit.was_interrupted = entry->unit.was_stopped =
                                 entry->unit.has_job = false;

@@ -58,6 +58,7 @@ void systemd_note_job(HostSystemd *host, HostEntry *entry, bool has_job) {
         if (entry->unit.has_job == has_job)
                 return;
         entry->unit.has_job = has_job;
+        entry->unit.is_restart_queued = false;
         host_entry_changed(&host->base, entry);
 }
 
