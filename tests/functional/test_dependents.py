@@ -6,6 +6,7 @@ import time
 from harness import wait_for
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import GLOBAL, NEEDS_DATABASE, NEEDS_PROXY, SLOW
+from tiers import trixie
 from updates import EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, server
 
 QUICK = ["HealthyFor=1s"]
@@ -62,6 +63,17 @@ class InEachState(DependentsTest):
     def crash_app(self):
         self.desk.exec("systemctl", "kill", "--signal=KILL", "app").ok()
 
+    def apply_proxy_after_migration(self):
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, service=["Type=oneshot", SLOW])),
+                    "proxy.service": versioned(server(0, unit=NO_LIMIT, service=[NAMES_PROTOCOL], fleet=[*self.proxy_options, "WaitFor=migrate.service"]))},
+                   "--var=V=1")
+
+    def begin_migration(self, argument):
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", argument)
+        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "migrate.service"), 30)
+        return deployment
+
     def assert_taken_back(self):
         self.deploy_site("V=2", code=1)
         self.assert_returns([("app", 0), ("proxy", 1)])
@@ -98,22 +110,48 @@ class InEachState(DependentsTest):
         self.apply_app(unit=["ConditionPathExists=/"], code=0)
         self.assert_taken_back()
 
-    def test_it_is_in_a_crash_loop(self):
-        self.apply_app(if_marked("down", EXITS_1_SOON), service=["Restart=always"])
+    def begin_crash_loop(self, fault, unit=(), service=()):
+        self.apply_app(if_marked("down", fault), unit=unit, service=["Restart=always", *service])
         self.mark("down")
         self.crash_app()
         self.await_app(lambda state: state.get("restarts", 0) > 1)
+
+    def test_it_is_in_a_crash_loop(self):
+        self.begin_crash_loop(EXITS_1_SOON)
         for argument in ("V=3", "V=4"):
             self.assertNotIn("keeps trying", self.deploy_site(argument))
 
+    def test_it_is_in_a_crash_loop_and_slow_to_stop(self):
+        self.apply_proxy_after_migration()
+        self.begin_crash_loop("sleep 2; exit 1", service=["ExecStopPost=/bin/sleep 0.7"])
+        self.await_app(lambda state: state["systemdSubState"] == "running")
+        deployment = self.begin_migration("V=3")
+        self.await_app(lambda state: state["systemdSubState"] == "running")
+        self.unmark("slow")
+        self.assertEqual(0, deployment.wait(), deployment.said())
+
+    @trixie
+    def test_it_is_in_a_crash_loop_and_its_next_start_is_queued(self):
+        self.load("prepare", job(0, unit=NO_LIMIT, service=["Type=oneshot", SLOW]))
+        self.begin_crash_loop(EXITS_1_SOON, unit=["Wants=prepare.service", "After=prepare.service"])
+        self.mark("slow")
+        wait_for(lambda: "start-pre" in self.desk.exec("systemctl", "show", "-P", "SubState", "prepare").ok(), 30)
+        self.await_app(lambda state: state["systemdSubState"] == "auto-restart-queued")
+        deployment = self.begin("deploy", "--set=site", "V=3")
+        wait_for(lambda: ("proxy", 3) in self.starts(), 30)
+        self.unmark("slow")
+        self.assertEqual(0, deployment.wait(), deployment.said())
+
+        self.mark("slow")
+        wait_for(lambda: "start-pre" in self.desk.exec("systemctl", "show", "-P", "SubState", "prepare").ok(), 30)
+        self.desk.exec("systemctl", "stop", "app").ok()
+        self.await_app(lambda state: state["systemdActiveState"] == "inactive")
+        self.unmark("slow")
+
     def test_it_is_started_later(self):
         self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
-        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, service=["Type=oneshot", SLOW])),
-                    "proxy.service": versioned(server(0, unit=NO_LIMIT, service=[NAMES_PROTOCOL], fleet=[*self.proxy_options, "WaitFor=migrate.service"]))},
-                   "--var=V=1")
-        self.mark("slow")
-        deployment = self.begin("deploy", "--set=site", "V=2")
-        wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "migrate.service"), 30)
+        self.apply_proxy_after_migration()
+        deployment = self.begin_migration("V=2")
         self.fleetctl("start", "app")
         self.unmark("slow")
         self.assertEqual(1, deployment.wait())

@@ -7,6 +7,10 @@
 
 enum { WATCH_POLL_MS = 250 };
 
+static bool is_stopping(const UnitState *state) {
+        return state && user_health(state) == HEALTH_STOPPING;
+}
+
 static RunEnd compare(const UnitState *before, const UnitState *now) {
         const Health health = now ? unit_state_health(now, EXPECT_START).health : HEALTH_IDLE;
 
@@ -23,6 +27,7 @@ int run_watch_copy(Client *client, const UnitState *state, Deadline until, Diag 
                 _cleanup_(page_done) Page now = { 0 };
                 const Deadline retries = deadline_begin(RUN_READ_RETRY_MS);
                 const bool is_last = deadline_has_passed(&until);
+                const UnitState *seen;
                 int r = client_waits(client, diag);
 
                 if (r < 0)
@@ -31,8 +36,12 @@ int run_watch_copy(Client *client, const UnitState *state, Deadline until, Diag 
                         page_done(&now);
                         r = client_get_state_on(client, state->name, state->machine_id, &now, diag);
                 } while (deadline_retries(&retries, r));
-                r = r ?: (int)compare(state, states_find(&now, state->name, state->machine_id));
-                if (r != RUN_END_NONE || is_last)
+                if (r < 0)
+                        return r;
+                seen = states_find(&now, state->name, state->machine_id);
+                r = (int)compare(state, seen);
+                /* Whether it has crashed shows only after its stop, as after ExecStopPost=. */
+                if (is_last || r == RUN_END_CRASH || (r == RUN_END_OTHER && !is_stopping(seen)))
                         return r;
                 sleep_ms(WATCH_POLL_MS);
         }

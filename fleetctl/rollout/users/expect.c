@@ -21,6 +21,7 @@ typedef struct DownCopy {
         HashNode node; /* first; by "MACHINE/UNIT" */
         Health health;
         uint32_t ended_s;
+        bool was_failing;
 } DownCopy;
 
 bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s) {
@@ -54,8 +55,19 @@ static const DownCopy *find_down(const Users *users, const UnitState *state) {
 }
 
 static bool was_failing(const DownCopy *down) {
-        return down && down->health != HEALTH_ENDED && down->health != HEALTH_WAITING &&
-               down->health != HEALTH_IDLE;
+        return down && down->was_failing;
+}
+
+/* One crash after a good run is no failed start. */
+static bool has_run_briefly(const UnitFacts *facts) {
+        return facts->run_ms < (facts->n_restarts > 1 ? SLOW_START_MS : QUICK_RUN_MS);
+}
+
+/* Before version 254, systemd shows a unit as inactive on its way from one run to the next. */
+static bool is_failing(Health health, const UnitFacts *facts) {
+        if (health == HEALTH_ENDED)
+                return facts->n_restarts > 0 && has_run_briefly(facts);
+        return health != HEALTH_WAITING && health != HEALTH_IDLE;
 }
 
 void users_note_down(Users *users, const UnitState *state, Health health) {
@@ -67,7 +79,8 @@ void users_note_down(Users *users, const UnitState *state, Health health) {
 
         down->health = health;
         down->ended_s = state->facts.ended_s;
-        if (was_failing(down))
+        down->was_failing = is_failing(health, &state->facts);
+        if (down->was_failing)
                 xstrlist_add_once(&users->failing, service_name(state->name).text);
 }
 
@@ -82,14 +95,13 @@ bool users_was_down(const Users *users, const UnitState *state) {
                                      down->ended_s == state->facts.ended_s);
 }
 
-/* For a copy that is not up. One crash after a good run is no such sign. */
+/* For a copy that is not up. */
 static bool fails_to_start(const UnitState *state, uint64_t now_s) {
         const UnitFacts *facts = &state->facts;
 
         if (facts->since_s > 0 && (uint64_t)facts->since_s + HUNG_S <= now_s)
                 return true;
-        return (state->fell || user_health(state) == HEALTH_RESTARTING) &&
-               facts->run_ms < (facts->n_restarts > 1 ? SLOW_START_MS : QUICK_RUN_MS);
+        return (state->fell || user_health(state) == HEALTH_RESTARTING) && has_run_briefly(facts);
 }
 
 bool users_expect(const Users *users, const UnitState *state, uint64_t now_s) {
