@@ -512,4 +512,7 @@ MUTATIONS = [
     ("restart-gives-up-a-guarded-lease", "agent/member/membership.c",
      "is_relied_on ? 0 : ttl_s,", "is_relied_on && ttl_s == 0 ? 0 : ttl_s,",
      "tests/sim/test-ttl", "an Exclusive unit never runs twice after a restart with a shorter agent_ttl"),
+    ("urgent-reports-add-up", "agent/core/pace.h",
+     "if (pace->due_us > now_us)", "if (0)",
+     "tests/unit/agent/test-pace", "the next report of a crash loop waits for a second at most"),
 ]

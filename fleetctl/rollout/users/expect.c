@@ -63,7 +63,7 @@ static bool has_run_briefly(const UnitFacts *facts) {
         return facts->run_ms < (facts->n_restarts > 1 ? SLOW_START_MS : QUICK_RUN_MS);
 }
 
-/* Before version 254, systemd shows a unit as inactive on its way from one run to the next. */
+/* A unit that exits with 0 passes through "inactive" on its way to the next run. */
 static bool is_failing(Health health, const UnitFacts *facts) {
         if (health == HEALTH_ENDED)
                 return facts->n_restarts > 0 && has_run_briefly(facts);
