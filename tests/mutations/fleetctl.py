@@ -314,6 +314,6 @@ MUTATIONS = [
      "must_succeed",
      "tests/sim/simulate-updates", "nothing After= a job gets its new version before the job has succeeded"),
     ("a-crash-loop-seems-to-have-ended", "fleetctl/rollout/users/expect.c",
-     "return facts->n_restarts > 0 && has_run_briefly(facts);", "return facts->n_restarts == UINT32_MAX;",
+     "state->facts.n_restarts > 0 && has_run_briefly", "state->facts.n_restarts == UINT32_MAX && has_run_briefly",
      "tests/unit/fleetctl/test-expect", "a unit that was in a crash loop before an update does not fail it"),
 ]

@@ -64,9 +64,10 @@ static bool has_run_briefly(const UnitFacts *facts) {
 }
 
 /* A unit that exits with 0 passes through "inactive" on its way to the next run. */
-static bool is_failing(Health health, const UnitFacts *facts) {
+static bool is_failing(Health health, const UnitState *state) {
         if (health == HEALTH_ENDED)
-                return facts->n_restarts > 0 && has_run_briefly(facts);
+                return !state->is_stopped && state->facts.n_restarts > 0 &&
+                       has_run_briefly(&state->facts);
         return health != HEALTH_WAITING && health != HEALTH_IDLE;
 }
 
@@ -79,7 +80,7 @@ void users_note_down(Users *users, const UnitState *state, Health health) {
 
         down->health = health;
         down->ended_s = state->facts.ended_s;
-        down->was_failing = is_failing(health, &state->facts);
+        down->was_failing = is_failing(health, state);
         if (down->was_failing)
                 xstrlist_add_once(&users->failing, service_name(state->name).text);
 }

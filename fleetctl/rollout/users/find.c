@@ -382,6 +382,7 @@ static void observe(Rollout *rollout, User *user, const UnitState *state, uint64
                                 user_has_lasted(&dated, user->unit->pace.healthy_ms, now_s);
 
         user->health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_IDLE;
+        user->is_stopped = state && state->is_stopped;
         user->is_excused &= !has_lasted;
         user->has_failed = health_is_failing(user->health) || (user->has_failed && !has_lasted);
         user->is_steady = has_lasted ||

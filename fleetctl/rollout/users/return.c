@@ -66,7 +66,8 @@ void users_note_request(Step *step, const char *machine) {
                 } else if (!user->is_expected)
                         users_note_down(step->all_users,
                                         &(UnitState){ user->unit->node.key, user->machine,
-                                                      .facts = user->facts },
+                                                      .facts = user->facts,
+                                                      .is_stopped = user->is_stopped },
                                         user->health);
         }
 }

@@ -63,6 +63,7 @@ struct User {
         uint64_t ran_at;    /* likewise, when a copy last passed while this one was not left down */
         UnitFacts facts;    /* as last seen while it was idle */
         uint32_t changed_s; /* when its state was seen to change, by our clock; or 0 */
+        bool is_stopped;    /* UnitState.is_stopped, as last seen while it was idle */
         bool is_expected;   /* users_expect(), as last seen while it was idle */
         bool is_steady;     /* it is up, and not merely between two crashes */
         bool has_failed;    /* it was seen failing, and has neither passed nor lasted since */
@@ -138,7 +139,7 @@ bool user_has_settled(const UnitState *state, uint64_t now_s);
 uint32_t user_doubt_s(const UnitState *state, uint64_t now_s);
 
 /* Note that the copy was down or in a crash loop before the update has restarted it. The state needs
- * only its name, machine and facts. */
+ * only its name, machine, facts and `is_stopped`. */
 void users_note_down(Users *users, const UnitState *state, Health health);
 
 /* Does such a note explain this state? Not if the copy was only stopped, and has run since. */

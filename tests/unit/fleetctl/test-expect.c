@@ -56,8 +56,22 @@ START_TEST(test_copy_between_two_runs) {
 }
 END_TEST
 
+/* It has crashed now and then, but a stop has ended its last run. So it must run if it is started. */
+START_TEST(test_stopped_copy_is_in_no_loop) {
+        _cleanup_(users_done) Users users = { 0 };
+        UnitState down = copy_in("inactive", "dead", 5, 500);
+        const UnitState up = copy_in("active", "running", 5, 500);
+
+        down.is_stopped = true;
+        users_note_down(&users, &down, user_health(&down));
+        ck_assert(!users_was_failing(&users, up.name));
+        ck_assert(users_expect(&users, &up, NOW_S));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_copy_between_two_runs };
+        const TTest *const tests[] = { test_copy_between_two_runs,
+                                       test_stopped_copy_is_in_no_loop };
 
         return tests_run("expect", tests, ELEMENTSOF(tests));
 }
