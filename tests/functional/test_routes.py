@@ -200,7 +200,7 @@ class RealPrograms(RoutesTest):
 
     def check_grpc(self):
         machine = self.machines[0]
-        command = ("/usr/bin/etcd --data-dir /run/kv --listen-client-urls http://0.0.0.0:7379 --advertise-client-urls http://127.0.0.1:7379 "
+        command = ("/usr/bin/etcd --data-dir /root/kv --listen-client-urls http://0.0.0.0:7379 --advertise-client-urls http://127.0.0.1:7379 "
                    "--listen-peer-urls http://127.0.0.1:7380 --listen-metrics-urls http://0.0.0.0:7381")
         machine.put_unit("kv.service", service(command, fleet_lines=["Port=grpc:7379 status:7381", "HealthCheck=http status /health",
                                                                      "Domain=etcd.test etcd.test/health:status *.kv.test:status"]))
