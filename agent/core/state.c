@@ -403,6 +403,14 @@ static uint64_t unit_timeout_us(const AgentUnit *unit) {
         return STATE_TIMEOUT_US * (1 + (n_more < STATE_MORE_MAX ? n_more : STATE_MORE_MAX));
 }
 
+/* Might systemd still restart the unit? Until it has told, "failed" or "inactive" must not be reported:
+ * an update does not wait for such a unit. A closing daemon still answers a request, which the next one
+ * would otherwise repeat. */
+static bool awaits_restart_decision(const AgentUnit *unit, const HostUnit *host_unit) {
+        return host_unit && host_unit->may_restart &&
+               (!unit->agent->is_closing || report_is_unsolicited(unit));
+}
+
 /* The earliest time at which the unit may be reported. */
 static uint64_t unit_due_us(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
@@ -413,6 +421,8 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
 
         if (is_last_report(unit->agent))
                 return 0;
+        if (awaits_restart_decision(unit, host_unit))
+                return loop_now_us(unit->agent->loop) + STATE_TIMEOUT_US;
         /* Withdraw an endpoint at once, because clients are still sent to it. The pace limits how often
          * it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)

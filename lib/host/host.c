@@ -123,8 +123,10 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
                 entry->unit.n_auto_restarts++;
                 host->n_auto_restarts++;
         }
-        if (is_changed)
+        if (is_changed) {
+                entry->unit.may_restart = false;
                 host_facts_follow(host, entry, former);
+        }
         is_changed |= state_assign(&entry->unit.load, load);
         if (is_changed)
                 host_entry_changed(host, entry);

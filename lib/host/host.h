@@ -107,12 +107,15 @@ struct HostUnit {
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
         bool has_job : 1;           /* it is down or stopping, and has a job that may start it */
         bool is_restart_queued : 1; /* it is inactive after RestartSec=, and that job is the start */
-        bool awaits_relations : 1;  /* `relations` is about to be read again */
-        bool knows_relations : 1;   /* they have been asked for since its last load */
-        uint32_t n_auto_restarts;   /* restarts seen so far, by Restart= or for its health check */
-        uint32_t since_s;           /* time of its last change of state; see facts.h */
-        HostFacts *facts;           /* its other facts (facts.h); NULL if there are none */
-        HostRelations *relations;   /* NULL if it has none */
+        /* Its run has just ended, and it is not yet known whether an automatic restart follows. It is
+         * reported again once that is known. */
+        bool may_restart : 1;
+        bool awaits_relations : 1; /* `relations` is about to be read again */
+        bool knows_relations : 1;  /* they have been asked for since its last load */
+        uint32_t n_auto_restarts;  /* restarts seen so far, by Restart= or for its health check */
+        uint32_t since_s;          /* time of its last change of state; see facts.h */
+        HostFacts *facts;          /* its other facts (facts.h); NULL if there are none */
+        HostRelations *relations;  /* NULL if it has none */
 };
 
 /* The names of the units that have this relation to `unit`, or NULL. Takes NULL. */

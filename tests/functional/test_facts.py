@@ -2,9 +2,12 @@
 """States say how a unit's last run has ended, how often it was restarted, and when a timer fires: also after systemd has started the unit
 again, and after a restart of fleetd."""
 
+import contextlib
 import json
+import subprocess
 
-from harness import ClusterTest, service, wait_for
+from harness import PREFIX, ClusterTest, service, wait_for
+from tiers import trixie
 
 # Each line that is written to the pipe is the exit status of one run.
 CRASHER = "/bin/sh -c 'read status </run/crash; exit $status'"
@@ -35,6 +38,17 @@ class Facts(ClusterTest):
         former = self.machine.main_pid("a.service")
         self.machine.exec("sh", "-c", f"echo {status} >/run/crash").ok()
         wait_for(lambda: self.machine.main_pid("a.service") not in (0, former), 30, "it runs again")
+
+    @contextlib.contextmanager
+    def slow_systemd(self):
+        """It pauses after each message that it sends, so fleetd gets its signals one by one."""
+        command = ["strace", "--output=/dev/null", "--trace=sendmsg", "--inject=sendmsg:delay_exit=30ms", "--attach", self.cluster.lab.pid("machine", "m1")]
+        with subprocess.Popen(list(map(str, command)), stderr=subprocess.PIPE, text=True) as tracer:
+            try:
+                self.assertIn(" attached", tracer.stderr.readline())
+                yield
+            finally:
+                tracer.terminate()
 
     def columns(self, command, fields, name):
         return self.cluster.fleetctl(command, "--no-legend", "--fields=" + fields, name).ok().split()
@@ -69,6 +83,27 @@ class Facts(ClusterTest):
 
         self.cluster.fleetctl("restart", "a.service").ok()
         self.wait_state("a.service", systemdSubState="running", restarts=None, result=None, fell=None)
+
+    @trixie
+    def test_only_the_last_end_of_a_run_is_stored(self):
+        """systemd passes through "failed" or "inactive" before a restart, and here forgets the last failure at once."""
+        lines = [*RESTARTS, "RestartPreventExitStatus=9", "[Unit]", "StartLimitIntervalSec=0", "CollectMode=inactive-or-failed"]
+        self.cluster.start({"a.service": service(CRASHER, service_lines=lines)}).ok()
+        key = f"state/{self.machine.id}/a.service"
+        revision = self.state_revisions()[key]
+        with self.slow_systemd():
+            for n_restarts, status in enumerate([3, 0], 1):
+                self.crash(status)
+                self.wait_state("a.service", systemdSubState="running", restarts=n_restarts)
+        self.machine.exec("sh", "-c", "echo 9 >/run/crash").ok()
+        self.wait_state("a.service", systemdActiveState="failed", exitStatus=9)
+
+        # The command fails at the last state, which ends the watch.
+        command = "! printenv ETCD_WATCH_VALUE | grep -q 'status 9'"
+        seen = self.cluster.lab.call("etcdctl", "watch", f"--rev={revision}", PREFIX + key, "--", "sh", "-c", command)
+        states = [json.loads(line) for line in seen.out.splitlines() if line.startswith("{")]
+        self.assertEqual([state.get("exitStatus") for state in states if state["active"] in ("failed", "inactive")], [9])
+        self.assertEqual(self.state("a.service")["systemdActiveState"], "failed")
 
     def test_causes(self):
         check = ["HealthCheck=exec /bin/sh -c '! rm /run/sick'", "HealthCheckInterval=1s", "HealthCheckFailures=1"]

@@ -515,4 +515,7 @@ MUTATIONS = [
     ("urgent-reports-add-up", "agent/core/pace.h",
      "if (pace->due_us > now_us)", "if (0)",
      "tests/unit/agent/test-pace", "the next report of a crash loop waits for a second at most"),
+    ("a-restart-is-reported-as-an-end", "agent/core/state.c",
+     "if (awaits_restart_decision(unit, host_unit))", "if (awaits_restart_decision(unit, NULL))",
+     "tests/unit/agent/test-reports", "a service that systemd is about to restart is not reported as failed"),
 ]

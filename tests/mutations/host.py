@@ -254,4 +254,7 @@ MUTATIONS = [
     ("relations-are-lost-with-the-daemon", "lib/host/systemd/systemd.c",
      "        systemd_relations_renew_all(host);\n", "",
      "tests/unit/host/test-systemd-relations", "a new daemon reads how the running units depend on each other"),
+    ("a-forgotten-failure-is-reported-as-a-clean-end", "lib/host/systemd/refresh.c",
+     'if (entry->unit.may_restart && streq(active, "inactive"))', "if (0)",
+     "tests/unit/host/test-systemd-answers", "a failure is reported although CollectMode= has systemd forget it"),
 ]

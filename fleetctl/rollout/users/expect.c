@@ -63,7 +63,7 @@ static bool has_run_briefly(const UnitFacts *facts) {
         return facts->run_ms < (facts->n_restarts > 1 ? SLOW_START_MS : QUICK_RUN_MS);
 }
 
-/* A unit that exits with 0 passes through "inactive" on its way to the next run. */
+/* A daemon before 2.4 may report "inactive" between two runs of a crash loop. */
 static bool is_failing(Health health, const UnitState *state) {
         if (health == HEALTH_ENDED)
                 return !state->is_stopped && state->facts.n_restarts > 0 &&

@@ -2,8 +2,9 @@
 
 /* Reading the states of units with ListUnitsByNames: one call for many units, one call at a time.
  * Adopted and newly loaded units get their states this way, and so do all units after a reload;
- * everything else arrives by signals. The call makes systemd load a unit that it does not have,
- * which tells whether it can use the file. A unit that is missing in the answer keeps its states.
+ * everything else arrives by signals, of which the end of a run is confirmed here. The call makes
+ * systemd load a unit that it does not have, which tells whether it can use the file. A unit that is
+ * missing in the answer keeps its states.
  *
  * A unit that is requested again while it is being read is read again. If a call for several units
  * fails, it is repeated for each alone. If it times out, or systemd lacks a resource even for a
@@ -57,6 +58,9 @@ static void read_states(HostSystemd *host, sd_bus_message *reply) {
 
                 if (!entry)
                         continue;
+                /* By CollectMode=, systemd may have unloaded it and forgotten its failure. */
+                if (entry->unit.may_restart && streq(active, "inactive"))
+                        active = sub = NULL;
                 former = host_unit_phase(&entry->unit);
                 systemd_set_states(host, entry, load, active, sub);
                 systemd_facts_miss(host, entry, former);
@@ -86,9 +90,14 @@ static void on_reply(HostSystemd *host, sd_bus_message *reply) {
                 SystemdOp *op = systemd_op_find(host, unit->base.unit.name);
 
                 unit->is_refresh_alone = error && is_shared;
-                if (unit->is_refresh_alone)
+                if (unit->is_refresh_alone) {
                         refresh_add(host, unit);
-                else if (op && op->on_refreshed)
+                        continue;
+                }
+                if (unit->base.unit.may_restart)
+                        host_entry_changed(&host->base, &unit->base);
+                unit->base.unit.may_restart = false;
+                if (op && op->on_refreshed)
                         TAKE(op->on_refreshed)(op, error);
         }
 

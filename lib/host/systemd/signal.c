@@ -71,6 +71,18 @@ static void note_job(const HostSystemd *host, HostUnit *unit, const char *active
                                                systemd_checks_is_starting(host, unit->name));
 }
 
+/* systemd signals "failed" or "inactive" even on its way to "auto-restart". It answers no call in
+ * between, so the state that it lists is one that lasts. A stop job rules out a restart. */
+static void confirm_end(HostSystemd *host, HostEntry *entry, HostPhase former) {
+        HostUnit *unit = &entry->unit;
+
+        if (!host_run_has_ended(unit, former) || host_unit_is_restarting(unit) ||
+            unit->was_stopped || !streq_optional(strrchr(unit->name, '.'), ".service"))
+                return;
+        unit->may_restart = true;
+        systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
+}
+
 static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *own = TAKE(host->own_signal);
         char name[UNIT_NAME_MAX_BYTES + 1];
@@ -113,6 +125,7 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         before = systemd_before(&entry->unit);
         systemd_set_states(host, entry, NULL, active, sub);
         systemd_facts_read(host, entry, &before, signal, own);
+        confirm_end(host, entry, before.phase);
         if (own && streq_optional(active, "active"))
                 systemd_proof_note(host, name, own);
         if (streq_optional(active, "inactive") && systemd_timer_release(host, name))

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "lib/host/backend.h"
 #include "tests/unit/agent/fixture.h"
 #include "tests/unit/fault.h"
 
@@ -25,6 +26,39 @@ START_TEST(test_changes_while_reported) {
                 rig_run_ms(&sim.rig, ms);
                 fake_machine_unit_exit(sim.machines[0].fake, "a.service", false);
                 rig_run_ms(&sim.rig, 5 * STEP_MS);
+                expect_state(&sim, "a.service", "\"active\":\"failed\"");
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+static void set_may_restart(Sim *sim, bool may_restart) {
+        Host *host = sim->machines[0].host;
+        HostEntry *entry = host_entry_find(host, "a.service");
+
+        entry->unit.may_restart = may_restart;
+        host_entry_changed(host, entry);
+}
+
+/* "failed" is not reported while systemd may still restart the unit, not even by a daemon that ends. */
+START_TEST(test_an_end_is_reported_once_it_is_certain) {
+        for (int closes = 0; closes <= 1; closes++) {
+                Sim sim;
+
+                set_up(&sim);
+                set_row(&sim, "a.service", plain, LAUNCHED, 1);
+                rig_run_ms(&sim.rig, 10000);
+                fake_machine_unit_exit(sim.machines[0].fake, "a.service", false);
+                set_may_restart(&sim, true);
+                rig_run_ms(&sim.rig, 3000);
+                if (closes)
+                        sim_stop(&sim, 0);
+                expect_state(&sim, "a.service", "\"active\":\"active\"");
+                if (closes)
+                        sim_start(&sim, 0);
+                else
+                        set_may_restart(&sim, false);
+                rig_run_ms(&sim.rig, closes ? 3000 : STEP_MS);
                 expect_state(&sim, "a.service", "\"active\":\"failed\"");
                 sim_done(&sim);
         }
@@ -292,6 +326,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_changes_while_reported,
+                test_an_end_is_reported_once_it_is_certain,
                 test_states_by_hand,
                 test_reports_are_gathered,
                 test_files_in_turns_cause_few_reports,

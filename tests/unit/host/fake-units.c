@@ -120,7 +120,8 @@ char *fake_unit_path(const char *name) {
         return path;
 }
 
-void fake_tell_states(FakeSystemd *systemd, const char *name, const char *active, const char *sub) {
+static void tell_states(FakeSystemd *systemd, const char *name, const char *active, const char *sub,
+                        uint32_t job) {
         _cleanup_(freep) char *path = fake_unit_path(name);
 
         if (!systemd->bus)
@@ -130,10 +131,15 @@ void fake_tell_states(FakeSystemd *systemd, const char *name, const char *active
                                      "PropertiesChanged", "sa{sv}as",
                                      "org.freedesktop.systemd1.Service", 1, "ActiveState", "s",
                                      "nonsense", 0));
-        fake_sent(sd_bus_emit_signal(
-                systemd->bus, path, "org.freedesktop.DBus.Properties", "PropertiesChanged",
-                "sa{sv}as", "org.freedesktop.systemd1.Unit", 3, "StateChangeTimestamp", "t",
-                (uint64_t)1, "ActiveState", "s", active, "SubState", "s", sub, 0));
+        fake_sent(sd_bus_emit_signal(systemd->bus, path, "org.freedesktop.DBus.Properties",
+                                     "PropertiesChanged", "sa{sv}as",
+                                     "org.freedesktop.systemd1.Unit", 4, "StateChangeTimestamp",
+                                     "t", (uint64_t)1, "ActiveState", "s", active, "SubState", "s",
+                                     sub, "Job", "(uo)", job, "/", 0));
+}
+
+void fake_tell_states(FakeSystemd *systemd, const char *name, const char *active, const char *sub) {
+        tell_states(systemd, name, active, sub, 0);
 }
 
 void fake_unit_set_state(FakeUnit *unit, const char *active, const char *sub) {
@@ -142,7 +148,7 @@ void fake_unit_set_state(FakeUnit *unit, const char *active, const char *sub) {
         unit->n_stops += is_down;
         unit->active = active;
         unit->sub = sub;
-        fake_tell_states(unit->systemd, unit->name, active, sub);
+        tell_states(unit->systemd, unit->name, active, sub, unit->job);
 }
 
 /* Jobs */

@@ -316,7 +316,8 @@ START_TEST(test_failure_before_the_list_of_processes) {
 
         ask_start(harness, &ask, "a.service");
         call = intercept(harness, "GetUnitProcesses");
-        tell_states(harness, "a.service", "failed", "failed");
+        fake_systemd_unit_dies(harness->systemd, "a.service");
+        harness_pass(harness, 10);
         fake_answer(harness->systemd, call, "a(sus)", 0);
         fake_answer(harness->systemd, intercept(harness, "Get"), "v", "s", "exit-code");
         ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
@@ -370,6 +371,61 @@ START_TEST(test_signals_of_states) {
         harness_pass(harness, 10);
         ck_assert_str_eq(fake_systemd_calls(harness->systemd), "");
         harness_close(harness);
+}
+END_TEST
+
+/* A run that has ended by itself may be restarted, until systemd has listed the unit's state. */
+START_TEST(test_an_end_is_confirmed) {
+        static const struct {
+                const char *signalled, *listed, *shown;
+        } rows[] = {
+                { "failed", "failed", "failed" },
+                { "inactive", "inactive", "inactive" },
+                { "failed", "activating", "activating" }, /* a busy systemd signals that later */
+                { "inactive", "activating", "activating" },
+                { "failed", "inactive", "failed" }, /* CollectMode=inactive-or-failed */
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Harness *harness = open_with("a.service", plain);
+                const HostUnit *unit = host_find(harness->host, "a.service");
+                sd_bus_message *call;
+
+                ck_assert_int_eq(do_start(harness, "a.service"), 0);
+                fake_tell_states(harness->systemd, "a.service", rows[i].signalled, "some");
+                call = intercept(harness, "ListUnitsByNames");
+                ck_assert(unit->may_restart);
+                harness->n_told = 0;
+                fake_answer(harness->systemd, call, "a(ssssssouso)", 1, "a.service", "", "loaded",
+                            rows[i].listed, "some", "", "/", 0, "", "/");
+                harness_pass(harness, 10);
+                ck_assert(!unit->may_restart);
+                ck_assert_str_eq(unit->active, rows[i].shown);
+                ck_assert_uint_eq(harness->n_told, 1);
+                harness_close(harness);
+        }
+}
+END_TEST
+
+START_TEST(test_a_restart_or_a_new_connection_confirms_an_end) {
+        for (int is_cut = 0; is_cut <= 1; is_cut++) {
+                Harness *harness = open_with("a.service", plain);
+                const HostUnit *unit = host_find(harness->host, "a.service");
+
+                ck_assert_int_eq(do_start(harness, "a.service"), 0);
+                fake_systemd_unit_dies(harness->systemd, "a.service");
+                (void)intercept(harness, "ListUnitsByNames");
+                ck_assert(unit->may_restart);
+                if (is_cut) {
+                        harness_set_connected(harness, false);
+                        harness_pass(harness, 10);
+                        harness_set_connected(harness, true);
+                        harness_until_ready(harness);
+                } else
+                        tell_states(harness, "a.service", "activating", "auto-restart");
+                ck_assert(host_is_ready(harness->host) && !unit->may_restart);
+                harness_close(harness);
+        }
 }
 END_TEST
 
@@ -654,6 +710,8 @@ int main(void) {
                 test_quick_good_end_with_restart,
                 test_failure_before_the_list_of_processes,
                 test_signals_of_states,
+                test_an_end_is_confirmed,
+                test_a_restart_or_a_new_connection_confirms_an_end,
                 test_end_without_a_file_is_read_once,
                 test_which_failures_are_timeouts,
                 test_which_timers_are_kept,
