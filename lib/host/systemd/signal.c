@@ -72,12 +72,14 @@ static void note_job(const HostSystemd *host, HostUnit *unit, const char *active
 }
 
 /* systemd signals "failed" or "inactive" even on its way to "auto-restart". It answers no call in
- * between, so the state that it lists is one that lasts. A stop job rules out a restart. */
+ * between, so the state that it lists is one that lasts. Only a stop by fleet rules out a restart: a
+ * unit may also crash during another job, such as a reload. */
 static void confirm_end(HostSystemd *host, HostEntry *entry, HostPhase former) {
         HostUnit *unit = &entry->unit;
 
         if (!host_run_has_ended(unit, former) || host_unit_is_restarting(unit) ||
-            unit->was_stopped || !streq_optional(strrchr(unit->name, '.'), ".service"))
+            (unit->was_stopped && systemd_op_find(host, unit->name)) ||
+            !streq_optional(strrchr(unit->name, '.'), ".service"))
                 return;
         unit->may_restart = true;
         systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));

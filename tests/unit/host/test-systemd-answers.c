@@ -413,7 +413,10 @@ START_TEST(test_a_restart_or_a_new_connection_confirms_an_end) {
                 const HostUnit *unit = host_find(harness->host, "a.service");
 
                 ck_assert_int_eq(do_start(harness, "a.service"), 0);
+                /* It crashes during somebody's reload. */
+                fake_unit_find(harness->systemd, "a.service")->job = 77;
                 fake_systemd_unit_dies(harness->systemd, "a.service");
+                fake_job_end(fake_unit_find(harness->systemd, "a.service"), "failed");
                 (void)intercept(harness, "ListUnitsByNames");
                 ck_assert(unit->may_restart);
                 if (is_cut) {
