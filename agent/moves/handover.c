@@ -372,7 +372,8 @@ static AgentMove successor_progress(Handover *handover) {
 static bool needs_successor(const Handover *handover) {
         switch (handover->goal) {
         case GOAL_RUN:
-                return true;
+                /* Its next run would not know of the successor's. */
+                return !agent_job_awaits_retry(handover->base.unit);
         case GOAL_TRIAL:
                 return own_progress(handover) == 2;
         case GOAL_ON_DEMAND:

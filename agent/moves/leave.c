@@ -35,7 +35,8 @@ static bool is_triggered_run(const AgentUnit *unit) {
 /* Is there nothing to wait for before this running unit is stopped? A job, or a run that has been
  * triggered, may still finish. */
 static bool unit_has_no_successor(const AgentUnit *unit) {
-        if (agent_has_job(unit) || agent_timer_keeps(unit) || is_triggered_run(unit))
+        if ((agent_has_job(unit) && !agent_job_awaits_retry(unit)) || agent_timer_keeps(unit) ||
+            is_triggered_run(unit))
                 return false;
         /* It has been let go, and stays only because its stop has failed. */
         if (unit->is_stuck)

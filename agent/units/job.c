@@ -22,6 +22,10 @@
  * as long as that machine reports a state for the unit: that machine is leaving and lets the job
  * finish, or was cut off.
  *
+ * After a failure, systemd may run the job again, for Restart= or for a unit that pulls it in. Such a
+ * later run is claimed like the first, but goes from CLAIMING to RUNNING, and its success ends the
+ * request's failure. One claim covers all retries, unless the job has to move between two of them.
+ *
  * If the job ended while fleetd was down, the next fleetd finds a record without an end, and the unit
  * "inactive" (after a failure it would be "failed"). That is taken as success only if an earlier fleetd
  * may have started the job, in this boot and after its file was installed; and if neither the guard of
@@ -35,12 +39,18 @@
  * start request. So the claim is also noted in a local file until the job is seen to start, and the
  * next fleetd starts any job that still has this note. */
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/host/facts.h"
 
 enum { JOB_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
+
+/* A link names the request that has failed here, and since which HostUnit.has_finished counts. */
+static const char failure_prefix[] = ".failed+";
 
 typedef enum JobPhase {
         JOB_ASKING,   /* its record is being read */
@@ -65,7 +75,8 @@ typedef struct AgentJob {
         JobRuns runs;
         uint64_t generation; /* of the request that the run is for */
         JobPhase phase;
-        JobEnd end; /* ENDING: how it ended */
+        JobEnd end;    /* ENDING: how it ended. In a later run, how the request has failed */
+        bool is_later; /* systemd has begun the run, after the request had failed */
         AgentObject object;
 } AgentJob;
 
@@ -103,13 +114,81 @@ static JobEnd unit_end(const AgentUnit *unit) {
         return streq(host_unit->active, "inactive") ? JOB_END_SUCCEEDED : JOB_END_FAILED;
 }
 
+/* Runs after a failure */
+
+static void note_failure(const AgentUnit *unit, uint64_t request) {
+        char target[NOTE_LINK_BYTES];
+
+        (void)snprintf(target, sizeof(target), "%" PRIu64, request);
+        agent_link_write(unit, failure_prefix, request > 0 ? target : NULL);
+}
+
+static bool has_failed_here(const AgentUnit *unit, uint64_t request) {
+        char target[NOTE_LINK_BYTES];
+
+        return agent_link_read(unit, failure_prefix, target) &&
+               strtoull(target, NULL, 10) == request;
+}
+
+static bool is_between_runs(const HostUnit *host_unit) {
+        return host_unit && (host_unit_is_restarting(host_unit) || host_unit->is_restart_queued);
+}
+
+bool agent_job_awaits_retry(const AgentUnit *unit) {
+        return unit->job_kind != AGENT_JOB_NONE && is_between_runs(agent_host_unit(unit));
+}
+
+/* Is a run in progress, or may another follow by itself? */
+static bool is_unfinished(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return agent_unit_is_running(unit) || is_between_runs(host_unit) ||
+               (host_unit && host_unit->may_restart && streq(host_unit->active, "failed"));
+}
+
+static bool has_finished(const AgentUnit *unit) {
+        return agent_host_unit(unit) && agent_host_unit(unit)->has_finished && !is_unfinished(unit);
+}
+
+/* Is the request still failed? The failure of a job that a rollback has returned is job-once.c's. */
+static bool is_failed_request(const AgentUnit *unit, uint64_t request) {
+        return unit->why && unit->failure == AGENT_FAILURE_REQUEST && agent_unit_is_to_run(unit) &&
+               !unit->assignment.has_run && agent_request(&unit->assignment) == request &&
+               unit->done_generation >= request;
+}
+
+static bool has_later_run(const AgentUnit *unit) {
+        const uint64_t request = agent_request(&unit->assignment);
+
+        return is_failed_request(unit, request) && unit->bar == AGENT_BAR_NONE &&
+               (agent_progress(agent_unit_active(unit)) == 1 || has_finished(unit)) &&
+               has_failed_here(unit, request);
+}
+
+/* The record says that a later run has succeeded. */
+static void job_recover(AgentJob *job) {
+        AgentUnit *unit = job->unit;
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        note_failure(unit, 0);
+        if (is_failed_request(unit, job->generation)) {
+                log_unit(LOG_INFO, unit->name, "%s has succeeded in a later run", unit->name);
+                if (host_unit)
+                        unit->n_auto_restarts = host_unit->n_auto_restarts;
+                agent_set_done(unit, unit->done_generation, NULL);
+        }
+        job_drop(job);
+}
+
 /* Reading and writing the job's record */
 
 static void job_written(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
 
         if (job->phase == JOB_CLAIMING)
-                job_set_phase(job, JOB_CLAIMED);
+                job_set_phase(job, job->is_later ? JOB_RUNNING : JOB_CLAIMED);
+        else if (job->end == JOB_END_SUCCEEDED && job->is_later)
+                job_recover(job);
         else if (job->end == JOB_END_SUCCEEDED)
                 job_set_phase(job, JOB_ENDED);
         else
@@ -127,10 +206,18 @@ static void job_write(AgentJob *job, JobPhase phase) {
         job_runs_leave(&job->runs);
         job->phase = phase;
         job->unit->knows_runs = true;
+        if (is_claim && !job->is_later) {
+                note_failure(job->unit, 0);
+                host_await_finish(job->unit->agent->host, job->unit->name);
+        }
         job_runs_write(&job->runs, &run, is_claim);
+        if (job->is_later)
+                job_runs_note_start(&job->runs, job->generation);
 }
 
 static void job_end(AgentJob *job, JobEnd end) {
+        if (end != JOB_END_SUCCEEDED)
+                note_failure(job->unit, job->generation);
         job_runs_note_start(&job->runs, job->generation);
         job->end = end;
         job_write(job, JOB_ENDING);
@@ -156,6 +243,12 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
         if (record->last_us > 0)
                 return PAST_FAILED;
         return streq(record->machine, machine) ? PAST_HERE : PAST_ELSEWHERE;
+}
+
+/* Has the request succeeded in a later run, while no fleetd ran or knew of its failure? */
+static bool job_has_made_up(const AgentJob *job, JobPast past) {
+        return (past == PAST_FAILED || past == PAST_TIMED_OUT) && has_finished(job->unit) &&
+               has_failed_here(job->unit, job->generation);
 }
 
 /* For a run that is recorded as begun here: may an earlier fleetd process really have started it? */
@@ -211,7 +304,7 @@ static void job_await(AgentJob *job) {
 /* Writing the run's result has failed. Tries again, unless the record has changed since, as when
  * another machine has written it. */
 static void job_end_again(AgentJob *job, JobPast past) {
-        if (past == PAST_HERE)
+        if (past == PAST_HERE || job_has_made_up(job, past))
                 job_write(job, JOB_ENDING);
         else
                 job_drop(job);
@@ -240,6 +333,10 @@ static bool job_has_other_content(const AgentJob *job) {
 static void job_stay_failed(AgentJob *job, const char *why) {
         AgentUnit *unit = job->unit;
 
+        if (!has_failed_here(unit, job->generation)) {
+                host_await_finish(unit->agent->host, unit->name);
+                note_failure(unit, job->generation);
+        }
         job_free(unit);
         unit->reached = JOB_STATE_LAUNCHED;
         agent_set_done(unit, agent_request(&unit->assignment), why);
@@ -269,16 +366,35 @@ static bool job_counts_as_run(const AgentJob *job, JobPast past) {
                 unit->assignment_revision > unit->agent->first_revision);
 }
 
+static void job_follow_later(AgentJob *job, JobPast past) {
+        job->end = past == PAST_TIMED_OUT ? JOB_END_TIMED_OUT : JOB_END_FAILED;
+        if (past == PAST_ENDED)
+                job_recover(job);
+        else if (job->runs.is_bad || past == PAST_NONE || past == PAST_ELSEWHERE) {
+                note_failure(job->unit, 0);
+                job_drop(job);
+        } else if (has_finished(job->unit))
+                job_end(job, JOB_END_SUCCEEDED);
+        else if (past == PAST_HERE)
+                job_set_phase(job, JOB_RUNNING);
+        else
+                job_write(job, JOB_CLAIMING);
+}
+
 static void job_on_record(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
         JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
 
         if (job->phase == JOB_FINDING)
                 job_found(job);
+        else if (job->is_later && job->phase != JOB_ENDING)
+                job_follow_later(job, past);
         else if (job->runs.is_bad || (past == PAST_ELSEWHERE && job->phase != JOB_ENDING))
                 job_await(job);
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
+        else if (job_has_made_up(job, past))
+                job_end(job, JOB_END_SUCCEEDED);
         else if (past == PAST_TIMED_OUT)
                 job_stay_failed(
                         job,
@@ -305,6 +421,8 @@ static void job_on_record(JobRuns *runs) {
 static bool job_is_wanted(const AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
+        if (job->is_later)
+                return is_failed_request(unit, job->generation);
         return agent_unit_is_to_run(unit) && agent_request(&unit->assignment) == job->generation &&
                unit->done_generation != job->generation && !agent_unit_is_done(unit);
 }
@@ -335,29 +453,10 @@ static void job_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
                 job_runs_note_start(&job->runs, job->generation);
 }
 
-/* Follows systemd's state of the job: notes that it runs, records its end, or drops an unwanted run. */
-static bool job_update(AgentUnit *unit) {
-        AgentJob *job = job_of(unit);
-        const char *active;
-
-        if (!job || job->phase == JOB_ENDING || job->phase == JOB_FINDING ||
-            job_runs_is_busy(&job->runs))
-                return true;
-
-        job_on_host_unit(unit, agent_host_unit(unit));
-        active = agent_unit_active(job->unit);
-        if (job->phase == JOB_CLAIMED && agent_is_running(active))
-                job->phase = JOB_RUNNING;
-        if (unit->bar != AGENT_BAR_NONE || (job->phase != JOB_RUNNING && !job_is_wanted(job)))
-                job_free(unit);
-        else if (job->phase == JOB_RUNNING && !agent_is_running(active))
-                job_end(job, unit_end(unit));
-        return true;
-}
-
 /* Reads the job's record for the request `generation`; with 0, for whichever request it names. */
 static void job_begin(AgentJob *job, uint64_t generation) {
         job->generation = generation;
+        job->is_later = false;
         job->phase = generation == 0 ? JOB_FINDING : JOB_ASKING;
         job_runs_ask(&job->runs);
 }
@@ -373,6 +472,57 @@ static void unit_begin_job(AgentUnit *unit, uint64_t generation) {
         job->unit = unit;
         job_runs_init(&job->runs, unit, job_on_record, job_written);
         job_begin(job, generation);
+}
+
+static void unit_begin_later(AgentUnit *unit) {
+        if (unit->job_kind == AGENT_JOB_NONE)
+                (void)agent_needs_read(unit);
+        if (unit->job_kind != AGENT_JOB_NONE)
+                unit_begin_job(unit, agent_request(&unit->assignment));
+        if (job_of(unit))
+                job_of(unit)->is_later = true;
+}
+
+/* A later run that was stopped or skipped leaves the request's failure as it was. */
+static JobEnd job_later_end(const AgentJob *job) {
+        if (has_finished(job->unit))
+                return JOB_END_SUCCEEDED;
+        return unit_end(job->unit) == JOB_END_TIMED_OUT ? JOB_END_TIMED_OUT : job->end;
+}
+
+static void job_follow_run(AgentJob *job) {
+        const AgentUnit *unit = job->unit;
+
+        if (!is_unfinished(unit))
+                job_end(job, job->is_later ? job_later_end(job) : unit_end(unit));
+        else if (!agent_job_awaits_retry(unit))
+                return;
+        /* The retries may never end, so neither a request nor the next machine waits for them all. */
+        else if (!job->is_later && job_is_wanted(job))
+                job->phase = JOB_CLAIMED;
+        else if (!job->is_later || !agent_assignment(unit))
+                job_end(job, job->is_later ? job->end : JOB_END_FAILED);
+}
+
+/* Follows systemd's state of the job: notes that it runs, records its end, or drops an unwanted run. */
+static bool job_update(AgentUnit *unit) {
+        AgentJob *job = job_of(unit);
+
+        if (!job && has_later_run(unit))
+                unit_begin_later(unit);
+        if (!job || job->phase == JOB_ENDING || job->phase == JOB_FINDING ||
+            job_runs_is_busy(&job->runs))
+                return true;
+
+        job_on_host_unit(unit, agent_host_unit(unit));
+        if (job->phase == JOB_CLAIMED && agent_unit_is_running(unit) &&
+            !agent_job_awaits_retry(unit))
+                job->phase = JOB_RUNNING;
+        if (unit->bar != AGENT_BAR_NONE || (job->phase != JOB_RUNNING && !job_is_wanted(job)))
+                job_free(unit);
+        else if (job->phase == JOB_RUNNING)
+                job_follow_run(job);
+        return true;
 }
 
 /* Must the stop or unload wait until the end of the job is recorded? Other machines wait until this one
@@ -393,12 +543,12 @@ static bool unit_must_stay(AgentUnit *unit) {
 
 /* Returns the step to take in place of `step`, which is a start or restart of the job. */
 static AgentStep job_step(AgentJob *job, AgentStep step) {
-        bool is_started = job->phase == JOB_RUNNING && step == AGENT_STEP_START;
+        bool is_started = job->phase == JOB_RUNNING && step == AGENT_STEP_START && !job->is_later;
         bool is_busy = job->phase == JOB_ENDING || job_runs_is_busy(&job->runs);
 
         if (is_busy || is_started)
                 return AGENT_STEP_NONE;
-        if (job->generation != agent_request(&job->unit->assignment)) {
+        if (job->generation != agent_request(&job->unit->assignment) || job->is_later) {
                 job_begin(job, agent_request(&job->unit->assignment));
                 return AGENT_STEP_NONE;
         }
@@ -447,11 +597,14 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
                         return AGENT_STEP_NONE;
                 /* Our own stop interrupts the run, so its outcome is known. */
                 unit->knows_runs = true;
-                if (job && job->phase != JOB_ENDING && !job_runs_is_busy(&job->runs))
+                if (job && !job->is_later && job->phase != JOB_ENDING &&
+                    !job_runs_is_busy(&job->runs))
                         job_free(unit);
                 return step;
         case AGENT_STEP_UNLOAD:
-                return unit_must_stay(unit) ? AGENT_STEP_NONE : step;
+                /* A run whose end systemd has yet to confirm is recorded first. */
+                return (job && job->phase == JOB_RUNNING) || unit_must_stay(unit) ? AGENT_STEP_NONE
+                                                                                  : step;
         default:
                 return step;
         }
@@ -462,6 +615,8 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
 static bool job_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         AgentJob *job = job_of(unit);
 
+        if (step == AGENT_STEP_FORGET)
+                note_failure(unit, 0);
         if (!agent_step_starts(step) || unit->job_kind == AGENT_JOB_NONE || !job ||
             (job->phase != JOB_CLAIMED && job->phase != JOB_RUNNING))
                 return false;

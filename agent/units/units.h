@@ -75,6 +75,9 @@ void agent_exclusive_close(Agent *agent);
 /* Is it a job whose run is being prepared, is in progress, or is being recorded? */
 bool agent_has_job(const AgentUnit *unit);
 
+/* Is it a job that has failed, and that systemd is about to run again (Restart=)? */
+bool agent_job_awaits_retry(const AgentUnit *unit);
+
 /* Has systemd begun a run of this job whose end is not known yet? The unit may already be inactive,
  * since the result of its start comes later. */
 bool agent_job_is_under_way(const AgentUnit *unit);

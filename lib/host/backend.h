@@ -97,6 +97,9 @@ typedef struct HostVtable {
         /* See host_skip_starts(). May be NULL. */
         void (*skip_starts)(Host *host, const char *name, bool skips);
 
+        /* See host_await_finish(). May be NULL. */
+        void (*await_finish)(Host *host, const char *name);
+
         /* See host_expect_data(); and the text of a message of lib/host/files/data.h, or NULL. Both
          * are NULL if the backend has no disks. */
         int (*expect_data)(Host *host, const char *name, DataExpectation expected);

@@ -110,6 +110,9 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
         if (state_assign(&entry->unit.active, active)) {
                 is_changed = true;
                 entry->unit.has_timed_out = false;
+                entry->unit.has_finished = former == HOST_PHASE_RUNNING &&
+                                           streq(active, "inactive") &&
+                                           !entry->unit.was_interrupted;
                 entry->unit.is_restart_queued = was_restarting && entry->unit.has_job &&
                                                 streq(active, "inactive");
                 if (STREQ_ANY(active, "activating", "active"))
@@ -487,6 +490,17 @@ void host_skip_starts(Host *host, const char *name, bool skips) {
 
         if (host->vtable->skip_starts)
                 host->vtable->skip_starts(host, quadlet_service(name, &room), skips);
+}
+
+void host_await_finish(Host *host, const char *name) {
+        QuadletName room;
+        HostEntry *entry = host_entry_find(host, quadlet_service(name, &room));
+
+        if (!entry)
+                return;
+        entry->unit.has_finished = false;
+        if (host->vtable->await_finish)
+                host->vtable->await_finish(host, entry->unit.name);
 }
 
 void host_adopt_stop(Host *host, const char *name) {

@@ -101,8 +101,10 @@ struct HostUnit {
          * read other attached files than those that its unit file names. */
         bool is_reload_open : 1;
         bool needs_resolver : 1; /* it uses fleet's DNS names; see host_resolver_fault() */
-        bool is_gone : 1;        /* the unit has vanished, and is freed once that is reported */
-        bool awaits_facts : 1;   /* it may have changed unnoticed; see host_check_facts() */
+        /* A oneshot service that has run successfully. It counts only after host_await_finish(). */
+        bool has_finished : 1;
+        bool is_gone : 1;      /* the unit has vanished, and is freed once that is reported */
+        bool awaits_facts : 1; /* it may have changed unnoticed; see host_check_facts() */
         bool was_reported_inactive : 1; /* it was last reported as inactive before `awaits_facts` */
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
         bool has_job : 1;           /* it is down or stopping, and has a job that may start it */
@@ -270,6 +272,10 @@ void host_release(Host *host, const char *name, HostRelease how);
  * failed; otherwise end the skipping. It outlasts the daemon, but not the unit's file or a boot.
  * Errors are not reported. */
 void host_skip_starts(Host *host, const char *name, bool skips);
+
+/* Have HostUnit.has_finished leave out the runs of this oneshot service that have ended so far. That
+ * outlasts the daemon, but not the unit's file or a boot. Errors are not reported. */
+void host_await_finish(Host *host, const char *name);
 
 /* Restore HostUnit.was_stopped, as an earlier daemon reported it, unless the unit runs again. */
 void host_adopt_stop(Host *host, const char *name);

@@ -175,6 +175,13 @@ void fake_machine_unit_fall(FakeMachine *machine, const char *name) {
                 host_fake_unit_set_state(unit, "activating", "auto-restart");
 }
 
+void fake_machine_unit_start(FakeMachine *machine, const char *name) {
+        FakeUnit *unit = fake_machine_find(machine, name);
+
+        if (unit && host_fake_unit_is_dead(unit))
+                host_fake_unit_begin_job(unit, FAKE_JOB_START);
+}
+
 void fake_machine_unit_revive(FakeMachine *machine, const char *name) {
         FakeUnit *unit = fake_machine_find(machine, name);
 

@@ -132,6 +132,9 @@ void fake_machine_unit_spoil(FakeMachine *machine, const char *name);
 /* Let a loaded unit that is not active start by itself, as by Restart= or an operator. */
 void fake_machine_unit_revive(FakeMachine *machine, const char *name);
 
+/* Let the service manager run a start job for a loaded unit that is down, as `systemctl start` does. */
+void fake_machine_unit_start(FakeMachine *machine, const char *name);
+
 /* How often a unit was started; starting an active one does not count. 0 for an unknown unit. */
 unsigned fake_machine_unit_starts(const FakeMachine *machine, const char *name);
 

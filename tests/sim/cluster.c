@@ -318,14 +318,20 @@ void sim_crash(Sim *sim, size_t i) {
         sim->machines[i].disk.is_off = sim->machines[i].data_disk.is_off = false;
 }
 
+void sim_keep_requests(Sim *sim, size_t i) {
+        SimMachine *machine = &sim->machines[i];
+
+        (void)snprintf(machine->requests_folder, sizeof(machine->requests_folder), "%s/requests%zu",
+                       sim->directory, i);
+        machine->requests_path = machine->requests_folder;
+}
+
 void sim_keep_schedule(Sim *sim, size_t i) {
         SimMachine *machine = &sim->machines[i];
 
         sim_disk_init(&machine->disk, machine->loop);
         machine->cluster = "one";
-        (void)snprintf(machine->requests_folder, sizeof(machine->requests_folder), "%s/requests%zu",
-                       sim->directory, i);
-        machine->requests_path = machine->requests_folder;
+        sim_keep_requests(sim, i);
 }
 
 static void empty_run(const SimMachine *machine) {

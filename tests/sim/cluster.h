@@ -34,7 +34,7 @@ typedef struct SimMachine {
         char lease_path[128]; /* in the machine's /run, as is the next one */
         char job_path[128];
         const char *requests_path; /* borrowed; NULL = its daemons forget them */
-        char requests_folder[128]; /* that path, after sim_keep_schedule() */
+        char requests_folder[128]; /* that path, after sim_keep_requests() */
         SimDisk disk, data_disk;
         const char *
                 cluster; /* static; what identifies its cluster; NULL = it keeps no schedule on disk */
@@ -83,6 +83,9 @@ void sim_init(Sim *sim, uint64_t seed, size_t n_machines, bool is_engine_disable
 
 /* Add a machine that is off; sim_start() boots it. Returns its number. */
 size_t sim_add_machine(Sim *sim);
+
+/* From the next start of its daemon on, the machine keeps its requests in /run. */
+void sim_keep_requests(Sim *sim, size_t i);
 
 /* From the next start of its daemon on, the machine keeps its schedule on disk, and its requests in /run. */
 void sim_keep_schedule(Sim *sim, size_t i);

@@ -11,12 +11,8 @@ Sim *scene_init(Scene *scene) {
         *scene = (Scene){ 0 };
         sim_init(sim, 1, 0, false);
         for (size_t i = 0; i < MACHINES; i++) {
-                SimMachine *machine = &sim->machines[sim_add_machine(sim)];
-
-                (void)snprintf(machine->requests_folder, sizeof(machine->requests_folder),
-                               "%s/requests%zu", sim->directory, i);
-                machine->requests_path = machine->requests_folder;
-                machine->checks_epoch = true;
+                sim_keep_requests(sim, sim_add_machine(sim));
+                sim->machines[i].checks_epoch = true;
         }
         sim_start(sim, 0);
         rig_run_ms(&sim->rig, 1000);

@@ -154,14 +154,40 @@ bool systemd_outcome_adopt(HostSystemd *host, const char *name) {
         return true;
 }
 
-void systemd_outcome_begin(const HostSystemd *host, const char *name) {
+void systemd_outcome_begin(HostSystemd *host, const char *name) {
+        HostEntry *entry = host_entry_find(&host->base, name);
+
+        if (entry)
+                container_of(entry, SystemdUnit, base)->is_marker_new = false;
         if (drop_in_exists(host->link_directory, name, drop_in_name))
                 (void)drop_in_write(host->link_directory, name, marker_name, "");
+}
+
+void systemd_outcome_await(Host *base, const char *name) {
+        systemd_outcome_begin(systemd_of(base), name);
 }
 
 /* Removes the marker here too, since ExecStartPost= does not run if a condition skips the start. */
 void systemd_outcome_finish(const HostSystemd *host, const char *name) {
         (void)drop_in_remove(host->link_directory, name, marker_name);
+}
+
+/* A run can fail after it has removed the marker, as in ExecStopPost=, so the marker is written again.
+ * By the time this signal is read, the next run may have passed; its own signals then undo that. */
+static void marker_follow(const HostSystemd *host, SystemdUnit *unit, const char *sub) {
+        const HostUnit *former = &unit->base.unit;
+        const char *directory = host->link_directory;
+
+        if (!sub || streq(sub, former->sub))
+                return;
+        if (unit->is_marker_new && streq(former->sub, "start-post") && !former->was_interrupted) {
+                unit->is_marker_new = false;
+                systemd_outcome_finish(host, former->name);
+        }
+        if ((begins_with(sub, "failed") || begins_with(sub, "auto-restart")) &&
+            drop_in_exists(directory, former->name, drop_in_name) &&
+            !drop_in_exists(directory, former->name, marker_name))
+                unit->is_marker_new = drop_in_write(directory, former->name, marker_name, "") == 0;
 }
 
 /* The cause of a failure */
@@ -230,8 +256,11 @@ void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, c
                         const char *sub) {
         const char *name = entry->unit.name;
         const bool is_new = active && !streq(active, entry->unit.active);
+        const bool has_ended = is_new && streq(active, "inactive");
+        SystemdUnit *unit = container_of(entry, SystemdUnit, base);
 
-        if (is_new && streq(active, "inactive") &&
+        marker_follow(host, unit, sub);
+        if (has_ended && !unit->is_marker_new &&
             drop_in_exists(host->link_directory, name, marker_name))
                 entry->unit.was_interrupted = true;
         if (is_new && streq(active, "failed") && has_time_limit(host, name) &&
@@ -241,4 +270,7 @@ void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, c
         host_entry_set_states(&host->base, entry, load ? intern_word(&host->intern, load) : NULL,
                               active ? intern_word(&host->intern, active) : NULL,
                               sub ? intern_word(&host->intern, sub) : NULL);
+        /* The marker also tells of a run that nobody has seen. */
+        if (has_ended && drop_in_exists(host->link_directory, name, drop_in_name))
+                entry->unit.has_finished = !drop_in_exists(host->link_directory, name, marker_name);
 }

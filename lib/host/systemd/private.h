@@ -189,6 +189,7 @@ typedef struct SystemdUnit {
         bool is_refresh_alone; /* a shared read failed, so it gets one of its own */
         bool is_relinked;      /* relinking it was tried on this connection */
         bool is_timer_kept;    /* timer.c has prepared this timer for the next reload */
+        bool is_marker_new;    /* outcome.c has written its marker again, after a failure */
         bool has_sub_slice;    /* it has the drop-in that names a sub-slice (slices.c) */
         /* HostSystemd.n_changes when its file was changed, if systemd may have the old one loaded; 0
          * = no reload is needed for it. */

@@ -32,8 +32,11 @@ bool systemd_outcome_adopt(HostSystemd *host, const char *name);
 /* See HostVtable.skip_starts. */
 void systemd_outcome_skip(Host *base, const char *name, bool skips);
 
+/* See HostVtable.await_finish. */
+void systemd_outcome_await(Host *base, const char *name);
+
 /* Write the marker of an unfinished run before a start; remove it when the start has succeeded. */
-void systemd_outcome_begin(const HostSystemd *host, const char *name);
+void systemd_outcome_begin(HostSystemd *host, const char *name);
 void systemd_outcome_finish(const HostSystemd *host, const char *name);
 
 /* Like host_entry_set_states(), but interns the words itself. If a oneshot service with a time limit

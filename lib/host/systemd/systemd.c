@@ -494,6 +494,7 @@ static const HostVtable host_systemd_vtable = {
         .is_held = systemd_is_held,
         .release_hold = systemd_release,
         .skip_starts = systemd_outcome_skip,
+        .await_finish = systemd_outcome_await,
         .expect_data = systemd_data_expect,
         .data_message = systemd_data_message,
         .guard_until = host_systemd_guard_until,

@@ -489,6 +489,49 @@ START_TEST(test_job_failed_run) {
 }
 END_TEST
 
+/* Fails the job's first run, and has systemd run it again. Returns its machine. */
+static size_t begin_later_run(Sim *sim) {
+        size_t i;
+
+        sim_init(sim, 1, 0, false);
+        for (i = 0; i < MACHINES; i++) {
+                sim_keep_requests(sim, sim_add_machine(sim));
+                sim_start(sim, i);
+        }
+        rig_run_ms(&sim->rig, 2000);
+        sim_submit(sim, name, job, JOB_STATE_LAUNCHED);
+        i = wait_runs(sim, MACHINES, 2000);
+        fake_machine_fail_starts(sim->machines[i].fake, true);
+        sim_wait_state(sim, i, name, "\"why\":\"the start job failed", 2 * RUN_MS);
+        fake_machine_fail_starts(sim->machines[i].fake, false);
+        fake_machine_unit_start(sim->machines[i].fake, name);
+        ck_assert_uint_eq(wait_runs(sim, MACHINES, 2000), i);
+        rig_run_ms(&sim->rig, 1000);
+        return i;
+}
+
+START_TEST(test_later_run_succeeds) {
+        Sim sim;
+        size_t i = begin_later_run(&sim);
+
+        ck_assert_uint_eq(wait_done(&sim, MACHINES, 2 * RUN_MS), i);
+        (void)expect_done_without(&sim, i);
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_later_run_is_stopped) {
+        Sim sim;
+        size_t i = begin_later_run(&sim);
+
+        fake_machine_unit_stop(sim.machines[i].fake, name);
+        rig_run_ms(&sim.rig, 2 * RUN_MS);
+        ck_assert(!is_launched(&sim, i));
+        ck_assert(!strstr(rig_get(&sim.rig, "job/job.service"), "\"ended\""));
+        sim_done(&sim);
+}
+END_TEST
+
 #define TIMES_OUT "[Service]\nType=oneshot\n[X-Fake]\nTimesOut=yes\nStartDelayMs=5000\n"
 
 static const char not_repeated[] = "TimeoutStartSec= allows, and is not repeated";
@@ -633,6 +676,8 @@ int main(void) {
                 test_store_away_at_the_end,
                 test_restarted_job,
                 test_job_failed_run,
+                test_later_run_succeeds,
+                test_later_run_is_stopped,
                 test_timed_out_job_is_not_repeated,
                 test_timed_out_global_job_is_not_repeated,
                 test_remains,
