@@ -425,7 +425,7 @@ static void needs_started(const AgentUnit *other, bool may_start) {
 
 /* Then the update's client decides on the unit, whose content may have been rejected. */
 static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
-        return unit->assignment.update == update && unit->assignment.healthy_ms > 0;
+        return update > 0 && unit->assignment.update == update && unit->assignment.healthy_ms > 0;
 }
 
 static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile *file)) {
@@ -467,10 +467,18 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
         }
 }
 
+/* Has an update or restart succeeded that would have restarted the units which need this one? */
+static bool has_restarted(const AgentUnit *unit) {
+        if (!agent_assignment(unit) || unit->why)
+                return false;
+        if (unit->assignment.restart == unit->assignment.generation)
+                return is_up(unit) || unit->job_kind != AGENT_JOB_NONE;
+        return unit->assignment.update > 0 && is_up(unit);
+}
+
 /* An update knows only the units that it changes, so it would leave those that need them down. */
 static void return_after_update(const AgentUnit *other) {
-        if (!agent_assignment(other) || other->assignment.update == 0 || other->why ||
-            !is_up(other))
+        if (!has_restarted(other))
                 return;
         needs_read_all(other->agent);
         needs_mark_gone(other, &other->assignment);

@@ -450,6 +450,66 @@ class OfASingleUnit(DependentsTest):
         self.assertEqual((1, 1), (first.wait(), second.wait()))
 
 
+class OfNamedUnits(DependentsTest):
+    """restart and start --replace."""
+
+    def start(self, *flags, code=0, **files):
+        self.put_folder({f"{name}.service": text for name, text in files.items()})
+        return self.fleetctl("start", *flags, *(f"{FOLDER}/{name}.service" for name in files), code=code)
+
+    def test_an_app_that_has_reached_its_start_limit_is_started_again(self):
+        self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, unit=[*NEEDS_PROXY[:2], "StartLimitBurst=1", "StartLimitIntervalSec=1h"], fleet=QUICK))
+        self.fleetctl("restart", "proxy.service")
+        self.assert_alive([("app", 0), ("proxy", 1)])
+        self.start("--replace", proxy=server(2, unit=NO_LIMIT))
+        self.assert_alive([("app", 0), ("proxy", 2)])
+
+    def test_an_app_that_stays_down_fails_the_command(self):
+        self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY, fleet=QUICK))
+        for command in (lambda: self.fleetctl("restart", "proxy.service", code=1), lambda: self.start("--replace", code=1, proxy=server(2, unit=NO_LIMIT))):
+            self.mark("down")
+            self.assertIn("app.service is down since", command())
+            self.fleetctl("restart", "proxy.service")  # the app had failed before
+            self.unmark("down")
+            self.fleetctl("start", "--healthy-for=1", "app.service")
+        self.assert_alive([("app", 0), ("proxy", 2)])
+
+    def test_an_app_must_outlast_the_run_that_has_failed(self):
+        self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, if_marked("down", "sleep 2; exit 1"), unit=NEEDS_PROXY, fleet=QUICK))
+        self.mark("down")
+        self.start("--replace", proxy=server(2, unit=NO_LIMIT, fleet=["HealthyFor=3s"]), code=1)
+
+    def test_a_second_restart_brings_back_the_app_that_the_first_has_left_down(self):
+        refuses = f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/down"
+        for kind, text in (("service", server(1, unit=NO_LIMIT, service=[refuses])), ("job", job(1, service=["Type=oneshot", refuses], unit=NO_LIMIT))):
+            with self.subTest(kind):
+                self.start(proxy=text, app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
+                self.mark("down")
+                self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
+                self.unmark("down")
+                self.fleetctl("restart", "proxy.service")
+                self.desk.exec("systemctl", "is-active", "app").ok()
+
+                self.desk.exec("systemctl", "stop", "app").ok()
+                self.desk.end_daemon()
+                self.desk.begin_daemon()
+                self.start(other=server(0, fleet=QUICK))
+                self.assertEqual(self.desk.exec("systemctl", "is-active", "app").out.strip(), "inactive")
+                self.fleetctl("destroy", "proxy.service", "app.service", "other.service")
+
+    def test_the_restart_of_a_job_awaits_the_app_that_requires_it(self):
+        self.start(proxy=job(1, unit=NO_LIMIT), app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY, fleet=QUICK))
+        self.fleetctl("restart", "proxy.service")
+        self.assert_alive([("app", 0)])
+        self.mark("down")
+        self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
+
+    def test_a_load_stops_both(self):
+        self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
+        self.load("proxy", server(2, unit=NO_LIMIT))
+        self.assert_alive([])
+
+
 class OfAGlobalUnit(DependentsTest):
     n_machines = 2
 

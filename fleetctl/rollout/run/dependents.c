@@ -54,7 +54,7 @@ void dependent_forget(UpdateProgress *progress, const char *entry) {
 /* --- which copies depend on the steps --- */
 
 static bool lists_dependents(const RolloutPolicy *policy) {
-        return policy->is_update && policy->order == ROLLOUT_BY_DEPENDENCIES && !policy->no_block;
+        return policy->is_update && !policy->no_block;
 }
 
 /* Has a former owner of the update made the step's request? */
@@ -65,12 +65,11 @@ static bool is_taken_over(const Step *step, const RolloutPolicy *policy) {
                (change->workload == WORKLOAD_SERVICE || change->workload == WORKLOAD_ON_DEMAND);
 }
 
-/* A job's run restarts nothing, but its stop does. */
-static bool stops_dependents(const Step *step) {
-        const Change *change = step->change;
-
-        return change->workload == WORKLOAD_JOB ? change->ends_run
-                                                : step_restarts(step) && !step->keeps_running;
+/* A job's run restarts nothing, but its stop or restart does. */
+static bool stops_dependents(const Step *step, const RolloutPolicy *policy) {
+        if (step->change->workload == WORKLOAD_JOB && policy->runs != RUNS_MAY_END)
+                return step->change->ends_run;
+        return step_restarts(step) && !step->keeps_running;
 }
 
 bool step_has_dependents(const Step *step, const RolloutPolicy *policy) {
@@ -79,7 +78,7 @@ bool step_has_dependents(const Step *step, const RolloutPolicy *policy) {
         if (users_matter(step, policy))
                 return true;
         return lists_dependents(policy) && unit_desired(unit) != JOB_STATE_INACTIVE &&
-               (stops_dependents(step) || is_taken_over(step, policy)) &&
+               (stops_dependents(step, policy) || is_taken_over(step, policy)) &&
                (unit->machine_id || found_is_global(unit));
 }
 
@@ -218,8 +217,8 @@ void run_await_dependents_of(Run *run, const Page *states, const StrList *names)
 
 static bool restarts_single(const Request *request, const RolloutPolicy *policy) {
         return request->kind == REQUEST_CHANGE && step_has_dependents(request->step, policy) &&
-               stops_dependents(request->step) && request->step->change->current->machine_id &&
-               !users_matter(request->step, policy);
+               stops_dependents(request->step, policy) &&
+               request->step->change->current->machine_id && !users_matter(request->step, policy);
 }
 
 static int note_of_singles(Run *run, const Requests *requests, Diag *diag) {

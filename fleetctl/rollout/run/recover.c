@@ -28,6 +28,7 @@ typedef enum Attempt {
 typedef struct Tried {
         HashNode node; /* first; by its entry in UpdateProgress.dependents */
         Attempt attempt;
+        uint32_t crash_ms; /* user_crash_ms() before its restart */
 } Tried;
 
 typedef struct Recovery {
@@ -104,6 +105,15 @@ static bool needs_restart(const Dependent *copy) {
                 return copy->tried->attempt == ATTEMPT_DUE;
         return health_is_failing(health) || health == HEALTH_RECOVERED ||
                (health == HEALTH_ENDED && !machine_of(copy));
+}
+
+/* After its restart, it must outlast the run that has failed, as far as its deadline allows. */
+static uint32_t healthy_period_ms(const Dependent *copy) {
+        uint64_t outlasts_ms = copy->tried->crash_ms > 0 ? copy->tried->crash_ms + REPORT_MS : 0;
+
+        if (copy->pace.timeout_ms > 0)
+                outlasts_ms = MIN(outlasts_ms, copy->pace.timeout_ms / 2);
+        return MAX(copy->pace.healthy_ms, (uint32_t)outlasts_ms);
 }
 
 /* A loaded unit may end. Without a socket it may be a batch job, so nobody retries it later. */
@@ -241,6 +251,7 @@ static int restart(Recovery *recovery, const Dependent *copy, Diag *diag) {
                 return 0;
         }
         copy->tried->attempt = ATTEMPT_RESTARTED;
+        copy->tried->crash_ms = user_crash_ms(copy->state);
         r = send_restart(run, copy, &beside, diag);
         if (is_transient(r) || r == -ECANCELED)
                 return r;
@@ -269,7 +280,7 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
         copy->wait.unit = (Unit){
                 .name = unit->name,
                 .machine_id = machine_of(copy),
-                .healthy_ms = copy->pace.healthy_ms,
+                .healthy_ms = healthy_period_ms(copy),
                 .must_run = true,
         };
         return 0;
@@ -380,7 +391,7 @@ int run_recover(Run *run, RecoveryScope scope, Diag *diag) {
                         continue;
                 (void)diag_set(
                         diag, 0,
-                        "%s is down since an update has restarted it with a unit that it needs. Remove the cause, or stop it; see: fleetctl why %s",
+                        "%s is down since an update has restarted it with a unit that it needs. Remove the cause and start it, or stop it; see: fleetctl why %s",
                         name.unit, name.unit);
                 return RECOVERY_E_DOWN;
         }

@@ -47,6 +47,14 @@ uint32_t user_doubt_s(const UnitState *state, uint64_t now_s) {
         return span_s - (uint32_t)age_s;
 }
 
+uint32_t user_crash_ms(const UnitState *state) {
+        const UnitFacts *facts = &state->facts;
+
+        if (!health_is_failing(user_health(state)) || facts->result == UNIT_RESULT_SUCCESS)
+                return 0;
+        return facts->run_ms / 1000 < STEADY_S ? facts->run_ms : 0;
+}
+
 static const DownCopy *find_down(const Users *users, const UnitState *state) {
         _cleanup_(freep) char *key = xformat("%s/%s", state->machine_id, state->name);
         HashNode *node = hash_map_get(&users->down, key);

@@ -138,6 +138,9 @@ bool user_has_settled(const UnitState *state, uint64_t now_s);
 /* If the copy is up after a short run, the seconds until it has outlasted that run. Otherwise 0. */
 uint32_t user_doubt_s(const UnitState *state, uint64_t now_s);
 
+/* If the copy is down after a short run that has failed, how long that run took. Otherwise 0. */
+uint32_t user_crash_ms(const UnitState *state);
+
 /* Note that the copy was down or in a crash loop before the update has restarted it. The state needs
  * only its name, machine, facts and `is_stopped`. */
 void users_note_down(Users *users, const UnitState *state, Health health);
