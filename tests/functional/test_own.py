@@ -2,6 +2,7 @@
 """The machines' own units: fleet never replaces, stops or removes what the machine runs by itself."""
 
 from harness import ClusterTest, service
+from tiers import trixie
 
 GENERATOR = """#!/bin/sh
 printf '[Service]\\nExecStart=/bin/sleep infinity\\n' >"$1/photos.service"
@@ -46,6 +47,35 @@ class Own(ClusterTest):
                 self.machine.fleetctl("destroy", name).ok()
                 self.assertEqual(self.machine.show(name, "ActiveState", "ActiveEnterTimestamp", "FragmentPath"), own)
         self.assertTrue(self.machine.is_active("job.service"))
+
+    @trixie
+    def test_so_is_an_idle_service_that_another_unit_of_the_machine_starts(self):
+        starters = {
+            "nightly": ("nightly.timer", "[Timer]\nOnActiveSec=1h\n"),
+            "echo": ("echo.socket", "[Socket]\nListenStream=8555\n"),
+            "alert": ("watched.service", "[Unit]\nOnFailure=alert.service\n" + service()),
+        }
+        for stem, (starter, text) in starters.items():
+            with self.subTest(starter):
+                name = f"{stem}.service"
+                self.write(f"usr/lib/systemd/system/{name}", service("/bin/sleep 777"))
+                self.write(f"usr/lib/systemd/system/{starter}", text)
+                self.machine.exec("sh", "-c", f"systemctl daemon-reload && systemctl start {starter}").ok()
+                done = self.cluster.start({name: service("/bin/sleep 1111")})
+                self.assertEqual(done.rc, 1)
+                self.assertIn("this machine runs a unit of its own of this name", done.err + done.out)
+                self.assertIn("777", self.machine.show(name, "ExecStart"))
+
+                self.machine.exec("systemctl", "stop", starter).ok()
+                self.machine.fleetctl("start", name).ok()
+                self.assertIn("1111", self.machine.show(name, "ExecStart"))
+
+    def test_an_unused_file_of_the_machine_gives_way_to_a_service_with_fleets_timer(self):
+        self.write("usr/lib/systemd/system/report.service", service("/bin/sleep 777"))
+        self.machine.exec("systemctl", "daemon-reload").ok()
+        self.cluster.start({"report.timer": "[Timer]\nOnActiveSec=1h\n"})
+        self.cluster.start({"report.service": service("/bin/sleep 1111")}).ok()
+        self.assertIn("1111", self.machine.show("report.service", "ExecStart"))
 
     def test_a_slice_of_fleets_own_units_gets_its_file_later(self):
         self.cluster.start({"web.service": service(service_lines=["Slice=app-web.slice"])}).ok()

@@ -11,8 +11,8 @@
  *   - another unit of fleet mentions it, so it is "not-found", or systemd kept it after an unload;
  *   - a slice that came into being because units of fleet name it in Slice=;
  *   - the machine's own, whatever made it: a file, a generator (/etc/fstab, Quadlet), an instance of
- *     a template, systemd-run, mount(8). fleet does not replace one that runs or is enabled, because
- *     an unload would then end it. One that is neither is replaced.
+ *     a template, systemd-run, mount(8). fleet does not replace one that runs, is enabled, or that
+ *     another unit of the machine starts, such as its timer. Any other is replaced.
  */
 
 #include <assert.h>
@@ -37,6 +37,7 @@ typedef struct FoundUnit {
         const char *path;       /* FragmentPath; "" = it has no file */
         const char *source;     /* SourcePath: what a generator made it from, or "" */
         const char *file_state; /* UnitFileState */
+        bool is_wanted;         /* another unit of the machine starts it */
 } FoundUnit;
 
 /* Files and aliases that prevent a load */
@@ -246,7 +247,8 @@ static void on_processes(SystemdOp *op, sd_bus_message *reply) {
 static bool found_is_used(const FoundUnit *found) {
         if (streq(found->load, "not-found"))
                 return false;
-        if (STREQ_ANY(found->file_state, "enabled", "enabled-runtime", "generated"))
+        if (found->is_wanted ||
+            STREQ_ANY(found->file_state, "enabled", "enabled-runtime", "generated"))
                 return true;
         return !streq(found->active, "inactive") && !streq(found->active, "failed");
 }
@@ -266,6 +268,24 @@ static void decide(SystemdOp *op, const FoundUnit *found) {
                 refuse(op, found->source[0] != '\0' ? found->source : found->path);
 }
 
+/* Does a unit that is not fleet's start this one? Older versions of systemd lack some properties. */
+static bool is_wanted_by_machine(const HostSystemd *host, sd_bus_message *reply) {
+        static const char *const properties[] = { "TriggeredBy", "WantedBy", "RequiredBy",
+                                                  "BoundBy",     "UpheldBy", "OnFailureOf",
+                                                  "OnSuccessOf" };
+        const char *name;
+
+        for (size_t i = 0; i < ELEMENTSOF(properties); i++) {
+                if (systemd_find_property(reply, properties[i], "as") <= 0 ||
+                    sd_bus_message_enter_container(reply, 'a', "s") <= 0)
+                        continue;
+                while (sd_bus_message_read_basic(reply, 's', &name) > 0)
+                        if (!host_entry_unit(&host->base, name))
+                                return true;
+        }
+        return false;
+}
+
 static void on_found(SystemdOp *op, sd_bus_message *reply) {
         FoundUnit found = { "", "", "", "", "" };
         const SystemdProperty wanted[] = {
@@ -274,10 +294,12 @@ static void on_found(SystemdOp *op, sd_bus_message *reply) {
                 { "UnitFileState", "s", &found.file_state },
         };
 
-        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
                 give_up(op, sd_bus_message_get_error(reply));
-        else
-                decide(op, &found);
+                return;
+        }
+        found.is_wanted = is_wanted_by_machine(systemd_of_op(op), reply);
+        decide(op, &found);
 }
 
 /* Is the name loaded? */
