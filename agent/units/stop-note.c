@@ -8,7 +8,10 @@
  *
  * The store is often unreachable at that time, so the reason is also kept in a link (request-note.c).
  * A unit that was reported as up, is down and has no link went down while no daemon ran. If the guard
- * has stopped a unit that it needs, that counts as the cause. */
+ * has stopped a unit that it needs, that counts as the cause.
+ *
+ * Another link names the request whose stop is in progress. If no daemon has seen that stop end, it is
+ * repeated, so that the host can tell an exit status such as 143 from a failure. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +22,7 @@
 #include "lib/unit/oneshot.h"
 
 static const char link_prefix[] = ".down=";
+static const char stopping_prefix[] = ".stopping=";
 
 /* The letters are written to the link. */
 typedef enum Course {
@@ -325,7 +329,30 @@ static bool stop_note_update(AgentUnit *unit) {
         return true;
 }
 
+static bool is_to_stay_down(const AgentUnit *unit) {
+        return agent_assignment(unit) && !agent_assignment_starts(&unit->assignment);
+}
+
+static void note_stopping(const AgentUnit *unit) {
+        char target[NOTE_LINK_BYTES];
+
+        (void)snprintf(target, sizeof(target), "%" PRIu64, agent_request(&unit->assignment));
+        agent_link_write(unit, stopping_prefix, target);
+}
+
+static bool has_failed_in_unseen_stop(const AgentUnit *unit) {
+        char target[NOTE_LINK_BYTES];
+
+        return is_to_stay_down(unit) && streq(agent_unit_active(unit), "failed") &&
+               agent_link_read(unit, stopping_prefix, target) &&
+               strtoull(target, NULL, 10) == agent_request(&unit->assignment);
+}
+
 static AgentStep stop_note_filter(AgentUnit *unit, AgentStep step) {
+        if (step == AGENT_STEP_DONE && has_failed_in_unseen_stop(unit)) {
+                host_adopt_stop(unit->agent->host, unit->name);
+                return AGENT_STEP_STOP;
+        }
         if (step == AGENT_STEP_START && may_be_deferred(unit) &&
             await_cause(unit, find_needed(unit, is_pending)))
                 return AGENT_STEP_DEFER;
@@ -333,6 +360,9 @@ static AgentStep stop_note_filter(AgentUnit *unit, AgentStep step) {
 }
 
 static int stop_note_begin(AgentOp *op) {
+        if (op->step == AGENT_STEP_STOP && is_to_stay_down(op->unit) &&
+            agent_unit_is_running(op->unit))
+                note_stopping(op->unit);
         if (agent_step_starts(op->step))
                 set_course(op->unit, COURSE_UNKNOWN, NULL);
         else if (op->step == AGENT_STEP_STOP &&
@@ -341,11 +371,13 @@ static int stop_note_begin(AgentOp *op) {
         return 0;
 }
 
-/* The request is done without a step, so no further decision on the unit follows. */
 static bool stop_note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+        if (outcome != AGENT_UNSETTLED &&
+            (step == AGENT_STEP_STOP || step == AGENT_STEP_DONE || step == AGENT_STEP_FORGET))
+                agent_link_write(unit, stopping_prefix, NULL);
         if (step != AGENT_STEP_DONE)
                 return false;
+        /* The request is done without a step, so no further decision on the unit follows. */
         if (is_up(unit) && agent_unit_is_to_run(unit))
                 set_course(unit, COURSE_UP, NULL);
         wake_waiters(unit);

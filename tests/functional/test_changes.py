@@ -83,6 +83,26 @@ class Changes(ClusterTest):
         self.assertEqual([states()[name] for name in faulty], ["failed"] * 4)
         self.assertEqual(self.cluster.fleetctl("doctor").rc, 1)
 
+    def test_nor_is_one_that_comes_while_fleetd_is_away(self):
+        machine = self.machines[1]
+        on_term = "while test ! -e /run/may-end; do sleep 0.1; done; exit 143"
+        command = f"/bin/sh -c 'trap \"{on_term}\" TERM; sleep 3600 & systemd-notify --ready; wait'"
+        names = ["java.service", "post.service", "crashed.service"]
+        for name, lines in zip(names, ([], ["ExecStopPost=/bin/false"], [])):
+            self.put(name, "Type=notify", "NotifyAccess=all", *lines, command=command.replace("143", "0") if lines else command, fleet_lines=[f"MachineID={machine.id}"])
+        self.cluster.fleetctl("start", *names).ok()
+        self.cluster.fleetctl("stop", "--no-block", *names[:2]).ok()
+        wait_for(lambda: all(machine.show(name, "ActiveState") == "deactivating" for name in names[:2]), what="they are stopping")
+
+        machine.end_daemon()
+        machine.exec("touch", "/run/may-end").ok()
+        machine.exec("systemctl", "kill", "--signal=KILL", "crashed.service").ok()
+        wait_for(lambda: all(machine.show(name, "ActiveState") == "failed" for name in names), what="they have ended")
+        self.machines[0].fleetctl("stop", "--no-block", "crashed.service").ok()
+        machine.begin_daemon()
+        expected = dict(zip(names, ["inactive", "failed", "failed"]))
+        wait_for(lambda: {state["name"]: state["systemdActiveState"] for state in self.cluster.states()} == expected, what="only the faulty ones are failed")
+
     def test_a_stop_that_fails_says_so(self):
         self.put("stays.service", unit_lines=["RefuseManualStop=yes"])
         self.cluster.fleetctl("start", "stays.service").ok()

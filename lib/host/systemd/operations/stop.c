@@ -8,7 +8,7 @@
  *
  * The unit stays failed if the stop itself went wrong: it timed out, ExecStop= or ExecStopPost= failed,
  * or the program dumped core; and whenever systemd's answer is unclear. The request succeeds in any
- * case, since the unit is down.
+ * case, since the unit is down. A unit that an earlier stop has left failed is judged in the same way.
  *
  * A unit that is held back from starting (barrier.c) gets a restart job instead, and the request ends
  * when the unit is down. A start cannot cancel that job, and systemd extends it to the units that need
@@ -24,11 +24,13 @@ static bool commands_succeeded(sd_bus_message *reply, const char *property) {
 }
 
 /* Did the unit fail only by its program's exit code or signal, while the stop itself went well? */
-static bool stop_was_orderly(sd_bus_message *reply) {
+static bool stop_was_orderly(const SystemdOp *op, sd_bus_message *reply) {
         const char *result = "";
         uint64_t limit_us = 0, exited_us = 0, ended_us = 0;
+        int32_t status = 0;
         const SystemdProperty wanted[] = {
                 { "Result", "s", &result },
+                { "ExecMainStatus", "i", &status },
                 { "TimeoutStopUSec", "t", &limit_us },
                 { "ExecMainExitTimestampMonotonic", "t", &exited_us },
                 { "InactiveEnterTimestampMonotonic", "t", &ended_us },
@@ -37,6 +39,9 @@ static bool stop_was_orderly(sd_bus_message *reply) {
         if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
                 return false;
         if (!streq(result, "exit-code") && !streq(result, "signal"))
+                return false;
+        /* A reload since an earlier stop has made systemd forget how the other commands ended. */
+        if (!op->was_running && status == 0)
                 return false;
         /* Result names only the first failure, so it hides a timeout of the remaining processes. */
         if (exited_us > 0 && ended_us > exited_us && ended_us - exited_us >= limit_us)
@@ -58,7 +63,7 @@ static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
 }
 
 static void on_properties(SystemdOp *op, sd_bus_message *reply) {
-        if (stop_was_orderly(reply))
+        if (stop_was_orderly(op, reply))
                 systemd_op_ask(op, "ResetFailedUnit", on_failure_reset);
         else
                 host_op_end(&op->base, 0, NULL);
@@ -70,7 +75,7 @@ static void on_job(SystemdOp *op, const char *result) {
         /* Not only "failed": a unit with a time limit may show its failure late (outcome.c). */
         if (!systemd_job_succeeded(result))
                 systemd_explain(op, result);
-        else if (op->was_running && unit && !streq(unit->active, "inactive"))
+        else if (unit && (op->was_running || unit->was_stopped) && !streq(unit->active, "inactive"))
                 systemd_op_get(op, "", NULL, on_properties);
         else
                 host_op_end(&op->base, 0, NULL);
