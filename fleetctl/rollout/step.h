@@ -294,6 +294,11 @@ static inline bool step_restarts_by_machine(const Step *step) {
                                     change->current->former || change->kind == CHANGE_STATE));
 }
 
+/* Unlike a job's start, its restart reaches the units that require it. */
+static inline bool step_restarts_job(const Step *step) {
+        return step->change->workload == WORKLOAD_JOB && step->change->kind == CHANGE_RESTART;
+}
+
 /* May its requests restart or move a copy that runs? */
 static inline bool step_restarts(const Step *step) {
         const Change *change = step->change;

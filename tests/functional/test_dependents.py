@@ -528,6 +528,39 @@ class OfAGlobalUnit(DependentsTest):
         self.assert_untouched(survivor)
 
 
+class OfAJob(DependentsTest):
+    n_machines = 2
+
+    def start(self, fleet):
+        refuses = f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"
+        self.apply_others(proxy=job(1, service=["Type=oneshot", refuses], unit=NO_LIMIT, fleet=fleet),
+                          app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=[*QUICK, *fleet]))
+
+    def test_the_restart_of_a_global_one_stops_at_the_first_app_that_stays_down(self):
+        self.start(["Global=true"])
+        self.fleetctl("restart", "proxy.service")
+        both = self.assert_alive([("app", 0)] * 2)
+        self.mark("down")
+        self.fleetctl("restart", "proxy.service", code=1)
+        self.assertIn(self.assert_alive([("app", 0)])[0], both)
+
+    def test_a_second_restart_awaits_the_app_that_the_first_has_left_down(self):
+        for fleet in (["Global=true"], [f"MachineID={self.desk.id}"]):
+            with self.subTest(fleet):
+                self.start(fleet)
+                expected = [("app", 0)] * (2 if "Global=true" in fleet else 1)
+                for is_broken in (False, True):
+                    self.mark("bad")
+                    self.fleetctl("restart", "proxy.service", code=1)
+                    self.unmark("bad")
+                    if is_broken:
+                        self.mark("down")
+                    self.fleetctl("restart", "proxy.service", code=int(is_broken))
+                    self.assert_alive(expected[is_broken:])
+                self.unmark("down")
+                self.fleetctl("destroy", "app.service", "proxy.service")
+
+
 class OnALostMachine(DependentsTest):
     n_machines = 2
 

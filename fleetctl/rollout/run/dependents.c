@@ -46,6 +46,12 @@ void run_await_dependent(Run *run, const char *entry) {
         run_add_progress(run, &run_progress(run)->awaited, entry);
 }
 
+static void await_copy(Run *run, const UnitState *copy) {
+        _cleanup_(freep) char *entry = format_entry(copy);
+
+        run_await_dependent(run, entry);
+}
+
 void dependent_forget(UpdateProgress *progress, const char *entry) {
         strlist_remove(&progress->awaited, entry);
         strlist_remove(&progress->dependents, entry);
@@ -135,6 +141,13 @@ static bool has_taken_down(const Neighbours *neighbours, const Step *step, const
                (copy->facts.restarts_since_s ?: copy->facts.ended_s) >= own->facts.since_s;
 }
 
+/* Its machine starts such a copy again. A job has no healthy period in which that would be reported. */
+static bool returns_with_job(const Neighbours *neighbours, const Step *step,
+                             const UnitState *copy) {
+        (void)neighbours;
+        return step_restarts_job(step) && copy->is_stopped && user_health(copy) == HEALTH_ENDED;
+}
+
 /* Does the copy need one of these units? */
 static bool needs_any(Graph *graph, const UnitState *state, const StrList *names) {
         _cleanup_(strlist_done) StrList needed = { 0 };
@@ -174,7 +187,9 @@ static int examine(Run *run, const Page *states, Diag *diag) {
                 }
                 if (r < 0)
                         return r;
-                if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
+                if (needs_step(&neighbours, state, returns_with_job))
+                        await_copy(run, state);
+                else if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
                         note_down(run, state);
         }
         return 0;
@@ -203,13 +218,10 @@ void run_await_dependents_of(Run *run, const Page *states, const StrList *names)
 
         graph_make(states, &graph);
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
-                _cleanup_(freep) char *entry = NULL;
-
                 if (!needs_any(&graph, state, names))
                         continue;
-                entry = format_entry(state);
                 if (users_expect(&run->rollout.users, state, env_system_wall_s()))
-                        run_await_dependent(run, entry);
+                        await_copy(run, state);
                 else
                         note_down(run, state);
         }
@@ -323,14 +335,13 @@ static void await_late(Run *run, const UnitState *const *copies, size_t n_copies
 
         for (size_t i = 0; i < n_copies; i++) {
                 const UnitState *state = copies[i];
-                _cleanup_(freep) char *entry = format_entry(state);
 
                 if (!must_return(page_find_unit(units, state->name), state) ||
                     (streq(last, state->name) && user_health(state) == HEALTH_UP &&
                      user_has_settled(state, env_system_wall_s())))
                         continue;
                 last = state->name;
-                run_await_dependent(run, entry);
+                await_copy(run, state);
         }
 }
 

@@ -48,11 +48,11 @@ uint32_t user_doubt_s(const UnitState *state, uint64_t now_s) {
 }
 
 uint32_t user_crash_ms(const UnitState *state) {
-        const UnitFacts *facts = &state->facts;
+        const Health health = user_health(state);
 
-        if (!health_is_failing(user_health(state)) || facts->result == UNIT_RESULT_SUCCESS)
+        if (health == HEALTH_ENDED ? state->is_stopped : !health_is_failing(health))
                 return 0;
-        return facts->run_ms / 1000 < STEADY_S ? facts->run_ms : 0;
+        return state->facts.run_ms / 1000 < STEADY_S ? state->facts.run_ms : 0;
 }
 
 static const DownCopy *find_down(const Users *users, const UnitState *state) {

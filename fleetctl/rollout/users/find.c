@@ -41,7 +41,7 @@ bool users_matter(const Step *step, const RolloutPolicy *policy) {
             unit_desired(change->current) == JOB_STATE_INACTIVE ||
             change->workload != change->former_workload)
                 return false;
-        if (change->workload != WORKLOAD_ON_DEMAND &&
+        if (change->workload != WORKLOAD_ON_DEMAND && !step_restarts_job(step) &&
             (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED))
                 return false;
         if (change->is_global)
