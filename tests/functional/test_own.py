@@ -63,12 +63,20 @@ class Own(ClusterTest):
                 self.machine.exec("sh", "-c", f"systemctl daemon-reload && systemctl start {starter}").ok()
                 done = self.cluster.start({name: service("/bin/sleep 1111")})
                 self.assertEqual(done.rc, 1)
-                self.assertIn("this machine runs a unit of its own of this name", done.err + done.out)
+                self.assertIn(f"a unit of its own of this name ({starter} starts it)", done.err + done.out)
                 self.assertIn("777", self.machine.show(name, "ExecStart"))
 
                 self.machine.exec("systemctl", "stop", starter).ok()
                 self.machine.fleetctl("start", name).ok()
                 self.assertIn("1111", self.machine.show(name, "ExecStart"))
+
+    def test_a_socket_that_is_down_protects_no_service(self):
+        self.write("usr/lib/systemd/system/db.service", "[Unit]\nRequires=db.socket\n" + service("/bin/sleep 777"))
+        self.write("usr/lib/systemd/system/db.socket", "[Socket]\nListenStream=8556\n")
+        self.machine.exec("systemctl", "daemon-reload").ok()
+        self.cluster.start({"web.service": "[Unit]\nAfter=db.service\n" + service()}).ok()
+        self.cluster.start({"db.service": service("/bin/sleep 1111")}).ok()
+        self.assertIn("1111", self.machine.show("db.service", "ExecStart"))
 
     def test_an_unused_file_of_the_machine_gives_way_to_a_service_with_fleets_timer(self):
         self.write("usr/lib/systemd/system/report.service", service("/bin/sleep 777"))

@@ -162,6 +162,7 @@ struct SystemdOp {
         uint32_t n_auto_restarts;  /* the unit's count before a reload or the wait for its check */
         uint32_t n_check_restarts; /* restarts that fleet-health had requested before the reload */
         StrList aliases;           /* the aliases that the file being loaded gives the unit */
+        StrList starters;          /* probe.c: the machine's units that start one of this name */
         ListNode alias_node;       /* in HostSystemd.alias_loads */
         char *old_text;            /* owned; the file as it was when the operation began, or NULL */
         size_t n_old_bytes;        /* of old_text */

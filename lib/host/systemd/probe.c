@@ -12,7 +12,7 @@
  *   - a slice that came into being because units of fleet name it in Slice=;
  *   - the machine's own, whatever made it: a file, a generator (/etc/fstab, Quadlet), an instance of
  *     a template, systemd-run, mount(8). fleet does not replace one that runs, is enabled, or that
- *     another unit of the machine starts, such as its timer. Any other is replaced.
+ *     a running unit of the machine starts, such as its timer. Any other is replaced.
  */
 
 #include <assert.h>
@@ -37,7 +37,6 @@ typedef struct FoundUnit {
         const char *path;       /* FragmentPath; "" = it has no file */
         const char *source;     /* SourcePath: what a generator made it from, or "" */
         const char *file_state; /* UnitFileState */
-        bool is_wanted;         /* another unit of the machine starts it */
 } FoundUnit;
 
 /* Files and aliases that prevent a load */
@@ -242,48 +241,87 @@ static void on_processes(SystemdOp *op, sd_bus_message *reply) {
                 probe_end(op);
 }
 
-/* Does the machine use the unit? Not if its file was removed, even if it still runs. "generated"
- * units cannot be enabled, but systemd has one loaded only if something wants it. */
+/* Does the machine run or enable the unit? "generated" units cannot be enabled, but systemd has one
+ * loaded only if something wants it. */
 static bool found_is_used(const FoundUnit *found) {
-        if (streq(found->load, "not-found"))
-                return false;
-        if (found->is_wanted ||
-            STREQ_ANY(found->file_state, "enabled", "enabled-runtime", "generated"))
+        if (STREQ_ANY(found->file_state, "enabled", "enabled-runtime", "generated"))
                 return true;
         return !streq(found->active, "inactive") && !streq(found->active, "failed");
 }
 
-static void decide(SystemdOp *op, const FoundUnit *found) {
+/* A starter that is down may be loaded only because some unit mentions it, or the one it starts. */
+static void on_starters(SystemdOp *op, sd_bus_message *reply) {
+        char where[UNIT_NAME_MAX_BYTES + sizeof(" starts it")];
+        const char *name, *active;
+        uint32_t job;
+        int r = sd_bus_message_is_method_error(reply, NULL)
+                        ? -EIO
+                        : sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
+
+        while (r > 0 && (r = sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, NULL, &active,
+                                                 NULL, NULL, NULL, &job, NULL, NULL)) > 0)
+                if (job != 0 || !STREQ_ANY(active, "inactive", "failed")) {
+                        (void)snprintf(where, sizeof(where), "%s starts it", name);
+                        refuse(op, where);
+                        return;
+                }
+        if (r < 0)
+                give_up(op, sd_bus_message_get_error(reply));
+        else
+                probe_end(op);
+}
+
+static int compose_starters(SystemdOp *op, sd_bus_message **ret_call) {
+        int r = systemd_manager_call(systemd_of_op(op), ret_call, "ListUnitsByNames", "");
+
+        if (r >= 0)
+                r = sd_bus_message_open_container(*ret_call, 'a', "s");
+        for (size_t i = 0; r >= 0 && i < op->starters.n_items; i++)
+                r = sd_bus_message_append_basic(*ret_call, 's', op->starters.items[i]);
+        return r < 0 ? r : sd_bus_message_close_container(*ret_call);
+}
+
+/* Asks about the machine's units that start this one. Older versions of systemd lack some properties. */
+static void check_starters(SystemdOp *op, sd_bus_message *properties) {
+        static const char *const keys[] = { "TriggeredBy", "WantedBy",    "RequiredBy", "BoundBy",
+                                            "UpheldBy",    "OnFailureOf", "OnSuccessOf" };
+        const char *name;
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+                if (systemd_find_property(properties, keys[i], "as") <= 0 ||
+                    sd_bus_message_enter_container(properties, 'a', "s") <= 0)
+                        continue;
+                while (sd_bus_message_read_basic(properties, 's', &name) > 0)
+                        if (!host_entry_unit(op->base.request->host, name) &&
+                            strlist_add(&op->starters, name) < 0) {
+                                systemd_op_abandon(op);
+                                host_op_end(&op->base, -ENOMEM, "out of memory");
+                                return;
+                        }
+        }
+        if (op->starters.n_items > 0)
+                systemd_op_call(op, compose_starters, on_starters);
+        else
+                probe_end(op);
+}
+
+static void decide(SystemdOp *op, const FoundUnit *found, sd_bus_message *properties) {
         const char *name = host_op_name(&op->base);
         bool has_file = found->path[0] != '\0';
 
         op->needs_reload = !streq(found->load, "not-found");
-        if (!found_is_used(found) || file_is_fleets(systemd_of_op(op), name, found->path))
+        /* A unit whose file was removed is not the machine's any more, even if it still runs. */
+        if ((!has_file && !found_is_used(found)) || streq(found->load, "not-found") ||
+            file_is_fleets(systemd_of_op(op), name, found->path))
                 probe_end(op);
+        else if (!found_is_used(found))
+                check_starters(op, properties);
         else if (!has_file && streq_optional(strrchr(name, '.'), ".slice"))
                 systemd_op_ask(op, "GetUnitProcesses", on_processes);
         else if (!has_file)
                 refuse(op, "it has no file");
         else
                 refuse(op, found->source[0] != '\0' ? found->source : found->path);
-}
-
-/* Does a unit that is not fleet's start this one? Older versions of systemd lack some properties. */
-static bool is_wanted_by_machine(const HostSystemd *host, sd_bus_message *reply) {
-        static const char *const properties[] = { "TriggeredBy", "WantedBy", "RequiredBy",
-                                                  "BoundBy",     "UpheldBy", "OnFailureOf",
-                                                  "OnSuccessOf" };
-        const char *name;
-
-        for (size_t i = 0; i < ELEMENTSOF(properties); i++) {
-                if (systemd_find_property(reply, properties[i], "as") <= 0 ||
-                    sd_bus_message_enter_container(reply, 'a', "s") <= 0)
-                        continue;
-                while (sd_bus_message_read_basic(reply, 's', &name) > 0)
-                        if (!host_entry_unit(&host->base, name))
-                                return true;
-        }
-        return false;
 }
 
 static void on_found(SystemdOp *op, sd_bus_message *reply) {
@@ -294,12 +332,10 @@ static void on_found(SystemdOp *op, sd_bus_message *reply) {
                 { "UnitFileState", "s", &found.file_state },
         };
 
-        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
                 give_up(op, sd_bus_message_get_error(reply));
-                return;
-        }
-        found.is_wanted = is_wanted_by_machine(systemd_of_op(op), reply);
-        decide(op, &found);
+        else
+                decide(op, &found, reply);
 }
 
 /* Is the name loaded? */

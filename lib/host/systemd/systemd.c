@@ -403,6 +403,7 @@ static void host_systemd_release(Host *base, HostOp *base_op) {
                 systemd_files_scan(host);
         list_remove(&op->alias_node);
         strlist_done(&op->aliases);
+        strlist_done(&op->starters);
         free(op->old_text);
         free(op->reload_why);
 }
