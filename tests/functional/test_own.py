@@ -70,6 +70,17 @@ class Own(ClusterTest):
                 self.machine.fleetctl("start", name).ok()
                 self.assertIn("1111", self.machine.show(name, "ExecStart"))
 
+    def test_so_is_an_enabled_service_whose_target_is_not_loaded(self):
+        for file, name in (("resume.service", "resume.service"), ("hook@.service", "hook@a.service")):
+            with self.subTest(name):
+                self.write(f"usr/lib/systemd/system/{file}", service("/bin/sleep 777") + "[Install]\nWantedBy=sleep.target\n")
+                self.machine.exec("systemctl", "enable", name).ok()
+                done = self.cluster.start({name: service("/bin/sleep 1111")})
+                self.assertIn("this machine runs a unit of its own of this name", done.err + done.out)
+                self.machine.exec("systemctl", "disable", name).ok()
+                self.machine.fleetctl("start", name).ok()
+                self.assertIn("1111", self.machine.show(name, "ExecStart"))
+
     def test_a_socket_that_is_down_protects_no_service(self):
         self.write("usr/lib/systemd/system/db.service", "[Unit]\nRequires=db.socket\n" + service("/bin/sleep 777"))
         self.write("usr/lib/systemd/system/db.socket", "[Socket]\nListenStream=8556\n")

@@ -4,7 +4,7 @@
  *
  * The files come first: an operator's file that takes precedence over ours, or that our link would
  * replace, a mask, and aliases. Then GetUnit, which loads nothing, says whether systemd has the name
- * loaded. If not, there is nothing else to ask, and the load continues.
+ * loaded. If not, the load continues, unless the machine has a file that may be enabled.
  *
  * A unit that systemd has loaded although fleet has no file for it is one of these:
  *
@@ -47,23 +47,44 @@ static bool folder_has(const char *folder, const char *name) {
         return path_format(path, "%s/%s", folder, name) == 0 && access(path, F_OK) >= 0;
 }
 
+/* Where packages and generators put units. A runtime link takes precedence over these. */
+static const char *const package_folders[] = { "/usr/local/lib/systemd/system",
+                                               "/usr/lib/systemd/system", "/lib/systemd/system" };
+static const char *const generator_folders[] = { "/run/systemd/generator",
+                                                 "/run/systemd/generator.late" };
+
+static const char *find_in(const char *const *folders, size_t n_folders, const char *name) {
+        for (size_t i = 0; i < n_folders; i++)
+                if (folder_has(folders[i], name))
+                        return folders[i];
+        return NULL;
+}
+
+/* Does the machine have a file for the unit, or for its template, that may be enabled? */
+static bool may_be_enabled(const HostSystemd *host, const char *name) {
+        _cleanup_(freep) char *template = NULL;
+
+        if (host->use_user_manager || host->is_given)
+                return false;
+        if (find_in(package_folders, ELEMENTSOF(package_folders), name))
+                return true;
+        return unit_name_is_instance(name) && unit_name_template(name, &template) >= 0 &&
+               (folder_has(administrator_directory, template) ||
+                find_in(package_folders, ELEMENTSOF(package_folders), template));
+}
+
 /* Returns the folder of an operator's file that would override our link, or of a template that our link
  * would hide; or NULL. Templates are looked for on disk because systemd cannot be asked about them, and
  * the machine may need its own template at any time. */
 static const char *find_own_file(const HostSystemd *host, const char *name) {
-        static const char *const folders[] = { "/run/systemd/generator",
-                                               "/usr/local/lib/systemd/system",
-                                               "/usr/lib/systemd/system", "/lib/systemd/system",
-                                               "/run/systemd/generator.late" };
-
         if (host->use_user_manager || host->is_given)
                 return NULL;
         if (folder_has(administrator_directory, name))
                 return administrator_directory;
-        for (size_t i = 0; unit_name_is_template(name) && i < ELEMENTSOF(folders); i++)
-                if (folder_has(folders[i], name))
-                        return folders[i];
-        return NULL;
+        if (!unit_name_is_template(name))
+                return NULL;
+        return find_in(package_folders, ELEMENTSOF(package_folders), name)
+                       ?: find_in(generator_folders, ELEMENTSOF(generator_folders), name);
 }
 
 /* Does a load in progress give its unit this alias? */
@@ -281,7 +302,7 @@ static int compose_starters(SystemdOp *op, sd_bus_message **ret_call) {
         return r < 0 ? r : sd_bus_message_close_container(*ret_call);
 }
 
-/* Asks about the machine's units that start this one. Older versions of systemd lack some properties. */
+/* Asks about the machine's units that start this one. An old systemd lacks some of the keys. */
 static void check_starters(SystemdOp *op, sd_bus_message *properties) {
         static const char *const keys[] = { "TriggeredBy", "WantedBy",    "RequiredBy", "BoundBy",
                                             "UpheldBy",    "OnFailureOf", "OnSuccessOf" };
@@ -351,11 +372,14 @@ static void on_load_state(SystemdOp *op, sd_bus_message *reply) {
 static void on_unit_got(SystemdOp *op, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         SystemdUnit *unit = systemd_op_unit(op);
+        const bool is_unloaded = sd_bus_error_has_name(error,
+                                                       "org.freedesktop.systemd1.NoSuchUnit");
 
         op->was_known = !error;
         if (systemd_error_is_timeout(error))
                 systemd_op_end_by_error(op, HOST_E_LOAD, "cannot load the unit", error);
-        else if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit")) {
+        else if (is_unloaded &&
+                 (unit || !may_be_enabled(systemd_of_op(op), host_op_name(&op->base)))) {
                 /* systemd does not have the unit, and will read the file on its next use. After any
                  * other error, we cannot tell whether it has the unit. */
                 op->needs_reload = false;
