@@ -146,6 +146,10 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
          * from scratch. */
         if (is_done && !situation->is_lacking && *situation->active != '\0')
                 return AGENT_STEP_REPAIR;
+        /* Likewise during a start that an earlier fleetd has requested. */
+        if (situation->is_begun && has_lost_file(situation) &&
+            agent_progress(situation->active) == 1)
+                return AGENT_STEP_REPAIR;
         if (is_done && !situation->is_lacking && !is_there)
                 return when_free(situation, AGENT_STEP_LOAD);
         if (!is_same && (situation->is_kept || situation->is_under_way))

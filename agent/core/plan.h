@@ -73,6 +73,7 @@ typedef struct AgentSituation {
         bool must_stop;
         bool is_kept;      /* the assignment only changes content, and agent_request() is done */
         bool is_under_way; /* agent_request() is not done yet, but its job is running */
+        bool is_begun;     /* the file that `was_installed` was there for agent_request() */
         bool lacks_lock;   /* the assignment is Exclusive, but it runs without that lock */
         bool is_differing; /* it runs later content than a restored store has: leave it alone */
         bool was_stopped;  /* the agent has already stopped it for this request */

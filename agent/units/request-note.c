@@ -179,6 +179,16 @@ static void note_adopt(AgentUnit *unit) {
                 unit->restarted = unit->assignment.restart;
 }
 
+static void note_describe(const AgentUnit *unit, AgentSituation *situation) {
+        RequestNote note = *note_of(unit);
+
+        if (!situation->was_installed || !situation->assignment || agent_unit_has_content(unit))
+                return;
+        if (note.request == 0)
+                note_read(unit, &note);
+        situation->is_begun = note.request == agent_request(&unit->assignment);
+}
+
 static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         (void)outcome;
         if (step == AGENT_STEP_FORGET)
@@ -190,5 +200,6 @@ const AgentFeature note_feature = {
         .unit_bytes = sizeof(RequestNote),
         .on_host_unit = note_on_host_unit,
         .adopt = note_adopt,
+        .describe = note_describe,
         .ended = note_ended,
 };

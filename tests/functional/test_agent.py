@@ -96,6 +96,38 @@ class OneMachine(ClusterTest):
         self.cluster.fleetctl("start", "stays.service").ok()
         self.assertEqual(machine.main_pid("stays.service"), pid)
 
+    def test_the_file_of_a_unit_that_is_starting_is_put_back(self):
+        machine = self.machines[0]
+        texts = {"job.service": service(service_lines=["Type=oneshot"]), "slow.service": service(service_lines=["ExecStartPre=/bin/sleep infinity"])}
+        for name, text in texts.items():
+            self.cluster.put_unit(name, text)
+        self.cluster.fleetctl("start", "--no-block", *texts).ok()
+        wait_for(lambda: [state["systemdActiveState"] for state in self.cluster.states()] == ["activating"] * 2, what="both are starting")
+        files = [machine.root / "run/fleet/units" / name for name in texts]
+
+        def look():
+            return [(path.exists() and path.read_text(), machine.show(path.name, "ActiveState", "InvocationID")) for path in files]
+
+        def edit():
+            for path in files:
+                path.write_text(service(description="by hand"))
+
+        def remove():
+            for path in files:
+                path.unlink()
+
+        def edit_without_fleetd():
+            machine.end_daemon()
+            edit()
+            machine.begin_daemon()
+
+        before = look()
+        for n, change in enumerate((remove, edit, edit_without_fleetd, remove, edit)):
+            change()
+            wait_for(lambda: [text for text, _ in look()] == [text for text, _ in before], what=f"the files are back after {change.__name__}")
+            self.cluster.start({f"later{n}.service": service()}).ok()
+            self.assertEqual(look(), before, change.__name__)
+
     def test_removing_all_files_disturbs_no_socket_job_or_exclusive_unit(self):
         machine = self.machines[0]
         units = {"a.service": service(), "once.service": service(fleet_lines=["Exclusive=true"]),

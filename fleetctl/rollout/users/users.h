@@ -138,7 +138,7 @@ bool user_has_settled(const UnitState *state, uint64_t now_s);
 /* If the copy is up after a short run, the seconds until it has outlasted that run. Otherwise 0. */
 uint32_t user_doubt_s(const UnitState *state, uint64_t now_s);
 
-/* If the copy is down after a short run that has ended by itself, how long that run took. Otherwise 0. */
+/* If the copy has ended by itself after a short run, how long that run took. Otherwise 0. */
 uint32_t user_crash_ms(const UnitState *state);
 
 /* Note that the copy was down or in a crash loop before the update has restarted it. The state needs

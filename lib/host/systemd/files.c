@@ -101,6 +101,8 @@ static bool file_is_foreign(HostSystemd *host, const char *name, const HostEntry
         return file_hash(host, name, hash) < 0 || !streq(hash, entry ? entry->unit.hash : "");
 }
 
+static bool file_restore(HostSystemd *host, SystemdUnit *unit);
+
 static void check_name(HostSystemd *host, const char *name) {
         HostEntry *entry;
         SystemdOp *op;
@@ -110,9 +112,10 @@ static void check_name(HostSystemd *host, const char *name) {
 
         entry = host_entry_find(&host->base, name);
         op = file_op(host, name);
-        if (!op && entry)
+        if (!op && entry) {
                 check_unit(host, entry);
-        else if (!op)
+                (void)file_restore(host, container_of(entry, SystemdUnit, base));
+        } else if (!op)
                 add_found_unit(host, name);
         else if (file_is_foreign(host, name, entry)) {
                 op->has_foreign_file = true;
@@ -189,6 +192,8 @@ static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
                        put_back(host, name, op->base.text, op->base.n_bytes, unit->base.unit.hash);
         if (op && unit->own_hash && !file_op(host, name) &&
             put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
+                log_unit(LOG_NOTICE, name,
+                         "The file of %s was changed or removed by hand: put it back", name);
                 systemd_keep_guard(host, unit);
                 memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
                 free(TAKE(unit->own_hash));

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "lib/host/systemd/systemd.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/harness.h"
@@ -190,19 +191,25 @@ static bool has_hash(void *userdata) {
         return streq(host_find(harness->host, "a.service")->hash, arguments[1]);
 }
 
-/* A change to the file during a long job is noticed. */
+static bool file_is_plain(void *path) {
+        return file_has_text(path, plain);
+}
+
+/* A change to the file during a long job is undone at once. */
 START_TEST(test_file_changed_during_a_job) {
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
-        char hash[UNIT_HASH_BYTES];
+        char hash[UNIT_HASH_BYTES], path[PATH_MAX];
         Ask ask = { 0 };
 
         ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
-        unit_text_hash(other, strlen(other), hash);
+        unit_text_hash(plain, strlen(plain), hash);
+        ck_assert_int_eq(path_format(path, "%s/deep/units/a.service", harness->directory), 0);
         fake_systemd_hold_jobs(harness->systemd, true);
         ask_start(harness, &ask, "a.service");
         harness_until_called(harness, "StartUnit a.service", 1);
         harness_write_file(harness, "a.service", other);
-        harness_until(harness, has_hash, (void *[]){ harness, hash });
+        harness_until(harness, file_is_plain, path);
+        ck_assert_str_eq(host_find(harness->host, "a.service")->hash, hash);
         ck_assert_uint_eq(ask.n_done, 0);
         fake_systemd_hold_jobs(harness->systemd, false);
         ck_assert_int_eq(harness_wait(harness, &ask), 0);
