@@ -166,6 +166,7 @@ static void on_beat(LoopTimer *timer) {
         notify_extend(&daemon->notify, LEAVE_EXTEND_US);
         if (daemon->leave.stage != LEAVE_ASKS && !daemon->leave.outlasts_reloads)
                 outlast_reloads(daemon);
+        host_unblock_stops(daemon->host);
         leave_check(daemon);
 }
 

@@ -141,6 +141,9 @@ typedef struct HostVtable {
         /* See host_set_stop_timeout(). May be NULL. */
         int (*set_stop_timeout)(Host *host, uint64_t timeout_us);
 
+        /* See host_unblock_stops(). May be NULL. */
+        void (*unblock_stops)(Host *host);
+
         /* Could a unit file be written now? Returns 0 or a negative errno. May be NULL. */
         int (*check_writable)(Host *host);
 

@@ -465,6 +465,11 @@ int host_set_stop_timeout(Host *host, uint64_t timeout_us) {
                                               : 0;
 }
 
+void host_unblock_stops(Host *host) {
+        if (host->vtable->unblock_stops && host_is_ready(host))
+                host->vtable->unblock_stops(host);
+}
+
 void host_hold(Host *host, const char *name) {
         QuadletName room;
 

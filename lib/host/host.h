@@ -330,6 +330,10 @@ void host_ask_end(Host *host, void (*on_end)(HostEnd end, void *userdata), void 
  * back. Returns 0 or a negative errno. */
 int host_set_stop_timeout(Host *host, uint64_t timeout_us);
 
+/* Let the requested stops go ahead that wait for the daemon's own stop, which waits for them. Call this
+ * about once a second while the daemon is being stopped. Errors are not reported. */
+void host_unblock_stops(Host *host);
+
 /* Why this service manager cannot reboot the machine, as a static text; NULL if it can. */
 const char *host_why_no_reboot(const Host *host);
 

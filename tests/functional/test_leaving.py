@@ -335,6 +335,27 @@ class Leaving(ClusterTest):
         leaver.exec("systemctl", "isolate", "lab.target").ok()
         wait_for(lambda: leaver.is_active("pinned.service"), 20, "what belongs there is back")
 
+    @tiers.trixie
+    def test_no_stop_waits_for_the_end_of_fleetd(self):
+        leaver = self.machines[0]
+        pinned = [f"MachineID={leaver.id}"]
+        texts = {
+            "k.socket": f"[Socket]\nListenStream=7001\n[X-Fleet]\n{pinned[0]}\n",
+            "k.service": service(fleet_lines=pinned),
+            "early.service": "[Unit]\nBefore=fleet.service\n" + stamped("early", stop_s=1, fleet_lines=pinned),
+            "earlier.service": "[Unit]\nBefore=early.service\n" + stamped("earlier", fleet_lines=pinned),
+        }
+        self.cluster.start(texts).ok()
+        # basic.target orders every socket before fleet.service, and rescue mode stops it.
+        leaver.exec("systemctl", "start", "basic.target").ok()
+        leaver.exec("systemctl", "--no-block", "isolate", "rescue.target").ok()
+        wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 40, "it has left")
+        self.assert_empty(leaver)
+        self.assertFalse(any(map(leaver.is_active, texts)))
+        self.assertGreater(self.stamps(leaver, "earlier", "stop")[0], self.stamps(leaver, "early", "stop")[0] + 1)
+        leaver.exec("systemctl", "isolate", "lab.target").ok()
+        wait_for(lambda: leaver.is_active("early.service"), 20, "what belongs there is back")
+
     def test_what_fits_nowhere_else_is_stopped_in_the_end(self):
         leaver, other = self.machines[0], self.machines[1]
         # `fails` can only start on the leaving machine; `moves` is slow to start and to stop.

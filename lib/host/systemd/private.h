@@ -231,7 +231,8 @@ struct HostSystemd {
         LoopTimer retry;        /* connects again, later */
         LoopDeferred reconnect; /* connects, or drops a broken connection */
 
-        SystemdCall end_call, ping_call, reboot_call; /* manager.c */
+        SystemdCall end_call, jobs_call, ping_call, reboot_call; /* manager.c */
+        uint64_t waiting_stops; /* manager.c: digest of the stop jobs that were last seen blocked */
 
         HashMap holds;          /* Hold.node (barrier.c), by the name of the unit */
         SystemdCall holds_call; /* lists the barriers after connecting */

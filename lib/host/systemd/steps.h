@@ -151,6 +151,7 @@ void systemd_unload_end(SystemdOp *op);
 /* See HostVtable. */
 void systemd_end_begin(Host *base);
 int systemd_set_stop_timeout(Host *base, uint64_t timeout_us);
+void systemd_unblock_stops(Host *base);
 void systemd_ping(Host *base);
 int systemd_reboot(Host *base);
 

@@ -513,6 +513,7 @@ static const HostVtable host_systemd_vtable = {
         .set_stamp = systemd_timer_set_stamp,
         .ask_end = systemd_end_begin,
         .set_stop_timeout = systemd_set_stop_timeout,
+        .unblock_stops = systemd_unblock_stops,
         .check_writable = systemd_check_writable,
         .ping = systemd_ping,
         .reboot = systemd_reboot,

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/steps.h"
 
@@ -105,6 +107,72 @@ void systemd_reset_stop_timeout(HostSystemd *host) {
         (void)drop_in_remove(host->link_directory, own_service, leave_drop_in);
 }
 
+/* The stop of a unit that is ordered before fleet.service waits for this daemon's end. In rescue mode
+ * that includes all sockets and paths, through basic.target. If no other stop runs, and the same jobs
+ * have waited since the last call, that must be the cause. They are then requested again without order,
+ * which systemd merges into the jobs that it has. */
+
+static bool awaits_stop(HostSystemd *host, const HostUnit *unit) {
+        const SystemdOp *op = systemd_op_find(host, unit->name);
+
+        return op && op->base.verb == HOST_VERB_STOP && op->job_key[0] != '\0';
+}
+
+/* fleet's units keep their order among themselves. The machine's own may still use a file system. */
+static bool may_stop_next(HostSystemd *host, const HostUnit *unit) {
+        if (!awaits_stop(host, unit) ||
+            STREQ_ANY(strrchr(unit->name, '.'), ".automount", ".mount", ".swap"))
+                return false;
+        FOREACH_IN_MAP (const HostEntry, other, &host->base.units, unit.node)
+                if (text_has_word(host_unit_related(&other->unit, HOST_AFTER), unit->name) &&
+                    awaits_stop(host, &other->unit))
+                        return false;
+        return true;
+}
+
+static void stop_without_order(HostSystemd *host, const char *name) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+
+        if (systemd_manager_call(host, &call, "StopUnit", "ss", name, "ignore-dependencies") >= 0)
+                (void)sd_bus_send(host->bus, call, NULL);
+}
+
+static void on_jobs(HostSystemd *host, sd_bus_message *reply) {
+        const uint64_t former = host->waiting_stops;
+        const char *name, *type, *state;
+        uint64_t waiting = 0;
+        uint32_t id;
+        int r = sd_bus_message_is_method_error(reply, NULL)
+                        ? -EIO
+                        : sd_bus_message_enter_container(reply, 'a', "(usssoo)");
+
+        host->waiting_stops = 0;
+        while (r > 0 && (r = sd_bus_message_read(reply, "(usssoo)", &id, &name, &type, &state, NULL,
+                                                 NULL)) > 0) {
+                if (!STREQ_ANY(type, "stop", "restart") || streq(name, own_service))
+                        continue;
+                if (streq(state, "running"))
+                        return;
+                waiting += text_digest(0, &id, sizeof(id));
+        }
+        host->waiting_stops = r < 0 ? 0 : waiting;
+        if (former == 0 || host->waiting_stops != former)
+                return;
+        FOREACH_IN_MAP (const HostEntry, entry, &host->base.units, unit.node)
+                if (may_stop_next(host, &entry->unit))
+                        stop_without_order(host, entry->unit.name);
+}
+
+void systemd_unblock_stops(Host *base) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        HostSystemd *host = systemd_of(base);
+
+        if (host->n_jobs > 0 && !host->jobs_call.slot &&
+            systemd_manager_call(host, &call, "ListJobs", "") >= 0)
+                (void)systemd_call_send(host, &host->jobs_call, call, SYSTEMD_CALL_TIMEOUT_US,
+                                        on_jobs);
+}
+
 static void on_ping(HostSystemd *host, sd_bus_message *reply) {
         (void)reply;
         host->base.pinged_us = 0;
@@ -151,6 +219,7 @@ void systemd_manager_drop(HostSystemd *host) {
         if (host->end_call.slot)
                 host_end_is(&host->base, HOST_END_UNKNOWN);
         systemd_call_drop(&host->end_call);
+        systemd_call_drop(&host->jobs_call);
         systemd_call_drop(&host->reboot_call);
         systemd_call_drop(&host->ping_call);
         host->base.pinged_us = 0;
