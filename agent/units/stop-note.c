@@ -261,7 +261,9 @@ void agent_stop_note_adopt(AgentUnit *unit, const StateRecord *state) {
         /* The host reads no relations of a unit that is down. */
         if (state->relations.needs && !note_of(unit)->needs)
                 note_of(unit)->needs = strdup(state->relations.needs);
-        if (agent_progress(state->active) > 0 && note_of(unit)->course == COURSE_UNKNOWN)
+        /* A stopped unit has a link, unless it was started again before that could be reported. */
+        if ((agent_progress(state->active) > 0 || state->is_stopped) &&
+            note_of(unit)->course == COURSE_UNKNOWN)
                 note_of(unit)->course = COURSE_UP;
 }
 

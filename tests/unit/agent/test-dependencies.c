@@ -373,6 +373,30 @@ START_TEST(test_returns_with_an_exclusive_unit) {
 }
 END_TEST
 
+/* Both were last reported as stopped, but one has been started since. */
+START_TEST(test_returns_although_its_start_was_not_reported) {
+        Sim sim;
+
+        set_up_dependents(&sim, JOB_STATE_LAUNCHED);
+        stop_by_hand(&sim, "idle.service");
+        stop_by_hand(&sim, "sidekick.service");
+        sim_wait_state(&sim, 0, "idle.service", "\"stopped\":true", 5 * STEP_MS);
+        sim_wait_state(&sim, 0, "sidekick.service", "\"stopped\":true", 5 * STEP_MS);
+        sim_cut(&sim, 0, true);
+        fake_machine_unit_revive(sim.machines[0].fake, "sidekick.service");
+        rig_run_ms(&sim.rig, 100);
+        sim_crash(&sim, 0);
+        sim_wait_copies(&sim, "sidekick.service", 0, SIM_TTL_S * STEP_MS);
+        rig_run_ms(&sim.rig, 100);
+        sim_start(&sim, 0);
+        sim_cut(&sim, 0, false);
+        sim_wait_copies(&sim, "sidekick.service", 1, 30 * STEP_MS);
+        rig_run_ms(&sim.rig, 5 * STEP_MS);
+        ck_assert_uint_eq(n_starts(&sim, "idle.service"), 1);
+        sim_done(&sim);
+}
+END_TEST
+
 /* The reports have expired, so all requests are open. The guard would refuse an early start. */
 START_TEST(test_return_waits_for_the_lock) {
         Sim sim;
@@ -470,6 +494,7 @@ int main(void) {
                 test_move_ends_during_a_compaction,
                 test_move_from_two_machines,
                 test_returns_with_an_exclusive_unit,
+                test_returns_although_its_start_was_not_reported,
                 test_return_waits_for_the_lock,
                 test_returns_with_a_restored_assignment,
                 test_unreported_stop_outlives_the_daemon,
