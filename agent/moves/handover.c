@@ -38,7 +38,8 @@
  * An assignment may also have been removed by hand (orphan.h).
  *
  * Assignment and placement change in one transaction, so whatever is read after the assignment was
- * deleted is at least as new as that deletion.
+ * deleted is at least as new as that deletion. But after a cut, each record's watch replays its past
+ * separately. So the records are read again, at one revision, before the unit is let go.
  */
 
 #include <stdio.h>
@@ -110,6 +111,7 @@ typedef struct Handover {
         Orphan orphan;
         bool is_planned;      /* the leader moves it: PlacementRecord.from */
         bool is_update;       /* that move is one of an update: PlacementRecord.former */
+        bool is_listed;       /* no watch has changed the records since they were read together */
         bool is_over;         /* the wait for a new assignment here has ended */
         bool is_loaded;       /* base.machine has the unit's file */
         bool is_watched;      /* the assignment on base.machine has a healthy period */
@@ -490,11 +492,13 @@ static void handover_check(Handover *handover) {
                                "runs on: the run that the timer began has not ended");
         else if (handover->place == PLACE_MACHINE && is_in_run(handover))
                 agent_wait_say(&handover->base, "runs on: its run has not ended");
-        else if (handover->place != PLACE_MACHINE || !needs_successor(handover) ||
-                 (!is_here(handover) && move == AGENT_MOVE_OVER))
+        else if (handover->place == PLACE_MACHINE && needs_successor(handover) &&
+                 (is_here(handover) || move != AGENT_MOVE_OVER))
+                handover_await_successor(handover, move);
+        else if (handover->is_listed || was_relieved)
                 handover_relieve(handover, was_relieved);
         else
-                handover_await_successor(handover, move);
+                registry_follow_refresh(&handover->base.follow);
 }
 
 static void on_timer(LoopTimer *timer) {
@@ -617,6 +621,7 @@ static void on_reset(RegistryFollow *follow) {
 static void on_record(RegistryFollow *follow, const Record *record) {
         Handover *handover = handover_of(follow);
 
+        handover->is_listed = false;
         orphan_note(&handover->orphan, handover->base.unit, record);
         if (record->key.kind == RECORD_PLACEMENT)
                 on_placement(handover, record);
@@ -629,6 +634,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 }
 
 static void on_synced(RegistryFollow *follow) {
+        handover_of(follow)->is_listed = true;
         take_proof(handover_of(follow));
         handover_check(handover_of(follow));
 }

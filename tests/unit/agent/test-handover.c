@@ -401,6 +401,29 @@ START_TEST(test_exclusive_successor) {
 }
 END_TEST
 
+/* While the machine is cut off during a drain, the successor is up for a moment, and then fails. */
+START_TEST(test_replayed_state_stops_nothing) {
+        char value[128];
+        Sim sim;
+
+        set_up(&sim, "");
+        (void)snprintf(value, sizeof(value), "{\"from\":\"%s\",%s", sim.machines[0].id, placed + 1);
+        set(&sim, "placement", NULL, value);
+        set(&sim, "schedule", successor, row);
+        lose_row(&sim);
+        sim_cut(&sim, 0, true);
+        set(&sim, "state", successor, active);
+        set(&sim, "state", successor,
+            "{\"active\":\"failed\",\"generation\":3,\"load\":\"loaded\",\"state\":\"launched\"}");
+        sim_cut(&sim, 0, false);
+        rig_run_ms(&sim.rig, 5 * STEP_MS);
+        ck_assert(runs(&sim));
+
+        set(&sim, "state", successor, active);
+        expect_gone(&sim);
+}
+END_TEST
+
 START_TEST(test_ordered_move) {
         static const char oneshot[] = "[Service]\nType=oneshot\nRemainAfterExit=yes\n";
         static const struct {
@@ -458,6 +481,7 @@ int main(void) {
                 test_no_wait_for_a_row_that_was_removed_on_purpose,
                 test_wait_for_a_row_has_an_end,
                 test_exclusive_successor,
+                test_replayed_state_stops_nothing,
                 test_ordered_move,
         };
 
