@@ -447,6 +447,12 @@ static bool lacks_another(const AgentNeeds *needs) {
         return false;
 }
 
+/* A oneshot may be a migration. Only a user's restart would have run it again in any case. */
+static bool may_repeat(const AgentUnit *unit, const ScheduleRecord *request) {
+        return (request->restart == request->generation && !request->skips_jobs) ||
+               !is_oneshot(unit, unit_is_remaining_oneshot);
+}
+
 /* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
  * that has started it again. */
 static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
@@ -458,8 +464,7 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
                     !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
                     !returns_with(needs, other))
                         continue;
-                /* A oneshot may be a migration. */
-                if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))
+                if (lacks_another(needs) || !may_repeat(unit, request))
                         continue;
                 needs->is_to_return = true;
                 unit->skips_jobs = true;

@@ -497,6 +497,19 @@ class OfNamedUnits(DependentsTest):
                 self.assertEqual(self.desk.exec("systemctl", "is-active", "app").out.strip(), "inactive")
                 self.fleetctl("destroy", "proxy.service", "app.service", "other.service")
 
+    def test_it_also_brings_back_a_oneshot_between_them(self):
+        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK),
+                   setup=job(1, service=["Type=oneshot", "RemainAfterExit=yes"], unit=beside("proxy")),
+                   app=server(0, if_marked("down", EXITS_1_SOON), unit=beside("setup"), fleet=QUICK))
+        for is_broken in (False, True):
+            self.mark("bad")
+            self.fleetctl("restart", "proxy.service", code=1)
+            self.unmark("bad")
+            if is_broken:
+                self.mark("down")
+            self.fleetctl("restart", "proxy.service", code=int(is_broken))
+            self.assert_alive([("app", 0), ("proxy", 1)][is_broken:])
+
     def test_the_restart_of_a_job_awaits_the_app_that_requires_it(self):
         self.start(proxy=job(1, unit=NO_LIMIT), app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY, fleet=QUICK))
         self.fleetctl("restart", "proxy.service")
