@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The machines' own units: fleet never replaces, stops or removes what the machine runs by itself."""
 
-from harness import ClusterTest, service
+from harness import ClusterTest, service, wait_for
 from tiers import trixie
 
 GENERATOR = """#!/bin/sh
@@ -102,6 +102,16 @@ class Own(ClusterTest):
         self.cluster.start({"app.slice": "[Slice]\nTasksMax=99\n"}).ok()
         self.assertEqual(self.machine.show("app.slice", "TasksMax"), "99")
         self.assertEqual(self.machine.main_pid("web.service"), pid)
+
+    def test_an_instance_for_a_connection_is_fleets_own_too(self):
+        self.cluster.put_unit("talk@.service", "[Unit]\nWants=helper.service\n" + service(service_lines=["Slice=talks.slice"]))
+        self.cluster.fleetctl("submit", "talk@.service").ok()
+        self.cluster.start({"talk.socket": "[Socket]\nListenStream=127.0.0.1:7777\nAccept=yes\n"}).ok()
+        self.machine.exec("bash", "-c", ": </dev/tcp/127.0.0.1/7777").ok()
+        self.addCleanup(self.machine.exec, "systemctl", "stop", "talk@*.service")
+        wait_for(lambda: self.machine.is_active("talks.slice"), what="the instance runs")
+        self.cluster.start({"talks.slice": "[Slice]\nTasksMax=99\n", "helper.service": service()}).ok()
+        self.assertEqual(self.machine.show("talks.slice", "TasksMax"), "99")
 
     def test_a_restarted_daemon_knows_its_own_units(self):
         self.cluster.start({"web.service": service(install=True)}).ok()

@@ -221,6 +221,15 @@ static void give_up(SystemdOp *op, const sd_bus_error *error) {
         host_op_end(&op->base, HOST_E_LACK, "cannot read systemd's answer");
 }
 
+/* That includes an instance which systemd has made of fleet's template, as for a connection. */
+static bool unit_is_fleets(const HostSystemd *host, const char *name) {
+        _cleanup_(freep) char *template = NULL;
+
+        return host_entry_unit(&host->base, name) ||
+               (unit_name_is_instance(name) && unit_name_template(name, &template) >= 0 &&
+                host_entry_unit(&host->base, template));
+}
+
 /* Does a process in this control group, below a slice, belong to a unit of fleet? The unit is the
  * first part of the path that is not a slice. */
 static bool process_is_fleets(const HostSystemd *host, const char *group) {
@@ -237,7 +246,7 @@ static bool process_is_fleets(const HostSystemd *host, const char *group) {
                 group += n;
                 if (n < sizeof(".slice") || !streq(name + n - strlen(".slice"), ".slice"))
                         /* systemd puts '_' before names that the kernel uses itself. */
-                        return host_entry_unit(&host->base, name[0] == '_' ? name + 1 : name);
+                        return unit_is_fleets(host, name[0] == '_' ? name + 1 : name);
         }
         return false;
 }
@@ -313,7 +322,7 @@ static void check_starters(SystemdOp *op, sd_bus_message *properties) {
                     sd_bus_message_enter_container(properties, 'a', "s") <= 0)
                         continue;
                 while (sd_bus_message_read_basic(properties, 's', &name) > 0)
-                        if (!host_entry_unit(op->base.request->host, name) &&
+                        if (!unit_is_fleets(systemd_of_op(op), name) &&
                             strlist_add(&op->starters, name) < 0) {
                                 systemd_op_abandon(op);
                                 host_op_end(&op->base, -ENOMEM, "out of memory");
