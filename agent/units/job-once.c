@@ -349,13 +349,12 @@ static void limit_free(AgentUnit *unit) {
 /* `next` is FORMER_TO_STOP or FORMER_TO_START. */
 static void skip_former(AgentUnit *unit, OnceFormer next) {
         Once *once = once_of(unit);
-        char generation[NOTE_LINK_BYTES];
 
         if (once->former < FORMER_TO_STOP)
                 warn_of_excuse(unit, next == FORMER_TO_STOP ? "has exceeded its UpdateTimeout="
                                                             : "has failed");
-        (void)snprintf(generation, sizeof(generation), "%" PRIu64, unit->assignment.generation);
-        agent_link_write(unit, link_prefix, next == FORMER_TO_START ? generation : NULL);
+        agent_link_write_generation(unit, link_prefix,
+                                    next == FORMER_TO_START ? unit->assignment.generation : 0);
         limit_free(unit);
         once->former = next;
         once->was_left_active = false;

@@ -39,9 +39,6 @@
  * start request. So the claim is also noted in a local file until the job is seen to start, and the
  * next fleetd starts any job that still has this note. */
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -117,17 +114,11 @@ static JobEnd unit_end(const AgentUnit *unit) {
 /* Runs after a failure */
 
 static void note_failure(const AgentUnit *unit, uint64_t request) {
-        char target[NOTE_LINK_BYTES];
-
-        (void)snprintf(target, sizeof(target), "%" PRIu64, request);
-        agent_link_write(unit, failure_prefix, request > 0 ? target : NULL);
+        agent_link_write_generation(unit, failure_prefix, request);
 }
 
 static bool has_failed_here(const AgentUnit *unit, uint64_t request) {
-        char target[NOTE_LINK_BYTES];
-
-        return agent_link_read(unit, failure_prefix, target) &&
-               strtoull(target, NULL, 10) == request;
+        return agent_link_has_generation(unit, failure_prefix, request);
 }
 
 static bool is_between_runs(const HostUnit *host_unit) {

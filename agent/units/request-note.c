@@ -65,6 +65,19 @@ void agent_link_write(const AgentUnit *unit, const char *prefix, const char *tar
                 log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
 }
 
+bool agent_link_has_generation(const AgentUnit *unit, const char *prefix, uint64_t generation) {
+        char target[NOTE_LINK_BYTES];
+
+        return agent_link_read(unit, prefix, target) && strtoull(target, NULL, 10) == generation;
+}
+
+void agent_link_write_generation(const AgentUnit *unit, const char *prefix, uint64_t generation) {
+        char target[NOTE_LINK_BYTES];
+
+        (void)snprintf(target, sizeof(target), "%" PRIu64, generation);
+        agent_link_write(unit, prefix, generation > 0 ? target : NULL);
+}
+
 bool agent_note_has_loaded(const AgentUnit *unit, const ScheduleRecord *assignment) {
         const RequestNote *note = note_of(unit);
 
@@ -161,21 +174,15 @@ uint64_t agent_note_written_s(const AgentUnit *unit) {
 }
 
 static void note_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        char target[NOTE_LINK_BYTES];
-
         if (!unit->op || unit->op->step != AGENT_STEP_RESTART || *host_unit->active == '\0' ||
             agent_progress(host_unit->active) > 0)
                 return;
-        (void)snprintf(target, sizeof(target), "%" PRIu64, unit->op->restart);
-        agent_link_write(unit, restart_prefix, target);
+        agent_link_write_generation(unit, restart_prefix, unit->op->restart);
 }
 
 static void note_adopt(AgentUnit *unit) {
-        char target[NOTE_LINK_BYTES];
-
         if (unit->assignment.restart > unit->restarted &&
-            agent_link_read(unit, restart_prefix, target) &&
-            strtoull(target, NULL, 10) == unit->assignment.restart)
+            agent_link_has_generation(unit, restart_prefix, unit->assignment.restart))
                 unit->restarted = unit->assignment.restart;
 }
 

@@ -335,19 +335,9 @@ static bool is_to_stay_down(const AgentUnit *unit) {
         return agent_assignment(unit) && !agent_assignment_starts(&unit->assignment);
 }
 
-static void note_stopping(const AgentUnit *unit) {
-        char target[NOTE_LINK_BYTES];
-
-        (void)snprintf(target, sizeof(target), "%" PRIu64, agent_request(&unit->assignment));
-        agent_link_write(unit, stopping_prefix, target);
-}
-
 static bool has_failed_in_unseen_stop(const AgentUnit *unit) {
-        char target[NOTE_LINK_BYTES];
-
         return is_to_stay_down(unit) && streq(agent_unit_active(unit), "failed") &&
-               agent_link_read(unit, stopping_prefix, target) &&
-               strtoull(target, NULL, 10) == agent_request(&unit->assignment);
+               agent_link_has_generation(unit, stopping_prefix, agent_request(&unit->assignment));
 }
 
 static AgentStep stop_note_filter(AgentUnit *unit, AgentStep step) {
@@ -364,7 +354,8 @@ static AgentStep stop_note_filter(AgentUnit *unit, AgentStep step) {
 static int stop_note_begin(AgentOp *op) {
         if (op->step == AGENT_STEP_STOP && is_to_stay_down(op->unit) &&
             agent_unit_is_running(op->unit))
-                note_stopping(op->unit);
+                agent_link_write_generation(op->unit, stopping_prefix,
+                                            agent_request(&op->unit->assignment));
         if (agent_step_starts(op->step))
                 set_course(op->unit, COURSE_UNKNOWN, NULL);
         else if (op->step == AGENT_STEP_STOP &&

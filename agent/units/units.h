@@ -91,6 +91,10 @@ enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };
 bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]);
 void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target);
 
+/* Compare or replace a link whose target is a generation. Writing 0 removes it. */
+bool agent_link_has_generation(const AgentUnit *unit, const char *prefix, uint64_t generation);
+void agent_link_write_generation(const AgentUnit *unit, const char *prefix, uint64_t generation);
+
 /* What else a RequestNote says about its request. */
 typedef enum NoteMark {
         NOTE_PLAIN,
