@@ -101,7 +101,37 @@ static bool file_is_foreign(HostSystemd *host, const char *name, const HostEntry
         return file_hash(host, name, hash) < 0 || !streq(hash, entry ? entry->unit.hash : "");
 }
 
-static bool file_restore(HostSystemd *host, SystemdUnit *unit);
+/* Writes `text` as the unit's file if its hash is `wanted`. Returns whether the file was written. */
+static bool put_back(HostSystemd *host, const char *name, const char *text, size_t n_bytes,
+                     const char *wanted) {
+        char hash[UNIT_HASH_BYTES];
+
+        if (!text)
+                return false;
+        unit_text_hash(text, n_bytes, hash);
+        return streq(hash, wanted) &&
+               unit_directory_write(&host->directory, name, text, n_bytes) >= 0;
+}
+
+/* Is the unit's file as fleet wrote it? First restores the file, if an operation has its text. */
+static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
+        const char *name = unit->base.unit.name;
+        SystemdOp *op = systemd_op_find(host, name);
+
+        if (op && op->has_foreign_file && file_is_foreign(host, name, &unit->base))
+                return op->base.verb == HOST_VERB_LOAD &&
+                       put_back(host, name, op->base.text, op->base.n_bytes, unit->base.unit.hash);
+        if (op && unit->own_hash && !file_op(host, name) &&
+            put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
+                log_unit(LOG_NOTICE, name,
+                         "The file of %s was changed or removed by hand: put it back", name);
+                systemd_keep_guard(host, unit);
+                memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
+                free(TAKE(unit->own_hash));
+                host_entry_changed(&host->base, &unit->base);
+        }
+        return !unit->own_hash;
+}
 
 static void check_name(HostSystemd *host, const char *name) {
         HostEntry *entry;
@@ -168,38 +198,6 @@ static void on_change(DirectoryWatch *watch, const char *name) {
 int systemd_files_keep(SystemdOp *op) {
         return unit_directory_read(&systemd_of_op(op)->directory, host_op_name(&op->base),
                                    &op->old_text, &op->n_old_bytes);
-}
-
-/* Writes `text` as the unit's file if its hash is `wanted`. Returns whether the file was written. */
-static bool put_back(HostSystemd *host, const char *name, const char *text, size_t n_bytes,
-                     const char *wanted) {
-        char hash[UNIT_HASH_BYTES];
-
-        if (!text)
-                return false;
-        unit_text_hash(text, n_bytes, hash);
-        return streq(hash, wanted) &&
-               unit_directory_write(&host->directory, name, text, n_bytes) >= 0;
-}
-
-/* Is the unit's file as fleet wrote it? First restores the file, if an operation has its text. */
-static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
-        const char *name = unit->base.unit.name;
-        SystemdOp *op = systemd_op_find(host, name);
-
-        if (op && op->has_foreign_file && file_is_foreign(host, name, &unit->base))
-                return op->base.verb == HOST_VERB_LOAD &&
-                       put_back(host, name, op->base.text, op->base.n_bytes, unit->base.unit.hash);
-        if (op && unit->own_hash && !file_op(host, name) &&
-            put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
-                log_unit(LOG_NOTICE, name,
-                         "The file of %s was changed or removed by hand: put it back", name);
-                systemd_keep_guard(host, unit);
-                memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
-                free(TAKE(unit->own_hash));
-                host_entry_changed(&host->base, &unit->base);
-        }
-        return !unit->own_hash;
 }
 
 /* Returns how many files are not restored yet. With `gives_up`, later reloads do not wait for them. */
