@@ -293,9 +293,10 @@ static void on_connect_deadline(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, connection.deadline);
         const StrList *servers = daemon_servers(daemon);
 
-        log_line(LOG_WARNING,
-                 "etcd cannot be reached yet (%s%s); units run, the API answers 503. Still trying",
-                 servers->items[0], servers->n_items > 1 ? " and others" : "");
+        log_line(
+                LOG_WARNING,
+                "The store cannot be reached yet (%s%s); units run, the API answers 503. Still trying",
+                servers->items[0], servers->n_items > 1 ? " and others" : "");
         for (size_t i = 0; i < daemon->connection.unlogged.n_items; i++)
                 log_trouble(daemon, daemon->connection.unlogged.items[i]);
         strlist_done(&daemon->connection.unlogged);
