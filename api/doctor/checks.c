@@ -307,8 +307,11 @@ static void check_settled(Findings *findings, const DoctorView *view,
         else if (health == HEALTH_ENDED)
                 findings_add(
                         findings, name, NULL,
-                        "it is meant to run and does not on machine %s: it ended by itself, or somebody stopped it there",
-                        machine);
+                        "it is meant to run and does not on machine %s: it ended by itself, or somebody stopped it there%s",
+                        machine,
+                        state->is_stopped || state->facts.run_ms > 0
+                                ? ""
+                                : ", or a condition skipped it");
         else if (health == HEALTH_RESTARTING)
                 findings_add(
                         findings, name, "fleetctl status and fleetctl journal say why",
@@ -325,6 +328,14 @@ static bool is_stopping_after_failure(const DoctorAssignment *assignment) {
 
         return streq_optional(state->active, "deactivating") &&
                (state->why || (state->fell && state->generation == assignment->record.generation));
+}
+
+static const char *remedy_of_failure(const DoctorAssignment *assignment) {
+        if (assignment->record.desired != JOB_STATE_LAUNCHED)
+                return "fix the cause, then repeat the command";
+        if (health_is_starting_after_failure(&assignment->state))
+                return "wait, since systemd is starting it now. If that fails too, fix the cause, then fleetctl start it again";
+        return "fix the cause, then fleetctl start it again";
 }
 
 static void check_assignment(Findings *findings, const DoctorView *view,
@@ -354,9 +365,8 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                         "on machine %s it is still stopping: %s", machine,
                         state->why ?: state->fell);
         else if (state->why)
-                findings_add(findings, name, "fix the cause, then fleetctl start it again",
-                             "on machine %s: %s%s%s", machine, state->why, state->fell ? "; " : "",
-                             state->fell ?: "");
+                findings_add(findings, name, remedy_of_failure(assignment), "on machine %s: %s%s%s",
+                             machine, state->why, state->fell ? "; " : "", state->fell ?: "");
         else if (state->is_differing)
                 check_differing(findings, assignment);
         else if (wait_for_is_blocked(state->waits))

@@ -146,6 +146,10 @@ StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expec
 
         if (state->is_differing && verdict.health != GROUP_FAILING)
                 return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "differs", health_why_differs };
+        if (verdict.health == GROUP_FAILING &&
+            health_is_starting_after_failure(&(StateRecord){
+                    .active = state->active, .sub = state->sub, .why = state->why }))
+                verdict.why = lines_format(lines, "%s; systemd is starting it now", verdict.why);
         if (verdict.health == GROUP_FAILING && !state->why &&
             *unit_facts_describe(&state->facts, facts))
                 verdict.why = lines_format(lines, "it %s", facts);

@@ -42,6 +42,11 @@ static HealthVerdict judge_inactive(const StateRecord *state, Expectation expect
         }
 }
 
+bool health_is_starting_after_failure(const StateRecord *state) {
+        return state->why && streq_optional(state->active, "activating") &&
+               !(state->sub && begins_with(state->sub, "auto-restart"));
+}
+
 HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
         const char *active = state->active ? state->active : "";
 

@@ -61,6 +61,10 @@ typedef struct HealthVerdict {
  * `facts`; each string may be NULL. The caller checks that the state has the right generation. */
 HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
 
+/* Is systemd starting the copy although its request has failed, as in a later run of a job? Reads the
+ * state's `why`, `active` and `sub`. */
+bool health_is_starting_after_failure(const StateRecord *state);
+
 /* Does the copy run and do its work at this moment? */
 static inline bool health_is_up(Health health) {
         return health == HEALTH_PROVISIONAL || health == HEALTH_UP || health == HEALTH_RECOVERED;

@@ -109,6 +109,7 @@ class Changes(ClusterTest):
         stopped = self.cluster.fleetctl("stop", "stays.service")
         self.assertEqual(stopped.rc, 1)
         self.assertIn("Operation refused", stopped.err)
+        self.assertRegex(self.cluster.fleetctl("doctor").out, r"! stays.service: .*\n +What to do: fix the cause, then repeat the command")
         destroyed = self.cluster.fleetctl("destroy", "stays.service")
         self.assertEqual(destroyed.rc, 1)
         self.assertIn("Operation refused", destroyed.err)

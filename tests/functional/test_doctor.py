@@ -46,6 +46,7 @@ class Doctor(ClusterTest):
             "nowhere.service": service(fleet_lines=["MachineMetadata=disk=tape"]),
             "broken.service": service("/no/such/program"),
             "ends.service": service("/bin/true"),
+            "skipped.service": "[Unit]\nConditionPathExists=/no/such/file\n" + service(),
         }
         self.cluster.start(units)
 
@@ -53,14 +54,15 @@ class Doctor(ClusterTest):
             out = self.assert_found(r"! nowhere.service: no machine fits: .*disk=tape")
             self.assertRegex(out, r"! (dies.service: it has failed on machine|dies.service: on machine)")
             self.assertRegex(out, r"! broken.service: ")
-            self.assertRegex(out, r"- ends.service: it is meant to run and does not on machine \w+: it ended by itself")
+            self.assertRegex(out, r"- ends.service: it is meant to run and does not on machine \w+: it ended by itself.* there\n")
+            self.assertRegex(out, r"- skipped.service: .* a condition skipped it")
             return True
 
         wait_for(names_them_all)  # a simple service counts as started before its program ends
         before = self.cluster.revision()
         quick = self.cluster.fleetctl("doctor", "--quick")
         self.assertEqual(quick.rc, 1, str(quick))
-        self.assertRegex(quick.out, r"units +1 problem +4 units.*\n  ! nowhere.service: no machine fits: .*disk=tape.*\n.*\nleft-out .*whether units run")
+        self.assertRegex(quick.out, r"units +1 problem +5 units.*\n  ! nowhere.service: no machine fits: .*disk=tape.*\n.*\nleft-out .*whether units run")
         reports = json.loads(self.cluster.etcdctl("get", "--prefix", PREFIX + "report/", "-w", "json"))["kvs"]
         self.assertEqual(sum(report["mod_revision"] > before for report in reports), 1, "only the leader answers")
 

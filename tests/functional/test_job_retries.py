@@ -92,6 +92,8 @@ class LaterRuns(UpdateTest):
         self.mark("slow")
         self.unmark("bad")
         wait_for(lambda: machine.exec("pgrep", "-fx", "sleep 0.1").rc == 0 and not self.cluster.record("job/job.service").get("last"), what="it runs")
+        wait_for(lambda: "systemd is starting it now" in self.fleetctl("why", "job.service"), what="why tells of the run")
+        self.assertIn("wait, since systemd is starting it now", self.fleetctl("doctor", code=1))
         drain = self.drain(machine)
         wait_for(lambda: "may still run it" in self.state(self.other(machine)).get("waits", ""), what="the next machine waits")
         self.unmark("slow")
