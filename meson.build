@@ -3,7 +3,7 @@ project('fleet', 'c',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: [
-    'c_std=gnu17',
+    'c_std=gnu2x', # C23; meson knows the name gnu23 only from 1.4 on
     'warning_level=2',
     'buildtype=debugoptimized',
     'optimization=s', # every host pays for the daemon's pages: 90 kB of fleetd's code less than with 2
@@ -12,6 +12,8 @@ project('fleet', 'c',
   ])
 
 cc = meson.get_compiler('c')
+assert(cc.version().version_compare(cc.get_id() == 'clang' ? '>=22' : '>=16'),
+  'fleet needs GCC 16 or clang 22, but the compiler is @0@ @1@: set CC, and use a new build folder'.format(cc.get_id(), cc.version()))
 fs = import('fs')
 root = include_directories('.')
 
@@ -26,6 +28,7 @@ add_project_arguments(cc.get_supported_arguments(
     '-Wimplicit-fallthrough',
     '-Wno-missing-field-initializers',
     '-fno-common',
+    '-fzero-init-padding-bits=unions', # else gcc's { 0 } clears only the first member of a union
     '-fstack-protector-strong',
     '-ffunction-sections',
     '-fdata-sections',

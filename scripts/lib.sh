@@ -6,16 +6,21 @@ top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 logs=$top/build/logs # the output of each step; .gitignore covers build/
 
 build_tool_packages=(gcc meson ninja-build pkg-config protobuf-c-compiler)
+# The build needs GCC 16 or this clang (meson.build). Debian 12 and 13 have only the latter.
+clang='clang-22'
+compiler_packages=()
+if [ -z "${CC:-}" ] && ! [ "$(gcc -dumpversion 2>/dev/null | cut -d . -f 1)" -ge 16 ] 2>/dev/null; then export CC=$clang; fi
+if [ "${CC:-}" = $clang ]; then compiler_packages=("$clang"); fi
 library_packages=(libc6-dev libcurl4-openssl-dev libevent-dev libjansson-dev libnghttp2-dev libprotobuf-c-dev libsqlite3-dev libssl-dev
         libsystemd-dev libyaml-dev)
-build_packages=("${build_tool_packages[@]}" "${library_packages[@]/%/${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}}") # see scripts/cross
+build_packages=("${build_tool_packages[@]}" "${compiler_packages[@]}" "${library_packages[@]/%/${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}}") # see scripts/cross
 deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 python3-acme check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
 smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
-test_packages=("${smoke_packages[@]}" redis-server clang clang-tidy libclang-rt-14-dev chromium musl-tools prometheus keepalived tmux
-        postgresql openapi-specification python3-django gunicorn nginx-light strace)
+test_packages=("${smoke_packages[@]}" redis-server "$clang" clang-tidy-22 libclang-rt-22-dev lld-22 chromium musl-tools prometheus keepalived
+        tmux postgresql openapi-specification python3-django gunicorn nginx-light strace)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }

@@ -6,7 +6,6 @@
 
 #include "docs/man/roff.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 static void put_line(FILE *out, const char *text, size_t n_bytes) {

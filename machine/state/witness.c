@@ -28,7 +28,7 @@ static size_t parse_first(const char *text, Witness *w) {
         char end;
 
         /* Reading the final newline into `end` proves that the line is complete. */
-        // NOLINTNEXTLINE(cert-err34-c): a number that overflows only makes a store seem older
+        /* A number that overflows only makes a store seem older. */
         if (sscanf(text, "%32s" NUMBERS "%1023[^\n]%c%n", w->machine, &w->cluster, &w->epoch,
                    &w->file, &w->base, &w->revision, &is_deletion, w->key, &end, &n_bytes) != 9 ||
             w->base < 0 || w->revision <= 0)

@@ -14,7 +14,7 @@ Summary:        Runs systemd units on a cluster of machines
 License:        Apache-2.0
 Source0:        %{name}-%{version}.tar.gz
 
-BuildRequires:  gcc
+BuildRequires:  gcc >= 16
 BuildRequires:  meson >= 1.0
 # fleet-env runs inside containers, whose images may have no C library. fleet-finish must not obey a job's LD_PRELOAD.
 BuildRequires:  glibc-static

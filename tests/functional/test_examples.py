@@ -34,8 +34,8 @@ ON_THE_HOST = {
 
 
 def build_packages():
-    """Those of scripts/lib.sh."""
-    script = f'. {examples.TOP}/scripts/lib.sh && echo "${{build_packages[@]}}"'
+    """Those of scripts/lib.sh, without the compiler that it may add."""
+    script = f'. {examples.TOP}/scripts/lib.sh && echo "${{build_tool_packages[@]}}" "${{library_packages[@]}}"'
     listed = subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True).stdout
     return set(listed.split())
 
@@ -131,7 +131,7 @@ class OnThisHost(unittest.TestCase):
 
     def test_every_piece_of_c_compiles(self):
         for example in examples.find("c"):
-            done = subprocess.run(["gcc", "-std=gnu17", "-D_GNU_SOURCE", "-fsyntax-only", "-x", "c", f"-I{examples.TOP}", "-"], input=example.text, capture_output=True, text=True, check=False)
+            done = subprocess.run([os.environ.get("CC", "gcc"), "-std=gnu23", "-D_GNU_SOURCE", "-fsyntax-only", "-x", "c", f"-I{examples.TOP}", "-"], input=example.text, capture_output=True, text=True, check=False)
             self.assertEqual(done.stderr, "", str(example))
 
     def test_the_demo(self):

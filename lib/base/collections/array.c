@@ -11,7 +11,7 @@
 
 int array_reserve(void *slot, size_t n_items, size_t item_bytes) {
         size_t n_room = 1;
-        void *items;
+        void *items, *grown;
 
         if (n_items > SIZE_MAX / 2 / item_bytes)
                 return -ENOMEM;
@@ -21,10 +21,10 @@ int array_reserve(void *slot, size_t n_items, size_t item_bytes) {
         memcpy(&items, slot, sizeof(items));
         if (malloc_usable_size(items) >= n_room * item_bytes)
                 return 0;
-        items = realloc(items, n_room * item_bytes);
-        if (!items)
+        grown = realloc(items, n_room * item_bytes);
+        if (!grown)
                 return -ENOMEM;
-        memcpy(slot, &items, sizeof(items));
+        memcpy(slot, &grown, sizeof(grown));
         return 0;
 }
 

@@ -3,7 +3,6 @@
 /* Frees, copies, compares, writes and reads structs by the tables of their fields. */
 
 #include <assert.h>
-#include <stdalign.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
@@ -233,7 +232,7 @@ static void array_write(const Field *field, const FieldLink *link, Items items, 
 void field_write(const Field *field, const FieldLink *link, const void *value, JsonOut *out) {
         const void *member = member_of(field, value);
 
-        switch (field_has_ops(field) ? FIELD_CUSTOM : (FieldType)field->type) {
+        switch ((FieldType)(field_has_ops(field) ? FIELD_CUSTOM : field->type)) {
         case FIELD_BOOL:
                 json_out_true(out, field->key, *(const bool *)member);
                 break;
@@ -399,7 +398,7 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
                Diag *diag) {
         void *member = member_of(field, value);
 
-        switch (field_has_ops(field) ? FIELD_CUSTOM : (FieldType)field->type) {
+        switch ((FieldType)(field_has_ops(field) ? FIELD_CUSTOM : field->type)) {
         case FIELD_BOOL:
                 return json_in_get_bool(object, field->key, member, diag);
         case FIELD_NUMBER:

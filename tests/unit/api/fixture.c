@@ -100,6 +100,7 @@ static bool client_receive(Client *client) {
                 client->is_closed = true;
                 return true;
         }
+        /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the test */
         client->text = realloc(client->text, client->n_bytes + (size_t)n + 1);
         ck_assert_ptr_nonnull(client->text);
         memcpy(client->text + client->n_bytes, bytes, (size_t)n);

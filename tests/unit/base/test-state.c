@@ -130,5 +130,6 @@ int main(void) {
                 return EXIT_FAILURE;
         r = tests_run("state", tests, ELEMENTSOF(tests));
         (void)snprintf(command, sizeof(command), "rm -r %s", root);
+        /* NOLINTNEXTLINE(bugprone-command-processor) */
         return system(command) == 0 ? r : EXIT_FAILURE;
 }

@@ -119,6 +119,7 @@ START_TEST(test_quoting_by_shell) {
                 ck_assert_int_eq(buf_append(&expected, &(char){ (char)c }, 1), 0);
         ck_assert_int_eq(shell_quote(&command, expected.data), 0);
 
+        /* NOLINTNEXTLINE(bugprone-command-processor): a shell is the judge of the quoting */
         shell = popen(command.data, "r");
         ck_assert_ptr_nonnull(shell);
         while ((n = fread(bytes, 1, sizeof(bytes), shell)) > 0)

@@ -11,7 +11,7 @@ START_TEST(test_ping_flood) {
 
         set_up(&h);
         for (int i = 0; i < 100000 && !raw_is_cut(&h.client); i++) {
-                static const char ping[17] = "\0\0\10\6\0\0\0\0\0pingping";
+                [[gnu::nonstring]] static const char ping[17] = "\0\0\10\6\0\0\0\0\0pingping";
 
                 if (raw_try(&h.client, ping, sizeof ping) < sizeof ping)
                         ck_assert_int_eq(loop_turn(h.f.loop, 0), 0);
