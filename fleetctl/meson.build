@@ -1,8 +1,3 @@
-ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js', 'ui/parts.js', 'ui/timeline.js'], output: 'ui-page.c',
-  command: [find_program('ui/embed'), '@INPUT@'], capture: true)
-
-exec_script = custom_target(input: 'commands/exec.sh', output: 'exec-script.c', command: [find_program('ui/embed'), '@INPUT@'], capture: true)
-
 # verify makes services with the code of fleet-quadlet, also where the daemon is not built.
 generation = static_library('generation', '../programs/quadlet/adapt.c', '../programs/quadlet/files.c', '../programs/quadlet/generate.c', '../machine/podman.c',
   '../programs/quadlet/names.c', '../programs/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
@@ -48,7 +43,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'release/deployment.c', 'release/gates.c', 'release/log.c', 'release/pruned.c', 'release/report.c', 'release/rollback-set.c', 'release/rollback-units.c', 'release/set-log.c', 'release/versions.c',
   'release/revalue.c', 'rollout/passed.c', 'update/deploy.c', 'update/others.c', 'update/take-back.c',
   'update/carry-out.c', 'update/description.c', 'update/secret.c', 'update/update.c',
-  'commands/deploy.c', 'commands/resume-update.c', 'commands/exec.c', exec_script,
+  'commands/deploy.c', 'commands/resume-update.c', 'commands/exec.c',
   'rollout/data.c', 'rollout/left-down.c',
   'rollout/users/early.c', 'rollout/users/find.c', 'rollout/users/limit.c', 'rollout/users/return.c', 'rollout/run/users.c',
   'rollout/run/dependents.c', 'rollout/run/left-down.c', 'rollout/run/recover.c', 'rollout/run/watch.c', 'rollout/users/expect.c',
@@ -61,7 +56,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'live/applications.c', 'live/feed.c', 'live/live.c', 'live/news.c', 'live/overview.c', 'live/picture.c', 'live/verdict.c',
   'maintenance/data.c', 'rollout/run/warnings.c',
   'top/act.c', 'top/frame.c', 'top/terminal.c', 'top/view.c',
-  'ui/data.c', 'ui/gate.c', 'ui/site.c', ui_page,
+  'ui/data.c', 'ui/gate.c', 'ui/site.c',
   'why/lines.c', 'why/machine.c', 'why/unit.c', 'why/why.c', 'commands/why.c',
   'commands/machines/drain.c', 'commands/machines/reboot.c',
   'commands/apply.c', 'commands/bring-up.c', 'commands/doctor.c', 'commands/machines/evict.c', 'commands/fd-forward.c', 'commands/help.c',

@@ -435,7 +435,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 if (unit->failure != AGENT_FAILURE_LACK)
                         unit->done_generation = 0;
                 unit->may_run_old = unit->assignment.starts_once && agent_unit_is_present(unit);
-                __attribute__((fallthrough));
+                [[fallthrough]];
         case AGENT_STEP_INSTALL:
         case AGENT_STEP_PREPARE:
         case AGENT_STEP_REPAIR:

@@ -4,7 +4,6 @@
 /* The file in which a run of the daemon leaves its lease to the next run of the same boot, with the
  * identity that the lease belongs to. It is in the runtime directory, which a reboot clears. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What an earlier run left behind. */

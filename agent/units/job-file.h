@@ -5,7 +5,6 @@
  * about to start, for later runs of the daemon in the same boot. It is in the runtime directory,
  * which a reboot clears. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { JOB_FILE_RUNS_MAX = 1000 }; /* one more run evicts the oldest */

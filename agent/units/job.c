@@ -573,7 +573,7 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
                 if (unit->job_kind == AGENT_JOB_NONE &&
                     agent_progress(agent_unit_active(unit)) < 2 && !agent_needs_read(unit))
                         return AGENT_STEP_NONE;
-                __attribute__((fallthrough));
+                [[fallthrough]];
         case AGENT_STEP_START:
                 if (unit->job_kind == AGENT_JOB_NONE || unit->assignment.starts_once)
                         return step;

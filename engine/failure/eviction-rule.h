@@ -4,7 +4,6 @@
 /* Pure functions that decide whether lost machines have failed individually, or because something that
  * they share has failed (docs/internals/design-notes.md). Times are env_now_us(). */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,7 @@
 #include "lib/base/text.h"
 
 /* Run the cleanups, print "Out of memory" and exit with 1. */
-_Noreturn void out_of_memory(void);
+[[noreturn]] void out_of_memory(void);
 
 /* What out_of_memory() has to undo. */
 typedef enum OomCleanup {
@@ -50,9 +50,8 @@ char *xstrdup_optional(const char *string);
 char *xvformat(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
 
 /* Add a zeroed item to an array, and return it. */
-#define XARRAY_INSERT(array, n_items, i) \
-        ((__typeof__(array))must_have(ARRAY_INSERT(array, n_items, i)))
-#define XARRAY_APPEND(array, n_items) XARRAY_INSERT(array, n_items, n_items)
+#define XARRAY_INSERT(array, n_items, i) ((typeof(array))must_have(ARRAY_INSERT(array, n_items, i)))
+#define XARRAY_APPEND(array, n_items)    XARRAY_INSERT(array, n_items, n_items)
 
 /* Append a copy to a list. */
 void xstrlist_add(StrList *list, const char *string);

@@ -3,7 +3,6 @@
 
 /* Retries with a time limit. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A time limit. */

@@ -12,7 +12,9 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/quadlet.h"
 
-extern const char exec_sh[];
+static const char exec_sh[] = {
+#embed "exec.sh" suffix(, 0)
+};
 
 /* Does the word name this unit or its template, perhaps without the suffix? */
 static bool is_named(const char *word, const char *unit) {

@@ -4,7 +4,6 @@
 /* The syntax of Compose's .env files, which its env_file has, too. Pure: it expands no reference, and
  * does not look at the environment. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"

@@ -4,7 +4,6 @@
 /* The values of all flags from the command line and the environment. The flag tables say which
  * field each flag sets. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -4,7 +4,6 @@
 /* "Did you mean this?": finds names similar to what the user typed, and knows what users of systemctl,
  * journalctl, docker and kubectl type. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"

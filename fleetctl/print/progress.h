@@ -3,7 +3,6 @@
 
 /* The progress line at the bottom of a terminal: "123/1000 units launched". */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

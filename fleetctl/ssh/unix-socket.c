@@ -6,7 +6,6 @@
 #include "fleetctl/ssh/unix-socket.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -29,8 +29,21 @@ enum {
         SERVE_TURNS = 64, /* loop turns per site_serve(); each accepts, reads, or writes 16 KiB */
 };
 
-/* The files beside this one, which the build turns into strings. */
-extern const char page_html[], page_css[], page_js[], parts_js[], timeline_js[];
+static const char page_html[] = {
+#embed "page.html" suffix(, 0)
+};
+static const char page_css[] = {
+#embed "page.css" suffix(, 0)
+};
+static const char page_js[] = {
+#embed "page.js" suffix(, 0)
+};
+static const char parts_js[] = {
+#embed "parts.js" suffix(, 0)
+};
+static const char timeline_js[] = {
+#embed "timeline.js" suffix(, 0)
+};
 
 struct Site {
         Cli *cli;   /* borrowed */

@@ -11,7 +11,7 @@
 
 #include "lib/base/macro.h"
 
-_Static_assert(ADDRESS_BYTES == INET6_ADDRSTRLEN, "any address fits");
+static_assert(ADDRESS_BYTES == INET6_ADDRSTRLEN, "any address fits");
 
 bool address_format(const struct sockaddr *address, char ret_text[static ADDRESS_BYTES]) {
         struct sockaddr_in6 v6;

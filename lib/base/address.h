@@ -4,7 +4,6 @@
 /* IP addresses with ports: parse, print and compare them, and choose which to try first. */
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
  * at the start of a line; values bare, 'single' or "double" quoted (section 8 of
  * tests/compatibility.md). Which keys exist is up to the caller. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"

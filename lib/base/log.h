@@ -6,7 +6,6 @@
  * those of syslog(3). With few exceptions, code in lib/ logs only at debug level, and leaves the rest
  * to the loop's callbacks in agent, engine, api and fleetd. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <syslog.h>

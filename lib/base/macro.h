@@ -4,7 +4,6 @@
 /* The general macros of this project. Adding one requires a note in docs/internals/design-notes.md. */
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +12,12 @@
 #define _cleanup_(f) __attribute__((cleanup(f)))
 
 /* Yield the value of a pointer variable and set the variable to NULL, to pass ownership on. */
-#define TAKE(pointer)                                    \
-        ({                                               \
-                __typeof__(pointer) *_slot = &(pointer); \
-                __typeof__(pointer) _taken = *_slot;     \
-                *_slot = NULL;                           \
-                _taken;                                  \
+#define TAKE(pointer)                                \
+        ({                                           \
+                typeof(pointer) *_slot = &(pointer); \
+                typeof(pointer) _taken = *_slot;     \
+                *_slot = NULL;                       \
+                _taken;                              \
         })
 
 /* Define `f##p` for _cleanup_(), given a destructor `f` that accepts NULL. */

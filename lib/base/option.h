@@ -3,7 +3,6 @@
 
 /* The options of fleetd's commands, as rows of a table: --NAME, --NAME VALUE or --NAME=VALUE. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"

@@ -6,7 +6,6 @@
  *     for (Retry retry = retry_for(us, ms); attempt() == -EAGAIN && retry_pause(&retry);) */
 
 #include <poll.h>
-#include <stdbool.h>
 
 #include "lib/base/env.h"
 

@@ -5,7 +5,6 @@
  * files and JSON can hold. */
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

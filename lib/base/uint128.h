@@ -3,7 +3,6 @@
 
 /* Unsigned numbers of 128 bits, which C lacks on 32-bit machines. Results wrap around. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A number; zeroed is 0. */

@@ -4,7 +4,6 @@
 /* The members of an etcd cluster that a client may connect to: which one is next, and how long to
  * wait before trying it. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

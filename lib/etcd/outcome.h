@@ -3,7 +3,6 @@
 
 /* What the end of a gRPC call to etcd means for a store request. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/env.h"

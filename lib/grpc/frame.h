@@ -6,7 +6,6 @@
  * doc/PROTOCOL-HTTP2.md of grpc/grpc).
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -70,7 +70,7 @@ static void refuse(int fd) {
                                     "\0\0\34\7\0\0\0\0\0"
                                     "\0\0\0\0\0\0\0\13too many connections";
 
-        _Static_assert(sizeof bytes - 1 == 9 + 9 + 8 + 20, "the GOAWAY's length is in its head");
+        static_assert(sizeof bytes - 1 == 9 + 9 + 8 + 20, "the GOAWAY's length is in its head");
         (void)send(fd, bytes, sizeof bytes - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
         (void)close(fd);
 }

@@ -4,7 +4,6 @@
 /* How a gRPC call ends: gRPC's codes (doc/statuscodes.md of grpc/grpc), and the text forms of the
  * headers for outcomes and deadlines. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -44,7 +44,7 @@ static HostListening judge(const struct nlmsghdr *reply, int family) {
 
 /* Returns the best result among the sockets in the reply and `found`, the result so far. */
 static HostListening read_replies(int fd, int family, uint16_t port, HostListening found) {
-        _Alignas(struct nlmsghdr) char bytes[REPLY_BYTES];
+        alignas(struct nlmsghdr) char bytes[REPLY_BYTES];
         ssize_t n;
 
         while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0)

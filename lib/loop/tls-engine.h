@@ -6,7 +6,6 @@
  * reads the files it is given and does no other I/O; bytes come and go through its caller.
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -10,7 +10,6 @@
  *
  * There are few steps, because each change makes every machine write all its states again. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

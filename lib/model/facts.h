@@ -4,7 +4,6 @@
 /* What a machine knows of a unit besides its state: since when it is in that state, how its last run
  * ended, how often it was restarted, and when a timer fires (docs/internals/records.md). Pure. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* How a run ended: the values of systemd's Result (systemd.exec(5), $SERVICE_RESULT), and one more. */

@@ -3,7 +3,6 @@
 
 /* The value of a secret with type=registry: a file as in containers-auth.json(5). */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* What to say of such a file if it lacks a password. */

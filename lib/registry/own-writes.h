@@ -4,7 +4,6 @@
 /* Distinguishes a writer's own changes from those of others by the revisions of its commits, for a
  * writer that watches records which only it should write. Pure. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

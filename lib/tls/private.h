@@ -4,7 +4,6 @@
 /* What the files of the module fleet-tls.so share. */
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 
 #include "lib/base/diag.h"
 #include "lib/loop/tls-engine.h"

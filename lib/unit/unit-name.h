@@ -4,7 +4,6 @@
 /* Unit names: their rules (section 4.6 of tests/compatibility.md), their parts (5.3), and the name
  * that a word of the command line stands for (2.6). */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"

@@ -4,6 +4,7 @@
  * nanoseconds, the smallest unit that can be written. */
 
 #include <ctype.h>
+#include <stdckdint.h>
 
 #include "lib/base/macro.h"
 #include "machine/config/config.h"
@@ -37,8 +38,7 @@ static int read_term(const char **text, uint64_t *sum_ns) {
         const DurationUnit *unit;
 
         for (; isdigit((unsigned char)**text); (*text)++)
-                if (__builtin_mul_overflow(whole, 10, &whole) ||
-                    __builtin_add_overflow(whole, **text - '0', &whole))
+                if (ckd_mul(&whole, whole, 10) || ckd_add(&whole, whole, **text - '0'))
                         return -ERANGE;
 
         if (**text == '.')
@@ -55,12 +55,11 @@ static int read_term(const char **text, uint64_t *sum_ns) {
         if (!unit)
                 return -EINVAL;
 
-        if (__builtin_mul_overflow(whole, unit->ns, &ns) ||
-            __builtin_add_overflow(*sum_ns, ns, sum_ns))
+        if (ckd_mul(&ns, whole, unit->ns) || ckd_add(sum_ns, *sum_ns, ns))
                 return -ERANGE;
         /* fraction * unit->ns / scale, in two parts, since the product may exceed 64 bits. */
         ns = fraction * (unit->ns / scale) + fraction * (unit->ns % scale) / scale;
-        return __builtin_add_overflow(*sum_ns, ns, sum_ns) ? -ERANGE : 0;
+        return ckd_add(sum_ns, *sum_ns, ns) ? -ERANGE : 0;
 }
 
 int duration_parse(const char *text, uint64_t *ret_us) {

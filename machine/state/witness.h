@@ -11,7 +11,6 @@
  * If the whole state directory is put back from an archive, the witness is as old as the store's file.
  * So a daemon with the built-in store also keeps a copy in the lock file of its runtime directory. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/diag.h"

@@ -5,7 +5,6 @@
  * nothing, so the folder's owner gains nothing by putting links there. */
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

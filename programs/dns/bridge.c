@@ -85,7 +85,7 @@ static bool is_container_bridge(int fd, int index) {
 }
 
 bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us) {
-        __typeof__(&cache->items[0]) item = &cache->items[(size_t)index % ELEMENTSOF(cache->items)];
+        typeof(&cache->items[0]) item = &cache->items[(size_t)index % ELEMENTSOF(cache->items)];
 
         if (index == LOOPBACK_INDEX)
                 return true;

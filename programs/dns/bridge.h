@@ -8,7 +8,6 @@
  * container reaches it by its default route. But a neighbour on the machine's network could send to
  * it too, so the resolver tells the two apart by the interface on which a packet arrives. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Add or remove the local route to an IPv4 address. Needs CAP_NET_ADMIN. Returns 0, also if there is

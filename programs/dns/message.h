@@ -5,7 +5,6 @@
  * a reply. Pure. */
 
 #include <arpa/nameser.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -254,7 +254,7 @@ static int watch_all(int fd, StrList *names) {
 
 /* Returns true when one of `names` changes, or false after `timeout_ms` without events (-1 = never). */
 static bool await_change(int fd, const StrList *names, int timeout_ms) {
-        _Alignas(struct inotify_event) char events[4096];
+        alignas(struct inotify_event) char events[4096];
 
         while (poll(&(struct pollfd){ fd, POLLIN, 0 }, 1, timeout_ms) != 0) {
                 const ssize_t n_bytes = read(fd, events, sizeof(events));

@@ -5,7 +5,6 @@
  * may own. So it follows only root's links, and from then on uses descriptors instead of paths. */
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/base/diag.h"
 

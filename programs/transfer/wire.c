@@ -86,7 +86,7 @@ static int serve_one(PkiRelay *relay, int fd, const char *peer_key) {
         return pki_relay_run(relay, pair[0], pair[0]) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static _Noreturn void serve(PkiRelay *relay, int listener, const char *peer_key) {
+[[noreturn]] static void serve(PkiRelay *relay, int listener, const char *peer_key) {
         for (unsigned n_children = 0;;) {
                 _cleanup_(fd_closep) int fd = -1;
 

@@ -187,7 +187,7 @@ static void on_signal(void *machines) {
                              (uint64_t)(hollow - (Hollow *)machines) * WORK_US);
 }
 
-static _Noreturn void run(Loop *loop) {
+[[noreturn]] static void run(Loop *loop) {
         for (;;) {
                 must(loop_turn(loop, US_PER_S), "turn the loop");
                 if (loop_next_due_us(loop) > loop_now_us(loop))

@@ -5,7 +5,6 @@
  * data directory; plain, with client certificates, or with users as well. Or the built-in store
  * instead, served by a separate process. It is ended by its pid. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -10,7 +10,6 @@
  */
 
 #include <check.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
  * may drop it.
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

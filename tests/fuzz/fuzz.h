@@ -4,7 +4,6 @@
 /* The entry point of every fuzz target, called by libFuzzer (https://llvm.org/docs/LibFuzzer.html)
  * or by replay.c, and helpers. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

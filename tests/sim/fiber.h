@@ -4,8 +4,6 @@
 /* A function with a stack of its own, which can pause in the middle: blocking code on a virtual clock.
  * Unlike threads, fibers need no scheduler to change places, which is slow on a busy machine. */
 
-#include <stdbool.h>
-
 typedef struct Fiber Fiber;
 
 /* Make a fiber. `fn` begins at the first fiber_resume(). */

@@ -4,7 +4,6 @@
 /* Stories of releases in which services are added, renamed and pruned, ports change hands, and jobs fail.
  * Commands are killed, and overtaken by later ones. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A SeedsPlay (seeds.h). */

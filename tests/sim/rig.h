@@ -6,7 +6,6 @@
  * given without the prefix.
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 
 /* The command line of the programs that play stories with fleetctl. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Play the story of a seed. Returns NULL, or the promise that it breaks, which lasts until the next call. */

@@ -286,7 +286,7 @@ static void end_trouble(size_t i) {
                         run_ms(1000);
                 }
                 sim_stop(&play.sim, i);
-                __attribute__((fallthrough));
+                [[fallthrough]];
         default:
                 sim_start(&play.sim, i);
         }

@@ -15,7 +15,6 @@
  * so times are only exact in tests that wait for nothing outside the loop.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/env.h"

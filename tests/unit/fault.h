@@ -6,7 +6,6 @@
  * its static libraries (not of shared ones) to fault.c. */
 
 #include <check.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Make one allocation fail: number `n` from here, counting from 0. Later ones succeed again. */

@@ -4,7 +4,6 @@
 
 #include "lib/base/collections/arena.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -4,7 +4,6 @@
 /* Memory for parsers that allocate every field separately, as protobuf-c and jansson do: taken piece by
  * piece, and freed together. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct ArenaBlock ArenaBlock;

@@ -4,7 +4,6 @@
 /* Growing arrays, and searches in sorted ones. An array is a pointer from malloc(3), or NULL, and the
  * number of its items. Its capacity doubles, and is not stored: the allocator knows it. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Make room for `n_items` in the array that `slot` points to, which may move. Returns 0, or -ENOMEM
@@ -16,7 +15,7 @@ int array_reserve(void *slot, size_t n_items, size_t item_bytes);
  * or NULL if out of memory. */
 void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes);
 #define ARRAY_INSERT(array, n_items, i) \
-        ((__typeof__(array))array_insert(&(array), &(n_items), (i), sizeof(*(array))))
+        ((typeof(array))array_insert(&(array), &(n_items), (i), sizeof(*(array))))
 #define ARRAY_APPEND(array, n_items) ARRAY_INSERT(array, n_items, n_items)
 
 /* Remove the item at `i`, and close the gap. Memory that the item owns is not freed. */
@@ -30,7 +29,7 @@ void *array_search(const void *key, const void *items, size_t n_items, size_t it
                    int (*compare)(const void *key, const void *item));
 #define ARRAY_SORT(array, n_items, compare) array_sort(array, n_items, sizeof(*(array)), compare)
 #define ARRAY_SEARCH(key, array, n_items, compare) \
-        ((__typeof__(&*(array)))array_search(key, array, n_items, sizeof(*(array)), compare))
+        ((typeof(&*(array)))array_search(key, array, n_items, sizeof(*(array)), compare))
 
 /* Binary search that, unlike bsearch(3), also says where a missing item belongs. */
 

@@ -9,7 +9,6 @@
  * and take the next node before unlinking the current one.
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct ListNode ListNode;

@@ -3,7 +3,6 @@
 
 /* A list of owned strings, in the order in which they were added. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The list; zeroed is empty. */

@@ -4,7 +4,6 @@
 /* Questions to the kernel's main routing table. They read /proc and /sys, since rtnetlink would wait
  * while the network's configuration is being changed. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Does this address lead to a bridge of this machine that has only containers? Then it cannot mean a

@@ -6,7 +6,6 @@
  * file. */
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

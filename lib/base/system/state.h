@@ -9,7 +9,6 @@
  * message. */
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"

@@ -3,7 +3,6 @@
 
 /* systemd's names on D-Bus, and reading the properties in its messages. */
 
-#include <stdbool.h>
 #include <systemd/sd-bus.h>
 
 /* org.freedesktop.systemd1(5) */

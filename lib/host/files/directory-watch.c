@@ -15,7 +15,7 @@ enum { READ_BYTES = 4096 };
 
 static void on_readable(LoopIo *io) {
         DirectoryWatch *watch = container_of(io, DirectoryWatch, io);
-        _Alignas(struct inotify_event) char bytes[READ_BYTES];
+        alignas(struct inotify_event) char bytes[READ_BYTES];
         int fd = watch->fd;
         ssize_t n;
 

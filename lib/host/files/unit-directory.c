@@ -36,8 +36,8 @@ static const char stale_mark[] = ".reload";
 static const char trial_name[] = ".trial";
 static const char temporary_suffix[] = ".new";
 
-_Static_assert(1 + UNIT_NAME_LOADABLE_MAX_BYTES + sizeof(temporary_suffix) - 1 <= NAME_MAX,
-               "the temporary name of a unit's file must be a valid file name");
+static_assert(1 + UNIT_NAME_LOADABLE_MAX_BYTES + sizeof(temporary_suffix) - 1 <= NAME_MAX,
+              "the temporary name of a unit's file must be a valid file name");
 
 int unit_directory_init(UnitDirectory *directory, const char *path) {
         if (path[0] != '/')

@@ -11,7 +11,7 @@
 
 enum { ID_MIN_DIGITS = 8 /* shortest ID prefix; fewer digits may be a host name, such as "db1" */ };
 
-_Static_assert(_EVENT_KIND_MAX <= 32, "HistoryQuery.kinds has a bit for each kind");
+static_assert(_EVENT_KIND_MAX <= 32, "HistoryQuery.kinds has a bit for each kind");
 
 uint64_t history_event_end_ms(const Event *event) {
         if (event->kind == EVENT_GAP && event->last_ms == 0)

@@ -3,7 +3,6 @@
 
 /* An entry of systemd's journal, as `journalctl --output=json` prints it. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

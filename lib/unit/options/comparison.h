@@ -3,8 +3,6 @@
 
 /* One comparison of MachineMetadata: "disk=ssd", "arch!=arm64", "cores>=8", "podman<=5.4.2". */
 
-#include <stdbool.h>
-
 /* How a machine's value is compared with the unit's. */
 typedef enum ComparisonKind {
         COMPARISON_EQUAL,

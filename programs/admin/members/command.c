@@ -38,7 +38,7 @@ static int round_run(Keeper *keeper, Diag *diag) {
 }
 
 static bool has_news(int fd) {
-        char bytes[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
+        alignas(struct inotify_event) char bytes[4096];
         bool has = false;
 
         for (ssize_t n; (n = read(fd, bytes, sizeof(bytes))) > 0;)

@@ -10,7 +10,6 @@
  * tell the clock that they are about to become ready.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/list.h"

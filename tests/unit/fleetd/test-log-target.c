@@ -129,7 +129,7 @@ START_TEST(test_journal_hangs) {
 END_TEST
 
 /* Plays a healthy journald in a child process, which exits with 0 after the last line. */
-static _Noreturn void read_lines(void) {
+[[noreturn]] static void read_lines(void) {
         struct pollfd entry = { .fd = journal, .events = POLLIN };
         char value[4096], told[128];
 

@@ -6,7 +6,6 @@
  * the loopback. Any failure in it fails the test.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/grpc/frame.h"

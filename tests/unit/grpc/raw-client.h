@@ -4,7 +4,6 @@
 /* An HTTP/2 client that writes its frames by hand (RFC 9113), so that it can break every rule. It
  * has one end of a socketpair, the server the other. It reads only when told to. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
  * Result=signal, core-dump, timeout or novel says how a unit with Fail=yes fails.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/loop/loop.h"

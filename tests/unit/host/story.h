@@ -14,7 +14,6 @@
  *   story-check.c     the promises of lib/host/host.h
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/host/host.h"

@@ -3,7 +3,6 @@
 
 /* A server for TLS tests, in a process of its own that serves one connection and exits. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
