@@ -460,7 +460,8 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 return host_unit_stop(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_UNLOAD:
                 unit->is_prepared = false;
-                if (op->has_trigger)
+                /* In a shutdown, systemd starts nothing any more. */
+                if (!agent_assignment(unit) && !unit->agent->is_shutdown)
                         return host_force_unload(host, &op->request, unit->name, agent_op_on_host);
                 return host_unload(host, &op->request, unit->name, agent_op_on_host);
         default:

@@ -12,7 +12,6 @@ struct AgentOp {
         HostRequest request;
         AgentStep step;
         bool reloads;        /* a REPLACE or INSTALL that makes the service reload its files */
-        bool has_trigger;    /* an UNLOAD of a service that a socket, path or timer could start */
         int status;          /* of the request or the fetch, once that has ended */
         uint64_t generation; /* of the assignment that asked for it; 0 = none */
         uint64_t asked;      /* agent_request() of that assignment */

@@ -15,7 +15,7 @@
  * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
  * A socket, path or timer needs its service, and all that this needs: without these, it fails for good
- * when it is triggered. If one is unloaded while it runs, systemd must reload.
+ * when it is triggered.
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
  * that an earlier run of the daemon started are read when a unit is first started, moved or unloaded.
@@ -575,10 +575,6 @@ static void dependencies_on_assignment(AgentUnit *unit, const ScheduleRecord *fo
 static int dependencies_begin(AgentOp *op) {
         if (op->step == AGENT_STEP_STOP)
                 agent_needs_stop(op->unit);
-        /* In a shutdown, systemd starts nothing any more. */
-        if (op->step == AGENT_STEP_UNLOAD && !agent_assignment(op->unit) &&
-            !op->unit->agent->is_shutdown)
-                op->has_trigger = agent_needs_find_trigger(op->unit, agent_unit_is_running);
         return 0;
 }
 

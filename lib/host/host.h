@@ -285,8 +285,8 @@ void host_adopt_stop(Host *host, const char *name);
  * host_load(). */
 int host_unload(Host *host, HostRequest *request, const char *name, HostDone done);
 
-/* Like host_unload(), for a unit that another one could still start. The service manager reloads, so
- * that it forgets the unit. */
+/* Like host_unload(), for a unit that is not loaded again next. If the service manager keeps it for
+ * another unit, which could start it, the manager reloads. */
 int host_force_unload(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Let Exclusive units run until `until_us` (env_now_us()). After that time the host stops them and

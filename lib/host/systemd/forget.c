@@ -2,10 +2,11 @@
 
 /* systemd keeps a unit in memory while another unit refers to it, and can start it even without its
  * file. With Upholds=, it does so as soon as the unit has stopped. Only a daemon-reload prevents
- * that. So an unload includes a reload if the unit is running again, if it is forced, as while the
- * unit's socket listens, or if the unit is Exclusive, since nothing may start that without its lock.
+ * that. So if systemd keeps the unit, an unload includes a reload: if it is forced, if the unit is
+ * running again, or if the unit is Exclusive, since nothing may start that without its lock.
  *
- *   read its state ─> GetUnit ─> remove the link ─> reload ─> stop ─> reset the failed state
+ *   read its state ─> GetUnit ─> remove the link ─> reload ─> read its state ─> (stop)
+ *                  ─> reset the failed state
  *
  * The file is removed afterwards, so that the next daemon still knows the unit if this one dies. */
 
@@ -38,6 +39,23 @@ static void on_stop_asked(SystemdOp *op, sd_bus_message *reply) {
                 systemd_op_end_by_error(op, HOST_E_JOB, "systemd does not stop the unit", error);
 }
 
+static bool is_running_again(const HostUnit *unit) {
+        return unit->has_job || STREQ_ANY(unit->active, "activating", "active");
+}
+
+/* The stop of a unit that is down would still reach the units that require it. */
+static void on_refreshed_again(SystemdOp *op, const sd_bus_error *error) {
+        const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
+
+        if (!error && !unit->has_job && systemd_unit_is_down(unit)) {
+                systemd_op_ask(op, "ResetFailedUnit", on_failure_reset);
+                return;
+        }
+        op->on_job = on_stopped;
+        op->is_job_asked = true;
+        systemd_op_call(op, systemd_job_compose_stop, on_stop_asked);
+}
+
 /* Go on even if the reload fails: a full /run must not keep the unit on this machine for ever. */
 static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         (void)id;
@@ -45,9 +63,12 @@ static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *er
                 log_unit(LOG_WARNING, host_op_user_name(&op->base),
                          "Other units can start %s here until you run systemctl daemon-reload: %s",
                          host_op_user_name(&op->base), error->message);
-        op->on_job = on_stopped;
-        op->is_job_asked = true;
-        systemd_op_call(op, systemd_job_compose_stop, on_stop_asked);
+        if (!systemd_op_unit(op)) {
+                op->then(op);
+                return;
+        }
+        op->on_refreshed = on_refreshed_again;
+        systemd_refresh_unit(systemd_of_op(op), systemd_op_unit(op));
 }
 
 static void on_unit(SystemdOp *op, sd_bus_message *reply) {
@@ -66,8 +87,7 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
         (void)error; /* after an error, use the last known state */
-        if (op->base.is_forced || unit->has_job ||
-            STREQ_ANY(unit->active, "activating", "active") ||
+        if (op->base.is_forced || is_running_again(unit) ||
             guard_is_bound(systemd_of_op(op)->link_directory, unit->name))
                 systemd_op_ask(op, "GetUnit", on_unit);
         else

@@ -10,8 +10,8 @@
  * is needed only if systemd has the name loaded with other content. The probe checks that, and only
  * for a file that is new or different, or that still needs a reload. A name loaded as "not-found",
  * because another unit mentions it, does not count: systemd looks again when its folders have
- * changed. Most unloads do not reload for a unit that systemd keeps because another one refers to it;
- * the next load of the name finds out.
+ * changed. An unload that is not forced may leave a unit that systemd keeps because another one refers
+ * to it; the next load of the name finds out.
  *
  * From the time such a file is written until the reload, the folder carries a mark
  * (lib/host/files/unit-directory.h) and the unit remembers the change. So neither a crash nor a
