@@ -70,6 +70,20 @@ class Own(ClusterTest):
                 self.machine.fleetctl("start", name).ok()
                 self.assertIn("1111", self.machine.show(name, "ExecStart"))
 
+    def test_so_is_one_that_its_timer_starts_through_another(self):
+        self.write("usr/lib/systemd/system/dump.service", service("/bin/sleep 777"))
+        self.write("usr/lib/systemd/system/backup.service", "[Unit]\nRequires=dump.service\n" + service())
+        self.write("usr/lib/systemd/system/backup.timer", "[Timer]\nOnActiveSec=1h\n")
+        self.machine.exec("sh", "-c", "systemctl daemon-reload && systemctl start backup.timer").ok()
+        done = self.cluster.start({"dump.service": service("/bin/sleep 1111")})
+        self.assertIn("a unit of its own of this name (backup.timer starts it)", done.err + done.out)
+
+        self.machine.exec("systemctl", "stop", "backup.timer").ok()
+        self.machine.fleetctl("start", "dump.service").ok()
+        self.machine.exec("systemctl", "start", "backup.timer").ok()
+        self.machine.fleetctl("destroy", "dump.service").ok()
+        self.assertIn("777", self.machine.show("dump.service", "ExecStart"))
+
     def test_so_is_an_enabled_service_whose_target_is_not_loaded(self):
         for file, name in (("resume.service", "resume.service"), ("hook@.service", "hook@a.service")):
             with self.subTest(name):

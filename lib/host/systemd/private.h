@@ -163,6 +163,7 @@ struct SystemdOp {
         uint32_t n_check_restarts; /* restarts that fleet-health had requested before the reload */
         StrList aliases;           /* the aliases that the file being loaded gives the unit */
         StrList starters;          /* probe.c: the machine's units that start one of this name */
+        size_t i_starter;          /* the next of these to ask about */
         ListNode alias_node;       /* in HostSystemd.alias_loads */
         char *old_text;            /* owned; the file as it was when the operation began, or NULL */
         size_t n_old_bytes;        /* of old_text */

@@ -12,7 +12,8 @@
  *   - a slice that came into being because units of fleet name it in Slice=;
  *   - the machine's own, whatever made it: a file, a generator (/etc/fstab, Quadlet), an instance of
  *     a template, systemd-run, mount(8). fleet does not replace one that runs, is enabled, or that
- *     a running unit of the machine starts, such as its timer. Any other is replaced.
+ *     a running unit of the machine starts, such as its timer, directly or not. Any other is
+ *     replaced.
  */
 
 #include <assert.h>
@@ -279,40 +280,14 @@ static bool found_is_used(const FoundUnit *found) {
         return !streq(found->active, "inactive") && !streq(found->active, "failed");
 }
 
-/* A starter that is down may be loaded only because some unit mentions it, or the one it starts. */
-static void on_starters(SystemdOp *op, sd_bus_message *reply) {
-        char where[UNIT_NAME_MAX_BYTES + sizeof(" starts it")];
-        const char *name, *active;
-        uint32_t job;
-        int r = sd_bus_message_is_method_error(reply, NULL)
-                        ? -EIO
-                        : sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
-
-        while (r > 0 && (r = sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, NULL, &active,
-                                                 NULL, NULL, NULL, &job, NULL, NULL)) > 0)
-                if (job != 0 || !STREQ_ANY(active, "inactive", "failed")) {
-                        (void)snprintf(where, sizeof(where), "%s starts it", name);
-                        refuse(op, where);
-                        return;
-                }
-        if (r < 0)
-                give_up(op, sd_bus_message_get_error(reply));
-        else
-                probe_end(op);
+static int compose_starter(SystemdOp *op, sd_bus_message **ret_call) {
+        return systemd_unit_call(systemd_of_op(op), ret_call, op->starters.items[op->i_starter],
+                                 systemd_unit_interface, NULL);
 }
 
-static int compose_starters(SystemdOp *op, sd_bus_message **ret_call) {
-        int r = systemd_manager_call(systemd_of_op(op), ret_call, "ListUnitsByNames", "");
-
-        if (r >= 0)
-                r = sd_bus_message_open_container(*ret_call, 'a', "s");
-        for (size_t i = 0; r >= 0 && i < op->starters.n_items; i++)
-                r = sd_bus_message_append_basic(*ret_call, 's', op->starters.items[i]);
-        return r < 0 ? r : sd_bus_message_close_container(*ret_call);
-}
-
-/* Asks about the machine's units that start this one. An old systemd lacks some of the keys. */
-static void check_starters(SystemdOp *op, sd_bus_message *properties) {
+/* Adds the machine's units that start the one with these properties. An old systemd lacks some of the
+ * keys. Returns 0 or -ENOMEM. */
+static int add_starters(SystemdOp *op, sd_bus_message *properties) {
         static const char *const keys[] = { "TriggeredBy", "WantedBy",    "RequiredBy", "BoundBy",
                                             "UpheldBy",    "OnFailureOf", "OnSuccessOf" };
         const char *name;
@@ -323,16 +298,40 @@ static void check_starters(SystemdOp *op, sd_bus_message *properties) {
                         continue;
                 while (sd_bus_message_read_basic(properties, 's', &name) > 0)
                         if (!unit_is_fleets(systemd_of_op(op), name) &&
-                            strlist_add(&op->starters, name) < 0) {
-                                systemd_op_abandon(op);
-                                host_op_end(&op->base, -ENOMEM, "out of memory");
-                                return;
-                        }
+                            !streq(name, host_op_name(&op->base)) &&
+                            strlist_add_once(&op->starters, name) < 0)
+                                return -ENOMEM;
         }
-        if (op->starters.n_items > 0)
-                systemd_op_call(op, compose_starters, on_starters);
+        return 0;
+}
+
+/* Asks about the next starter. One that is down may be loaded only because some unit mentions it, so it
+ * counts only through its own starters. */
+static void check_starters(SystemdOp *op, sd_bus_message *properties, SystemdOnReply on_next) {
+        if (add_starters(op, properties) < 0) {
+                systemd_op_abandon(op);
+                host_op_end(&op->base, -ENOMEM, "out of memory");
+        } else if (op->i_starter < op->starters.n_items)
+                systemd_op_call(op, compose_starter, on_next);
         else
                 probe_end(op);
+}
+
+static void on_starter(SystemdOp *op, sd_bus_message *reply) {
+        char where[UNIT_NAME_MAX_BYTES + sizeof(" starts it")];
+        const char *name = op->starters.items[op->i_starter++], *active = "";
+        const SystemdProperty wanted[] = { { "ActiveState", "s", &active } };
+
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
+                give_up(op, sd_bus_message_get_error(reply));
+                return;
+        }
+        if (systemd_read_job(reply) == 0 && STREQ_ANY(active, "inactive", "failed")) {
+                check_starters(op, reply, on_starter);
+                return;
+        }
+        (void)snprintf(where, sizeof(where), "%s starts it", name);
+        refuse(op, where);
 }
 
 static void decide(SystemdOp *op, const FoundUnit *found, sd_bus_message *properties) {
@@ -345,7 +344,7 @@ static void decide(SystemdOp *op, const FoundUnit *found, sd_bus_message *proper
             file_is_fleets(systemd_of_op(op), name, found->path))
                 probe_end(op);
         else if (!found_is_used(found))
-                check_starters(op, properties);
+                check_starters(op, properties, on_starter);
         else if (!has_file && streq_optional(strrchr(name, '.'), ".slice"))
                 systemd_op_ask(op, "GetUnitProcesses", on_processes);
         else if (!has_file)
