@@ -510,6 +510,41 @@ class OfNamedUnits(DependentsTest):
             self.fleetctl("restart", "proxy.service", code=int(is_broken))
             self.assert_alive([("app", 0), ("proxy", 1)][is_broken:])
 
+    def test_a_migration_between_them_is_awaited_and_can_be_repaired(self):
+        migration = job(1, f"sleep 2; test ! -e {SCRATCH}/down", service=["Type=oneshot", "RemainAfterExit=yes"], unit=beside("proxy"))
+        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK),
+                   setup=migration, app=server(0, unit=beside("setup"), fleet=QUICK))
+        for has_failed_before in (True, False):
+            if has_failed_before:
+                self.mark("bad")
+                self.fleetctl("restart", "proxy.service", code=1)
+                self.unmark("bad")
+            self.mark("down")
+            self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
+            self.unmark("down")
+            self.fleetctl("restart", "setup.service")
+            self.desk.exec("systemctl", "is-active", "app").ok()
+
+    def test_an_app_that_another_unit_keeps_down_fails_no_restart(self):
+        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=beside("proxy", "db"), fleet=QUICK),
+                   db=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK))
+        self.mark("bad")
+        self.fleetctl("restart", "db.service", code=1)
+        self.unmark("bad")
+        self.fleetctl("restart", "proxy.service")
+        self.fleetctl("stop", "db.service")
+        self.fleetctl("restart", "proxy.service")
+        self.assert_alive([("proxy", 1)])
+
+    def test_a_unit_that_is_gone_is_not_pulled_in_again(self):
+        for command in ("unload", "destroy"):
+            with self.subTest(command):
+                self.start(helper=server(1), app=server(0, unit=["Wants=helper.service", *NO_LIMIT], fleet=QUICK))
+                self.fleetctl(command, "helper.service")
+                self.fleetctl("restart", "app.service")
+                self.assertEqual(self.desk.show("helper.service", "LoadState"), "not-found")
+                self.assert_alive([("app", 0)])
+
     def test_the_restart_of_a_job_awaits_the_app_that_requires_it(self):
         self.start(proxy=job(1, unit=NO_LIMIT), app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY, fleet=QUICK))
         self.fleetctl("restart", "proxy.service")

@@ -141,11 +141,38 @@ static bool has_taken_down(const Neighbours *neighbours, const Step *step, const
                (copy->facts.restarts_since_s ?: copy->facts.ended_s) >= own->facts.since_s;
 }
 
-/* Its machine starts such a copy again. A job has no healthy period in which that would be reported. */
-static bool returns_with_job(const Neighbours *neighbours, const Step *step,
-                             const UnitState *copy) {
-        (void)neighbours;
-        return step_restarts_job(step) && copy->is_stopped && user_health(copy) == HEALTH_ENDED;
+static bool is_failing_beside(const Neighbours *neighbours, const char *name,
+                              const UnitState *copy) {
+        const UnitState *state = states_find(neighbours->states, name, copy->machine_id);
+
+        return state && health_is_failing(user_health(state));
+}
+
+/* A restart brings back the copies that systemd has stopped, and those that could not start because its
+ * unit had failed. They may start only after its healthy period, so list them beforehand. */
+static bool returns_with_restart(const Neighbours *neighbours, const Step *step,
+                                 const UnitState *copy) {
+        const Health health = user_health(copy);
+
+        if (step->change->kind != CHANGE_RESTART ||
+            (!step_restarts_job(step) && neighbours->rollout->policy->runs != RUNS_MAY_END))
+                return false;
+        if (health == HEALTH_ENDED)
+                return copy->is_stopped;
+        return health == HEALTH_FAILED && streq_optional(copy->active, "inactive") &&
+               is_failing_beside(neighbours, step->change->name, copy);
+}
+
+/* Does the copy need a unit that has failed, and that the rollout does not touch? */
+static bool needs_failed_unit(Neighbours *neighbours, const UnitState *copy) {
+        _cleanup_(strlist_done) StrList needed = { 0 };
+
+        graph_list_earlier(&neighbours->graph, copy->machine_id, copy->name, GRAPH_NEEDS, &needed);
+        FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items)
+                if (!rollout_find_step(neighbours->rollout, *name) &&
+                    is_failing_beside(neighbours, *name, copy))
+                        return true;
+        return false;
 }
 
 /* Does the copy need one of these units? */
@@ -187,7 +214,8 @@ static int examine(Run *run, const Page *states, Diag *diag) {
                 }
                 if (r < 0)
                         return r;
-                if (needs_step(&neighbours, state, returns_with_job))
+                if (needs_step(&neighbours, state, returns_with_restart) &&
+                    !needs_failed_unit(&neighbours, state))
                         await_copy(run, state);
                 else if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
                         note_down(run, state);
