@@ -53,7 +53,7 @@ void agent_leave_now(Agent *agent) {
                 return;
 
         if (agent->stats.n_leaving > 0)
-                log_line(LOG_NOTICE, "Stopping the units that are still here: %" PRIu64,
+                log_line(LOG_NOTICE, "The remaining units are stopped here: %" PRIu64,
                          agent->stats.n_leaving);
         agent->stay = AGENT_EMPTIES;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
