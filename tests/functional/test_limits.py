@@ -143,12 +143,15 @@ class Scarcity(OneMachine):
         wait_for(lambda: self.machine.is_active("late.service"), 40, "it starts by itself")
         self.assertEqual(self.machine.main_pid("well.service"), pid)
 
+    def fill_run(self):
+        self.machine.exec("sh", "-c", "dd if=/dev/zero of=/run/filler bs=1k count=$(($(df --output=avail -k /run | tail -1) - 10000)) status=none").ok()
+        self.addCleanup(self.machine.exec, "rm", "-f", "/run/filler")
+
     def replace_without_a_reload(self):
         """Replace a unit's content while systemd refuses to reload, which it must, since another unit mentions this one."""
         self.cluster.start({"old.service": service()}).ok()
         self.cluster.start({"other.service": "[Unit]\nWants=old.service\nAfter=old.service\n" + service()}).ok()
-        self.machine.exec("sh", "-c", "dd if=/dev/zero of=/run/filler bs=1k count=$(($(df --output=avail -k /run | tail -1) - 10000)) status=none").ok()
-        self.addCleanup(self.machine.exec, "rm", "-f", "/run/filler")
+        self.fill_run()
         self.machine.put_unit("old.service", service("/bin/sleep 4321"))
         start = self.machine.fleetctl("start", "--replace", "old.service")
         self.assertEqual(start.rc, 1)
@@ -158,6 +161,14 @@ class Scarcity(OneMachine):
         self.cluster.wait_active("old.service", "other.service")
         self.assertIn("4321", self.machine.show("old.service", "ExecStart"))
         wait_for(lambda: not self.why("old.service"))
+
+    def test_systemd_forgets_a_destroyed_unit_once_run_has_space(self):
+        self.cluster.start({"gone.service": service(), "user.service": "[Unit]\nWants=gone.service\n" + service()}).ok()
+        self.fill_run()
+        self.machine.fleetctl("destroy", "gone.service").ok()
+        self.assertEqual(self.machine.show("gone.service", "LoadState"), "loaded")
+        self.machine.exec("rm", "/run/filler").ok()
+        wait_for(lambda: self.machine.show("gone.service", "LoadState") == "not-found", 20, "systemd has reloaded")
 
     def test_a_unit_is_replaced_while_run_is_nearly_full(self):
         self.replace_without_a_reload()

@@ -59,10 +59,13 @@ static void on_refreshed_again(SystemdOp *op, const sd_bus_error *error) {
 /* Go on even if the reload fails: a full /run must not keep the unit on this machine for ever. */
 static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         (void)id;
-        if (error)
-                log_unit(LOG_WARNING, host_op_user_name(&op->base),
-                         "Other units can start %s here until you run systemctl daemon-reload: %s",
-                         host_op_user_name(&op->base), error->message);
+        if (error) {
+                log_unit(
+                        LOG_WARNING, host_op_user_name(&op->base),
+                        "Other units can start %s here until systemd has reloaded; fleet keeps trying: %s",
+                        host_op_user_name(&op->base), error->message);
+                systemd_reload_later(systemd_of_op(op));
+        }
         if (!systemd_op_unit(op)) {
                 op->then(op);
                 return;

@@ -257,6 +257,7 @@ struct HostSystemd {
         uint64_t quiet_at_us;   /* until then, others may still be changing files (files.c) */
         uint64_t reload_by_us;  /* when the reload stops waiting for files; 0 = none waits */
         LoopTimer reload_timer; /* checks the files again */
+        LoopTimer reload_retry; /* see systemd_reload_later() */
 
         LoopDeferred flush; /* sends waiting calls */
         SystemdStage stages[_SYSTEMD_STAGE_MAX];

@@ -18,6 +18,8 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/steps.h"
 
+enum { RELOAD_RETRY_US = 5 * US_PER_S };
+
 static const struct {
         char member[20];  /* the D-Bus method of systemd's manager */
         char failure[40]; /* the first words of the reason if the call fails */
@@ -45,6 +47,22 @@ void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then) {
 
         list_append(&host->stages[id].pending, &op->node);
         loop_defer(host->base.loop, &host->flush);
+}
+
+static void on_retry(LoopTimer *timer) {
+        HostSystemd *host = container_of(timer, HostSystemd, reload_retry);
+
+        if (!unit_directory_is_stale(&host->directory))
+                return;
+        host->stages[SYSTEMD_STAGE_RELOAD].is_wanted = true;
+        loop_defer(host->base.loop, &host->flush);
+        timer_set_in(host->base.loop, timer, RELOAD_RETRY_US);
+}
+
+void systemd_reload_later(HostSystemd *host) {
+        (void)unit_directory_set_stale(&host->directory, true);
+        host->reload_retry.fn = on_retry;
+        timer_set_in(host->base.loop, &host->reload_retry, RELOAD_RETRY_US);
 }
 
 void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
@@ -244,6 +262,7 @@ void systemd_stages_flush(HostSystemd *host) {
 
 void systemd_stages_clear(HostSystemd *host) {
         systemd_files_clear(host);
+        timer_clear(&host->reload_retry);
         for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
                 host->stages[i].slot = sd_bus_slot_unref(host->stages[i].slot);
 }
