@@ -447,10 +447,20 @@ static bool lacks_another(const AgentNeeds *needs) {
         return false;
 }
 
+static bool is_restart_by_user(const ScheduleRecord *request) {
+        return request->restart == request->generation && !request->skips_jobs;
+}
+
+/* Is the unit down for a reason that this request, for a unit that it needs, makes up for? */
+static bool is_left_down(const AgentUnit *unit, const ScheduleRecord *request) {
+        return has_gone_down(unit, request->skips_jobs) ||
+               (is_restart_by_user(request) && has_gone_down(unit, true) &&
+                agent_host_unit(unit)->lacked_dependency);
+}
+
 /* A oneshot may be a migration. Only a user's restart would have run it again in any case. */
 static bool may_repeat(const AgentUnit *unit, const ScheduleRecord *request) {
-        return (request->restart == request->generation && !request->skips_jobs) ||
-               !is_oneshot(unit, unit_is_remaining_oneshot);
+        return is_restart_by_user(request) || !is_oneshot(unit, unit_is_remaining_oneshot);
 }
 
 /* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
@@ -461,7 +471,7 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
 
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
-                    !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
+                    !is_left_down(unit, request) || is_returning(unit) ||
                     !returns_with(needs, other))
                         continue;
                 if (lacks_another(needs) || !may_repeat(unit, request))

@@ -536,6 +536,24 @@ class OfNamedUnits(DependentsTest):
         self.fleetctl("restart", "proxy.service")
         self.assert_alive([("proxy", 1)])
 
+    def test_no_restart_pulls_in_a_unit_that_was_stopped_on_its_machine(self):
+        for kind, proxy in (("service", server(1, unit=NO_LIMIT, fleet=QUICK)), ("job", job(1, unit=NO_LIMIT))):
+            with self.subTest(kind):
+                self.start(proxy=proxy, db=server(1, fleet=QUICK), app=server(0, unit=beside("proxy", "db"), fleet=QUICK))
+                self.desk.exec("systemctl", "stop", "db").ok()
+                wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/db.service").get("stopped"), what="the stop is reported")
+                self.fleetctl("restart", "proxy.service")
+                self.assertEqual(self.desk.exec("systemctl", "is-active", "db", "app").out.split(), ["inactive"] * 2)
+                self.fleetctl("destroy", "proxy.service", "app.service", "db.service")
+
+    def test_the_machine_starts_the_app_that_a_repaired_unit_had_kept_down(self):
+        self.mark("bad")
+        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK), code=1)
+        self.start(app=server(0, unit=NEEDS_PROXY, fleet=QUICK), code=1)
+        self.unmark("bad")
+        self.fleetctl("restart", "--no-block", "proxy.service")
+        self.assert_alive([("app", 0), ("proxy", 1)])
+
     def test_a_unit_that_is_gone_is_not_pulled_in_again(self):
         for command in ("unload", "destroy"):
             with self.subTest(command):

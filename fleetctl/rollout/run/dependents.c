@@ -14,6 +14,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/oneshot.h"
 
 static void take_word(const char **rest, char *word, size_t n_room) {
         const size_t n_bytes = strcspn(*rest, " ");
@@ -163,16 +164,47 @@ static bool returns_with_restart(const Neighbours *neighbours, const Step *step,
                is_failing_beside(neighbours, step->change->name, copy);
 }
 
-/* Does the copy need a unit that has failed, and that the rollout does not touch? */
-static bool needs_failed_unit(Neighbours *neighbours, const UnitState *copy) {
-        _cleanup_(strlist_done) StrList needed = { 0 };
+/* Returns whether all these units are launched jobs, or a negative errno with a message. */
+static int are_jobs(Run *run, const StrList *names, Diag *diag) {
+        _cleanup_(page_done) Page units = { 0 };
+        int r;
 
+        if (names->n_items == 0)
+                return 1;
+        r = run_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = names }, &units,
+                     diag);
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items) {
+                const Unit *unit = page_find_unit(&units, *name);
+
+                if (!unit || !unit->options || !unit_runs_once(unit->options) ||
+                    unit_desired(unit) != JOB_STATE_LAUNCHED)
+                        return 0;
+        }
+        return 1;
+}
+
+/* Does the copy return with a restart? Not if its start would pull in another unit that is down, such
+ * as one that an admin has stopped. Returns 1, 0, or a negative errno with a message. */
+static int will_return(Run *run, Neighbours *neighbours, const UnitState *copy, Diag *diag) {
+        _cleanup_(strlist_done) StrList needed = { 0 }, ended = { 0 };
+
+        if (!needs_step(neighbours, copy, returns_with_restart))
+                return 0;
         graph_list_earlier(&neighbours->graph, copy->machine_id, copy->name, GRAPH_NEEDS, &needed);
-        FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items)
-                if (!rollout_find_step(neighbours->rollout, *name) &&
-                    is_failing_beside(neighbours, *name, copy))
-                        return true;
-        return false;
+        FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items) {
+                const UnitState *other = states_find(neighbours->states, *name, copy->machine_id);
+
+                if (!other || rollout_find_step(neighbours->rollout, *name) ||
+                    health_is_up(user_health(other)) ||
+                    needs_step(neighbours, other, returns_with_restart))
+                        continue;
+                if (user_health(other) != HEALTH_ENDED || other->is_stopped)
+                        return 0;
+                xstrlist_add(&ended, *name);
+        }
+        return are_jobs(run, &ended, diag);
 }
 
 /* Does the copy need one of these units? */
@@ -202,7 +234,7 @@ static int examine(Run *run, const Page *states, Diag *diag) {
 
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                 const Deadline until = { now_us, (uint64_t)user_doubt_s(state, now_s) * 1000 };
-                int r = until.span_ms > 0 ? RUN_END_CRASH : RUN_END_NONE;
+                int r = until.span_ms > 0 ? RUN_END_CRASH : RUN_END_NONE, returns;
 
                 if (!needs_step(&neighbours, state, NULL) ||
                     needs_step(&neighbours, state, has_taken_down))
@@ -212,10 +244,10 @@ static int examine(Run *run, const Page *states, Diag *diag) {
                         (void)fflush(stdout);
                         r = run_watch_copy(run->cli->client, state, until, diag);
                 }
-                if (r < 0)
-                        return r;
-                if (needs_step(&neighbours, state, returns_with_restart) &&
-                    !needs_failed_unit(&neighbours, state))
+                returns = r < 0 ? r : will_return(run, &neighbours, state, diag);
+                if (returns < 0)
+                        return returns;
+                if (returns)
                         await_copy(run, state);
                 else if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
                         note_down(run, state);
