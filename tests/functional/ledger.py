@@ -68,7 +68,7 @@ def import_image(machine):
         libraries = re.findall(r"(/\S+) \(", subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout)
         modules = [BIN.parent / "lib" / name for name in ("plpgsql.so", "dict_snowball.so")]
         subprocess.run(["tar", "-chf", archive, *programs, *modules, *set(libraries), "/usr/share/postgresql", "/usr/share/zoneinfo/UTC",
-                        "/etc/passwd", "/etc/group"], capture_output=True, check=True)
+                        "/etc/passwd", "/etc/group", "/etc/ld.so.cache"], capture_output=True, check=True)
     machine.exec("podman", "import", "-q", "/lab/ledger.tar", "localhost/ledger:1", timeout_s=300).ok()
 
 

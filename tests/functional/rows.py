@@ -63,7 +63,7 @@ def import_redis(machine, image=IMAGE, *flags):
     archive = machine.lab.state / "shared/redis.tar"
     if not archive.exists():
         libraries = re.findall(r"(/\S+) \(", subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout)
-        subprocess.run(["tar", "-chf", archive, *programs, *set(libraries)], capture_output=True, check=True)
+        subprocess.run(["tar", "-chf", archive, *programs, *set(libraries), "/etc/ld.so.cache"], capture_output=True, check=True)
     machine.exec("podman", "import", "-q", *flags, "/lab/redis.tar", image, timeout_s=180).ok()
 
 
