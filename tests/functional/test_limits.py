@@ -166,6 +166,8 @@ class Scarcity(OneMachine):
         self.cluster.start({"gone.service": service(), "user.service": "[Unit]\nWants=gone.service\n" + service()}).ok()
         self.fill_run()
         self.machine.fleetctl("destroy", "gone.service").ok()
+        self.machine.exec("systemctl", "restart", "fleet").ok()
+        self.machine.fleetctl("start", "user.service").ok()
         self.assertEqual(self.machine.show("gone.service", "LoadState"), "loaded")
         self.machine.exec("rm", "/run/filler").ok()
         wait_for(lambda: self.machine.show("gone.service", "LoadState") == "not-found", 20, "systemd has reloaded")

@@ -13,8 +13,8 @@ void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then);
 /* End the operation because the shared call of the stage `id` has failed. */
 void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
 
-/* A reload has failed that no operation repeats: try it again every few seconds until one succeeds.
- * After a lost connection or a new start, systemd is asked once more. */
+/* A reload has failed that no operation repeats: try it again every few seconds until one succeeds,
+ * also after a lost connection or a new start. */
 void systemd_reload_later(HostSystemd *host);
 
 /* Send waiting calls; or drop those in flight. */

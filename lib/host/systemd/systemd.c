@@ -163,6 +163,7 @@ static void on_reloaded(HostSystemd *host, sd_bus_message *reply) {
                 host->n_changes++;
                 FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
                         unit->changed_at = host->n_changes;
+                systemd_reload_later(host);
         } else
                 (void)unit_directory_set_stale(&host->directory, false);
         connection_sync(host, SYSTEMD_CONNECTION_SYNCING);
