@@ -425,7 +425,7 @@ static void needs_started(const AgentUnit *other, bool may_start) {
 
 /* Then the update's client decides on the unit, whose content may have been rejected. */
 static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
-        return update > 0 && unit->assignment.update == update && unit->assignment.healthy_ms > 0;
+        return unit->assignment.update == update && unit->assignment.healthy_ms > 0;
 }
 
 static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile *file)) {
@@ -434,33 +434,28 @@ static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile 
         return agent_unit_read(unit, &file) == 0 && is_of_kind(file);
 }
 
-/* Would its start pull in a unit that is down, such as one that an admin has stopped? */
+static bool stays_down(const AgentUnit *other) {
+        return !is_up(other) && !(needs_of(other) && needs_of(other)->is_to_return) &&
+               !(agent_unit_is_to_run(other) && is_oneshot(other, unit_runs_once));
+}
+
+/* Would its start pull in a unit that is down, such as one that an admin has stopped? Only systemd
+ * knows the mounts of RequiresMountsFor=. */
 static bool lacks_another(const AgentNeeds *needs) {
+        const char *related = host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS);
+
         for (size_t i = 0; i < needs->names.to_start.n_items; i++) {
                 const AgentUnit *other = agent_find_meant(needs->unit->agent,
                                                           needs->names.to_start.items[i]);
 
-                if (other && !is_up(other) && !(needs_of(other) && needs_of(other)->is_to_return) &&
-                    !(agent_unit_is_to_run(other) && is_oneshot(other, unit_runs_once)))
+                if (other && stays_down(other))
                         return true;
         }
+        FOREACH_IN_MAP (const AgentUnit, other, &needs->unit->agent->units, node)
+                if (agent_unit_has_type(other, ".mount") && text_has_word(related, other->name) &&
+                    stays_down(other))
+                        return true;
         return false;
-}
-
-static bool is_restart_by_user(const ScheduleRecord *request) {
-        return request->restart == request->generation && !request->skips_jobs;
-}
-
-/* Is the unit down for a reason that this request, for a unit that it needs, makes up for? */
-static bool is_left_down(const AgentUnit *unit, const ScheduleRecord *request) {
-        return has_gone_down(unit, request->skips_jobs) ||
-               (is_restart_by_user(request) && has_gone_down(unit, true) &&
-                agent_host_unit(unit)->lacked_dependency);
-}
-
-/* A oneshot may be a migration. Only a user's restart would have run it again in any case. */
-static bool may_repeat(const AgentUnit *unit, const ScheduleRecord *request) {
-        return is_restart_by_user(request) || !is_oneshot(unit, unit_is_remaining_oneshot);
 }
 
 /* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
@@ -471,10 +466,11 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
 
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
-                    !is_left_down(unit, request) || is_returning(unit) ||
+                    !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
                     !returns_with(needs, other))
                         continue;
-                if (lacks_another(needs) || !may_repeat(unit, request))
+                /* A oneshot may be a migration. */
+                if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))
                         continue;
                 needs->is_to_return = true;
                 unit->skips_jobs = true;
@@ -482,18 +478,10 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
         }
 }
 
-/* Has an update or restart succeeded that would have restarted the units which need this one? */
-static bool has_restarted(const AgentUnit *unit) {
-        if (!agent_assignment(unit) || unit->why)
-                return false;
-        if (unit->assignment.restart == unit->assignment.generation)
-                return is_up(unit) || unit->job_kind != AGENT_JOB_NONE;
-        return unit->assignment.update > 0 && is_up(unit);
-}
-
 /* An update knows only the units that it changes, so it would leave those that need them down. */
 static void return_after_update(const AgentUnit *other) {
-        if (!has_restarted(other))
+        if (!agent_assignment(other) || other->assignment.update == 0 || other->why ||
+            !is_up(other))
                 return;
         needs_read_all(other->agent);
         needs_mark_gone(other, &other->assignment);

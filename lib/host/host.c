@@ -117,7 +117,7 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
                                                 streq(active, "inactive");
                 if (STREQ_ANY(active, "activating", "active"))
                         entry->unit.was_interrupted = entry->unit.was_stopped =
-                                entry->unit.has_job = entry->unit.lacked_dependency = false;
+                                entry->unit.has_job = false;
         }
         is_changed |= state_assign(&entry->unit.sub, sub);
         if (STREQ_ANY(entry->unit.active, "activating", "active"))

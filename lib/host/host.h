@@ -107,7 +107,6 @@ struct HostUnit {
         bool awaits_facts : 1; /* it may have changed unnoticed; see host_check_facts() */
         bool was_reported_inactive : 1; /* it was last reported as inactive before `awaits_facts` */
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
-        bool lacked_dependency : 1;     /* its last start failed because a required unit did */
         bool has_job : 1;           /* it is down or stopping, and has a job that may start it */
         bool is_restart_queued : 1; /* it is inactive after RestartSec=, and that job is the start */
         /* Its run has just ended, and it is not yet known whether an automatic restart follows. It is

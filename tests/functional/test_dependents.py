@@ -7,12 +7,13 @@ from harness import wait_for
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import GLOBAL, NEEDS_DATABASE, NEEDS_PROXY, SLOW
 from tiers import trixie
-from updates import EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, server
+from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, server
 
 QUICK = ["HealthyFor=1s"]
 NO_LIMIT = ["StartLimitIntervalSec=0"]
 RETRIES_S = 90
 LASTED_S = 6  # the healthy period, and the time in which a crash is reported
+STAYS_DOWN = "app.service was down before the restart, and stays down"
 NAMES_PROTOCOL = f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"
 HAS_PROTOCOL = f"grep -qvx 2 {SCRATCH}/protocol"  # version 2 of the proxy breaks the app
 
@@ -479,80 +480,45 @@ class OfNamedUnits(DependentsTest):
         self.mark("down")
         self.start("--replace", proxy=server(2, unit=NO_LIMIT, fleet=["HealthyFor=3s"]), code=1)
 
-    def test_a_second_restart_brings_back_the_app_that_the_first_has_left_down(self):
+    def test_a_second_restart_names_the_app_that_the_first_has_left_down(self):
         refuses = f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/down"
         for kind, text in (("service", server(1, unit=NO_LIMIT, service=[refuses])), ("job", job(1, service=["Type=oneshot", refuses], unit=NO_LIMIT))):
             with self.subTest(kind):
                 self.start(proxy=text, app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
+                self.assertNotIn("stays down", self.fleetctl("restart", "proxy.service"))
                 self.mark("down")
                 self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
                 self.unmark("down")
-                self.fleetctl("restart", "proxy.service")
-                self.desk.exec("systemctl", "is-active", "app").ok()
+                self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
+                self.assertFalse(self.desk.is_active("app.service"))
+                self.fleetctl("start", "app.service")
+                self.assertTrue(self.desk.is_active("app.service"))
+                self.fleetctl("destroy", "proxy.service", "app.service")
 
-                self.desk.exec("systemctl", "stop", "app").ok()
-                self.desk.end_daemon()
-                self.desk.begin_daemon()
-                self.start(other=server(0, fleet=QUICK))
-                self.assertEqual(self.desk.exec("systemctl", "is-active", "app").out.strip(), "inactive")
-                self.fleetctl("destroy", "proxy.service", "app.service", "other.service")
+    def test_a_restart_runs_no_failed_job_again_that_an_app_requires(self):
+        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK))
+        self.start(setup=job(1, EXITS_1), code=1)
+        self.start(app=server(0, unit=beside("proxy", "setup"), fleet=QUICK), code=1)
+        n_runs = self.starts().count(("setup", 1))
+        self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
+        self.assertEqual(self.starts().count(("setup", 1)), n_runs)
 
-    def test_it_also_brings_back_a_oneshot_between_them(self):
-        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK),
-                   setup=job(1, service=["Type=oneshot", "RemainAfterExit=yes"], unit=beside("proxy")),
-                   app=server(0, if_marked("down", EXITS_1_SOON), unit=beside("setup"), fleet=QUICK))
-        for is_broken in (False, True):
-            self.mark("bad")
-            self.fleetctl("restart", "proxy.service", code=1)
-            self.unmark("bad")
-            if is_broken:
-                self.mark("down")
-            self.fleetctl("restart", "proxy.service", code=int(is_broken))
-            self.assert_alive([("app", 0), ("proxy", 1)][is_broken:])
+    def test_nor_does_it_end_a_job_that_conflicts_with_the_app(self):
+        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
+        self.start("--no-block", backup=job(1, "exec sleep infinity", unit=["Conflicts=app.service", "After=app.service"]))
+        self.assert_alive([("backup", 1), ("proxy", 1)])
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "inactive", what="the stop is reported")
+        self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
+        self.assert_alive([("backup", 1), ("proxy", 1)])
 
-    def test_a_migration_between_them_is_awaited_and_can_be_repaired(self):
-        migration = job(1, f"sleep 2; test ! -e {SCRATCH}/down", service=["Type=oneshot", "RemainAfterExit=yes"], unit=beside("proxy"))
-        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK),
-                   setup=migration, app=server(0, unit=beside("setup"), fleet=QUICK))
-        for has_failed_before in (True, False):
-            if has_failed_before:
-                self.mark("bad")
-                self.fleetctl("restart", "proxy.service", code=1)
-                self.unmark("bad")
-            self.mark("down")
-            self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
-            self.unmark("down")
-            self.fleetctl("restart", "setup.service")
-            self.desk.exec("systemctl", "is-active", "app").ok()
-
-    def test_an_app_that_another_unit_keeps_down_fails_no_restart(self):
-        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=beside("proxy", "db"), fleet=QUICK),
-                   db=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK))
-        self.mark("bad")
-        self.fleetctl("restart", "db.service", code=1)
-        self.unmark("bad")
-        self.fleetctl("restart", "proxy.service")
-        self.fleetctl("stop", "db.service")
-        self.fleetctl("restart", "proxy.service")
-        self.assert_alive([("proxy", 1)])
-
-    def test_no_restart_pulls_in_a_unit_that_was_stopped_on_its_machine(self):
-        for kind, proxy in (("service", server(1, unit=NO_LIMIT, fleet=QUICK)), ("job", job(1, unit=NO_LIMIT))):
-            with self.subTest(kind):
-                self.start(proxy=proxy, db=server(1, fleet=QUICK), app=server(0, unit=beside("proxy", "db"), fleet=QUICK))
-                self.desk.exec("systemctl", "stop", "db").ok()
-                wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/db.service").get("stopped"), what="the stop is reported")
-                self.fleetctl("restart", "proxy.service")
-                self.assertEqual(self.desk.exec("systemctl", "is-active", "db", "app").out.split(), ["inactive"] * 2)
-                self.fleetctl("destroy", "proxy.service", "app.service", "db.service")
-
-    def test_the_machine_starts_the_app_that_a_repaired_unit_had_kept_down(self):
-        self.mark("bad")
-        self.start(proxy=server(1, unit=NO_LIMIT, service=[f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/bad"], fleet=QUICK), code=1)
-        self.start(app=server(0, unit=NEEDS_PROXY, fleet=QUICK), code=1)
-        self.unmark("bad")
-        self.fleetctl("restart", "--no-block", "proxy.service")
-        self.assert_alive([("app", 0), ("proxy", 1)])
+    def test_an_update_mounts_no_file_system_that_was_stopped(self):
+        self.put_folder({"srv-files.mount": "[Mount]\nWhat=tmpfs\nWhere=/srv/files\nType=tmpfs\n"})
+        self.fleetctl("start", f"{FOLDER}/srv-files.mount")
+        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=[*NEEDS_PROXY, "RequiresMountsFor=/srv/files"], fleet=QUICK))
+        self.fleetctl("stop", "srv-files.mount")
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "inactive", what="the stop is reported")
+        self.apply_proxy(2)
+        self.assertEqual(self.desk.exec("systemctl", "is-active", "srv-files.mount", "app").out.split(), ["inactive"] * 2)
 
     def test_a_unit_that_is_gone_is_not_pulled_in_again(self):
         for command in ("unload", "destroy"):
@@ -611,20 +577,15 @@ class OfAJob(DependentsTest):
         self.assertIn(self.assert_alive([("app", 0)])[0], both)
 
     def test_a_second_restart_awaits_the_app_that_the_first_has_left_down(self):
-        for fleet in (["Global=true"], [f"MachineID={self.desk.id}"]):
-            with self.subTest(fleet):
-                self.start(fleet)
-                expected = [("app", 0)] * (2 if "Global=true" in fleet else 1)
-                for is_broken in (False, True):
-                    self.mark("bad")
-                    self.fleetctl("restart", "proxy.service", code=1)
-                    self.unmark("bad")
-                    if is_broken:
-                        self.mark("down")
-                    self.fleetctl("restart", "proxy.service", code=int(is_broken))
-                    self.assert_alive(expected[is_broken:])
-                self.unmark("down")
-                self.fleetctl("destroy", "app.service", "proxy.service")
+        self.start(["Global=true"])
+        for is_broken in (False, True):
+            self.mark("bad")
+            self.fleetctl("restart", "proxy.service", code=1)
+            self.unmark("bad")
+            if is_broken:
+                self.mark("down")
+            self.fleetctl("restart", "proxy.service", code=int(is_broken))
+            self.assert_alive([("app", 0)] * (2 - is_broken))
 
 
 class OnALostMachine(DependentsTest):

@@ -14,7 +14,6 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/oneshot.h"
 
 static void take_word(const char **rest, char *word, size_t n_room) {
         const size_t n_bytes = strcspn(*rest, " ");
@@ -142,71 +141,6 @@ static bool has_taken_down(const Neighbours *neighbours, const Step *step, const
                (copy->facts.restarts_since_s ?: copy->facts.ended_s) >= own->facts.since_s;
 }
 
-static bool is_failing_beside(const Neighbours *neighbours, const char *name,
-                              const UnitState *copy) {
-        const UnitState *state = states_find(neighbours->states, name, copy->machine_id);
-
-        return state && health_is_failing(user_health(state));
-}
-
-/* A restart brings back the copies that systemd has stopped, and those that could not start because its
- * unit had failed. They may start only after its healthy period, so list them beforehand. */
-static bool returns_with_restart(const Neighbours *neighbours, const Step *step,
-                                 const UnitState *copy) {
-        const Health health = user_health(copy);
-
-        if (step->change->kind != CHANGE_RESTART ||
-            (!step_restarts_job(step) && neighbours->rollout->policy->runs != RUNS_MAY_END))
-                return false;
-        if (health == HEALTH_ENDED)
-                return copy->is_stopped;
-        return health == HEALTH_FAILED && streq_optional(copy->active, "inactive") &&
-               is_failing_beside(neighbours, step->change->name, copy);
-}
-
-/* Returns whether all these units are launched jobs, or a negative errno with a message. */
-static int are_jobs(Run *run, const StrList *names, Diag *diag) {
-        _cleanup_(page_done) Page units = { 0 };
-        int r;
-
-        if (names->n_items == 0)
-                return 1;
-        r = run_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = names }, &units,
-                     diag);
-        if (r < 0)
-                return r;
-        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items) {
-                const Unit *unit = page_find_unit(&units, *name);
-
-                if (!unit || !unit->options || !unit_runs_once(unit->options) ||
-                    unit_desired(unit) != JOB_STATE_LAUNCHED)
-                        return 0;
-        }
-        return 1;
-}
-
-/* Does the copy return with a restart? Not if its start would pull in another unit that is down, such
- * as one that an admin has stopped. Returns 1, 0, or a negative errno with a message. */
-static int will_return(Run *run, Neighbours *neighbours, const UnitState *copy, Diag *diag) {
-        _cleanup_(strlist_done) StrList needed = { 0 }, ended = { 0 };
-
-        if (!needs_step(neighbours, copy, returns_with_restart))
-                return 0;
-        graph_list_earlier(&neighbours->graph, copy->machine_id, copy->name, GRAPH_NEEDS, &needed);
-        FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items) {
-                const UnitState *other = states_find(neighbours->states, *name, copy->machine_id);
-
-                if (!other || rollout_find_step(neighbours->rollout, *name) ||
-                    health_is_up(user_health(other)) ||
-                    needs_step(neighbours, other, returns_with_restart))
-                        continue;
-                if (user_health(other) != HEALTH_ENDED || other->is_stopped)
-                        return 0;
-                xstrlist_add(&ended, *name);
-        }
-        return are_jobs(run, &ended, diag);
-}
-
 /* Does the copy need one of these units? */
 static bool needs_any(Graph *graph, const UnitState *state, const StrList *names) {
         _cleanup_(strlist_done) StrList needed = { 0 };
@@ -234,7 +168,7 @@ static int examine(Run *run, const Page *states, Diag *diag) {
 
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                 const Deadline until = { now_us, (uint64_t)user_doubt_s(state, now_s) * 1000 };
-                int r = until.span_ms > 0 ? RUN_END_CRASH : RUN_END_NONE, returns;
+                int r = until.span_ms > 0 ? RUN_END_CRASH : RUN_END_NONE;
 
                 if (!needs_step(&neighbours, state, NULL) ||
                     needs_step(&neighbours, state, has_taken_down))
@@ -244,12 +178,9 @@ static int examine(Run *run, const Page *states, Diag *diag) {
                         (void)fflush(stdout);
                         r = run_watch_copy(run->cli->client, state, until, diag);
                 }
-                returns = r < 0 ? r : will_return(run, &neighbours, state, diag);
-                if (returns < 0)
-                        return returns;
-                if (returns)
-                        await_copy(run, state);
-                else if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
+                if (r < 0)
+                        return r;
+                if (r == RUN_END_CRASH || !users_expect(&run->rollout.users, state, now_s))
                         note_down(run, state);
         }
         return 0;
@@ -405,6 +336,32 @@ static void await_late(Run *run, const UnitState *const *copies, size_t n_copies
         }
 }
 
+static bool is_restart_by_user(const Neighbours *neighbours, const Step *step,
+                               const UnitState *copy) {
+        return step->change->kind == CHANGE_RESTART &&
+               neighbours->rollout->policy->runs == RUNS_MAY_END &&
+               has_restarted(neighbours, step, copy);
+}
+
+/* Like systemctl, `restart` leaves the copies alone that were down: their start could pull in a unit
+ * that an admin has stopped, or end a job that conflicts with them. */
+static void warn_of_stopped(Run *run, Neighbours *neighbours) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const Page *states = neighbours->states;
+
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (streq_optional(state->active, "inactive") &&
+                    (state->is_stopped || state->why) &&
+                    needs_step(neighbours, state, is_restart_by_user) &&
+                    !rollout_find_step(&run->rollout, state->name) &&
+                    users_was_down(&run->rollout.users, state))
+                        xstrlist_add_once(&names, state->name);
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items)
+                cli_warn(
+                        "%s was down before the restart, and stays down; to start it: fleetctl start %s",
+                        *name, *name);
+}
+
 int run_find_late_dependents(Run *run, Diag *diag) {
         _cleanup_(neighbours_done) Neighbours neighbours = { 0 };
         _cleanup_(freep) const UnitState **copies = NULL;
@@ -421,6 +378,7 @@ int run_find_late_dependents(Run *run, Diag *diag) {
         if (r < 0)
                 return r;
         neighbours = neighbours_make(run, &now.states);
+        warn_of_stopped(run, &neighbours);
         copies = xcalloc(now.states.n_states, sizeof(UnitState *));
         FOREACH_IN_ARRAY (const UnitState, state, now.states.states, now.states.n_states)
                 if (needs_step(&neighbours, state, has_restarted) && is_unjudged(run, state)) {

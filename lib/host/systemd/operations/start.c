@@ -55,10 +55,8 @@ static void on_job(SystemdOp *op, const char *result) {
         HostEntry *entry = host_entry_find(op->base.request->host, host_op_name(&op->base));
         HostUnit *unit = entry ? &entry->unit : NULL;
 
-        if (unit) {
+        if (unit)
                 unit->was_stopped = streq(result, "canceled");
-                unit->lacked_dependency = streq(result, "dependency");
-        }
         if (!systemd_job_succeeded(result)) {
                 systemd_explain(op, result);
                 return;
