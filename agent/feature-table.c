@@ -37,11 +37,13 @@ const AgentFeature *const agent_features[] = {
         &job_feature,          /* units/job.c: runs a job once per request */
         &job_wait_for_feature, /* order/wait-for.c: WaitFor= for a job that has yet to run */
 
-        /* Comes after the rows above, so that it also defers the stops that they have chosen. */
-        &announce_feature, /* units/announce.c: until clients have turned elsewhere */
+        /* These come after the rows above, so that they also defer the steps that those have chosen. */
+        &conflicts_feature, /* order/conflicts.c: until a run that it would end has finished */
+        &announce_feature,  /* units/announce.c: until clients have turned elsewhere */
 
         /* Features that observe the unit */
         &keeper_feature,      /* moves/keeper.c: wakes the units that have stayed for it */
+        &stop_cause_feature,  /* units/stop-cause.c: notes if it goes down with a unit it needs */
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */

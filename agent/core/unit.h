@@ -143,8 +143,9 @@ struct AgentUnit {
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool is_replaced : 1; /* it was let go for a copy elsewhere that does not wait for its stop */
         bool may_start : 1;   /* we gave up waiting for a start that may still happen */
-        bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
-        bool may_run_old : 1; /* a socket may have started it just before its file changed */
+        bool skips_jobs : 1;    /* its next start repeats no job, whatever its request says */
+        bool is_taken_down : 1; /* it went down because of a unit that it needs */
+        bool may_run_old : 1;   /* a socket may have started it just before its file changed */
 
         /* About its endpoint */
         bool is_announced : 1;    /* the store may have the endpoint */

@@ -434,9 +434,14 @@ static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile 
         return agent_unit_read(unit, &file) == 0 && is_of_kind(file);
 }
 
+static bool is_finished_job(const AgentUnit *unit) {
+        return agent_unit_is_to_run(unit) && !unit->why &&
+               !streq(agent_unit_active(unit), "failed") && is_oneshot(unit, unit_runs_once);
+}
+
 static bool stays_down(const AgentUnit *other) {
         return !is_up(other) && !(needs_of(other) && needs_of(other)->is_to_return) &&
-               !(agent_unit_is_to_run(other) && is_oneshot(other, unit_runs_once));
+               !is_finished_job(other);
 }
 
 /* Would its start pull in a unit that is down, such as one that an admin has stopped? Only systemd
@@ -458,16 +463,16 @@ static bool lacks_another(const AgentNeeds *needs) {
         return false;
 }
 
-/* Marks the services that went down when `other` failed, as by BindsTo=. `request` is the assignment
- * that has started it again. */
+/* Marks the services that went down with `other` (stop-cause.c), as by BindsTo=. `request` is the
+ * assignment that has started it again. */
 static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
                 AgentUnit *unit = needs->unit;
 
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
-                    !has_gone_down(unit, request->skips_jobs) || is_returning(unit) ||
-                    !returns_with(needs, other))
+                    !has_gone_down(unit, request->skips_jobs) || !unit->is_taken_down ||
+                    is_returning(unit) || !returns_with(needs, other))
                         continue;
                 /* A oneshot may be a migration. */
                 if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))

@@ -149,9 +149,8 @@ static AgentUnit *find_stopper(const Agent *agent, const StrList *names,
         return NULL;
 }
 
-/* Returns a unit that this one needs, directly or not, and that `counts` accepts; or NULL. It reads the
- * files, because dependencies.c does not know the needs of all units that are down. */
-static AgentUnit *find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other)) {
+/* Reads the files, because dependencies.c does not know the needs of all units that are down. */
+AgentUnit *agent_find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other)) {
         _cleanup_(strlist_done) StrList found = { 0 };
 
         (void)strlist_add(&found, unit->name);
@@ -188,12 +187,12 @@ static bool is_pending(const AgentUnit *unit) {
 }
 
 bool agent_needs_barred(const AgentUnit *unit, bool is_adopted) {
-        return (unit->agent->stats.n_locks > 0 && find_needed(unit, is_barred)) ||
-               (is_adopted && find_needed(unit, has_lapsed));
+        return (unit->agent->stats.n_locks > 0 && agent_find_needed(unit, is_barred)) ||
+               (is_adopted && agent_find_needed(unit, has_lapsed));
 }
 
 bool agent_needs_pending(const AgentUnit *unit) {
-        return agent_needs_barred(unit, false) || find_needed(unit, is_pending);
+        return agent_needs_barred(unit, false) || agent_find_needed(unit, is_pending);
 }
 
 /* Returns whether the unit now waits. One that is barred itself starts again in any case. */
@@ -296,7 +295,7 @@ static void stop_note_turn(Agent *agent) {
                 recall_link(unit);
                 if (agent_unit_is_to_run(unit) && !is_up(unit) && !waiter_of(unit) &&
                     (note_of(unit)->course == COURSE_UP || !agent_unit_is_done(unit)))
-                        (void)await_cause(unit, find_needed(unit, has_lapsed));
+                        (void)await_cause(unit, agent_find_needed(unit, has_lapsed));
         }
 }
 
@@ -315,7 +314,7 @@ static void note_down(AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
         /* If this daemon has hung, the guard was first. */
-        if (unit->agent->stats.n_locks > 0 && await_cause(unit, find_needed(unit, is_barred)))
+        if (unit->agent->stats.n_locks > 0 && await_cause(unit, agent_find_needed(unit, is_barred)))
                 return;
         set_course(unit, host_unit && host_unit->was_stopped ? COURSE_STOPPED : COURSE_ENDED, NULL);
 }
@@ -346,7 +345,7 @@ static AgentStep stop_note_filter(AgentUnit *unit, AgentStep step) {
                 return AGENT_STEP_STOP;
         }
         if (step == AGENT_STEP_START && may_be_deferred(unit) &&
-            await_cause(unit, find_needed(unit, is_pending)))
+            await_cause(unit, agent_find_needed(unit, is_pending)))
                 return AGENT_STEP_DEFER;
         return step;
 }

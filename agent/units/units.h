@@ -147,6 +147,9 @@ AgentUnit *agent_socket_service(const AgentUnit *unit);
 
 /* stop-note.c */
 
+/* Returns a unit that this one needs, directly or not, and that `counts` accepts; or NULL. */
+AgentUnit *agent_find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other));
+
 /* Does the unit need an Exclusive one, directly or not, that may not run here now? With `is_adopted`,
  * one counts too that was stopped before this fleetd began. */
 bool agent_needs_barred(const AgentUnit *unit, bool is_adopted);

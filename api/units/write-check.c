@@ -272,6 +272,7 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->skips_jobs = asked->skips_jobs;
         record->has_returned = !asked->skips_jobs && follows_way_back(change, stored);
         record->is_proven = asked->is_proven;
+        record->awaits_runs = asked->awaits_runs;
         record->has_run = asked->has_run;
         record->is_judged = false;
         if (!asked->keeps_update || !stored || record->desired < stored->desired ||

@@ -289,6 +289,7 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .skips_jobs = record->skips_jobs,
                                          .has_returned = record->has_returned,
                                          .is_proven = record->is_proven,
+                                         .awaits_runs = record->awaits_runs,
                                          .update = record->update,
                                          .has_run = record->has_run };
         if (cluster_data_take_request(cluster, unit, record) < 0)

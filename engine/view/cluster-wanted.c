@@ -224,6 +224,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->skips_jobs = assignment->stored->skips_jobs;
                 wanted->has_returned = assignment->stored->has_returned;
                 wanted->is_proven = assignment->stored->is_proven;
+                wanted->awaits_runs = assignment->stored->awaits_runs;
                 wanted->update = assignment->stored->update;
                 wanted->has_run = assignment->stored->has_run;
                 wanted->is_on_trial = assignment->stored->is_on_trial;
@@ -242,6 +243,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                                                     cluster_unit_is_global(assignment->unit));
         wanted->has_returned = record->has_returned;
         wanted->is_proven = record->is_proven;
+        wanted->awaits_runs = record->awaits_runs;
         wanted->update = record->update;
         /* A global job must still run on a machine that joins, even if it is marked as having run. */
         wanted->has_run = record->has_run &&

@@ -231,6 +231,7 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .skips_jobs = unit->record.skips_jobs,
                               .has_returned = unit->record.has_returned,
                               .is_proven = unit->record.is_proven,
+                              .awaits_runs = unit->record.awaits_runs,
                               .update = unit->record.update,
                               .has_run = unit->record.has_run,
                               .home = unit->extra->home,

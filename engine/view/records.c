@@ -105,6 +105,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .skips_jobs = record->skips_jobs,
                 .has_returned = record->has_returned,
                 .is_proven = record->is_proven,
+                .awaits_runs = record->awaits_runs,
                 .update = record->update,
                 .has_run = record->has_run,
         };
@@ -135,6 +136,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .skips_jobs = schedule->skips_jobs,
                 .has_returned = schedule->has_returned,
                 .is_proven = schedule->is_proven,
+                .awaits_runs = schedule->awaits_runs,
                 .update = schedule->update,
                 .has_run = schedule->has_run,
         };
@@ -159,9 +161,9 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_unconfirmed == b->is_unconfirmed && a->starts_once == b->starts_once &&
                a->follows_job == b->follows_job && a->has_run == b->has_run &&
                a->skips_jobs == b->skips_jobs && a->has_returned == b->has_returned &&
-               a->is_proven == b->is_proven && a->update == b->update &&
-               a->is_on_trial == b->is_on_trial && a->has_trial_group == b->has_trial_group &&
-               a->checks_domain == b->checks_domain;
+               a->is_proven == b->is_proven && a->awaits_runs == b->awaits_runs &&
+               a->update == b->update && a->is_on_trial == b->is_on_trial &&
+               a->has_trial_group == b->has_trial_group && a->checks_domain == b->checks_domain;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

@@ -51,6 +51,7 @@ typedef struct ClusterRequest {
         bool skips_jobs : 1;
         bool has_returned : 1;
         bool is_proven : 1;
+        bool awaits_runs : 1;
         bool has_run : 1;
 } _unpadded_ ClusterRequest;
 
@@ -65,7 +66,7 @@ typedef struct ClusterSchedule {
         uint32_t data_id;
         uint64_t healthy_ms : 27;
         uint64_t exclusive_s : 17;
-        signed desired : 3; /* a valid JobState */
+        unsigned desired : 2; /* a valid JobState */
         DataUse data_use : 2;
         bool checks_domain : 1;
         bool has_secrets : 1;
@@ -81,6 +82,7 @@ typedef struct ClusterSchedule {
         bool skips_jobs : 1;
         bool has_returned : 1;
         bool is_proven : 1;
+        bool awaits_runs : 1;
         bool has_run : 1;
         uint32_t update;
 } _unpadded_ ClusterSchedule;

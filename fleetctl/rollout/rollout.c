@@ -553,6 +553,12 @@ static bool is_way_back(const RolloutPolicy *policy, const Request *request) {
                (update && (update->is_rollback || update->progress.is_reverting));
 }
 
+/* The requests of a stored update need not say so. */
+static bool must_spare_runs(const RolloutPolicy *policy, const Request *request) {
+        return policy->runs != RUNS_MAY_END && !policy->update && !request->unit.keeps_running &&
+               (request->unit.starts_once || request->step->change->desired == JOB_STATE_LAUNCHED);
+}
+
 /* systemd would run a job again for each unit that requires it, unless the unit's request says that
  * the job has just run, or must not run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
@@ -569,6 +575,7 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items) {
                 if (request->kind == REQUEST_USER)
                         continue;
+                request->unit.awaits_runs = must_spare_runs(rollout->policy, request);
                 if (request->unit.starts_once)
                         request->unit.skips_jobs = is_way_back(rollout->policy, request);
                 if (request->step->change->desired != JOB_STATE_LAUNCHED)

@@ -10,6 +10,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/expand.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -205,6 +206,13 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
                             name_new(step, policy).text);
 }
 
+static const char *cause_of_wait(const Step *step) {
+        FOREACH_IN_ARRAY (const Copy, copy, step->copies.items, step->copies.n_items)
+                if (copy->wait.end == WAIT_END_WAITING && copy->wait.awaits_run)
+                        return "Conflicts=";
+        return "WaitFor=";
+}
+
 static void describe(const Step *step, const RolloutPolicy *policy, bool is_one, Buf *out) {
         const Change *change = step->change;
         const char *is = is_one ? "is" : "are", *has = is_one ? "has" : "have";
@@ -212,8 +220,8 @@ static void describe(const Step *step, const RolloutPolicy *policy, bool is_one,
         if (step->state == STEP_LEFT || step->state == STEP_WAITING)
                 describe_left(step, policy, is_one ? "was" : "were", out);
         else if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING)
-                xbuf_printf(out, "%s still waiting (WaitFor=), and will then start version %s", is,
-                            name_new(step, policy).text);
+                xbuf_printf(out, "%s still waiting (%s), and will then start version %s", is,
+                            cause_of_wait(step), name_new(step, policy).text);
         else if (step->global.phase != GLOBAL_NONE)
                 describe_global(step, policy, out);
         else if (step->state == STEP_REVERTED)

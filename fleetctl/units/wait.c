@@ -200,6 +200,7 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
                 result->why ?: "");
         if (!waits)
                 pass_on_failure(wait, result);
+        item->awaits_run = wait_for_is_conflict(result->why);
         settle(wait, unit, waits ? WAIT_END_WAITING : WAIT_END_TIMEOUT);
 }
 
@@ -433,7 +434,7 @@ void wait_tally_add(WaitTally *tally, const WaitItem *item) {
                 return;
         tally->n_missed++;
         tally->n_unplaced += item->end == WAIT_END_UNPLACED;
-        tally->n_waiting += item->end == WAIT_END_WAITING;
+        tally->n_waiting += item->end == WAIT_END_WAITING && !item->awaits_run;
         tally->missed = item->unit.name;
 }
 

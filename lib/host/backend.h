@@ -94,6 +94,10 @@ typedef struct HostVtable {
         bool (*is_held)(const Host *host, const char *name);
         void (*release_hold)(Host *host, const char *name, HostRelease how);
 
+        /* See host_find_conflict() and host_cancel_query(). NULL if units have no conflicts. */
+        int (*find_conflict)(Host *host, HostConflictQuery *query);
+        void (*cancel_query)(Host *host, HostConflictQuery *query);
+
         /* See host_skip_starts(). May be NULL. */
         void (*skip_starts)(Host *host, const char *name, bool skips);
 

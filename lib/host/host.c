@@ -490,6 +490,19 @@ void host_release(Host *host, const char *name, HostRelease how) {
                 host->vtable->release_hold(host, quadlet_service(name, &room), how);
 }
 
+int host_find_conflict(Host *host, HostConflictQuery *query) {
+        assert(!list_node_is_linked(&query->node));
+
+        if (!host->vtable->find_conflict)
+                return 0;
+        return host_is_ready(host) ? host->vtable->find_conflict(host, query) : -ENOTCONN;
+}
+
+void host_cancel_query(Host *host, HostConflictQuery *query) {
+        if (list_node_is_linked(&query->node))
+                host->vtable->cancel_query(host, query);
+}
+
 void host_skip_starts(Host *host, const char *name, bool skips) {
         QuadletName room;
 

@@ -268,6 +268,27 @@ typedef enum HostRelease {
 /* End the unit's hold, if it has one. */
 void host_release(Host *host, const char *name, HostRelease how);
 
+/* The question of host_find_conflict(). Zero it, and set the first two members. */
+typedef struct HostConflictQuery HostConflictQuery;
+struct HostConflictQuery {
+        const char
+                *name; /* borrowed until the answer: the unit that is to be started or restarted */
+        /* Gets 0 and the name of the run, which is borrowed, or NULL if there is none; or a negative
+         * errno. It must not cancel another query. */
+        void (*done)(HostConflictQuery *query, int status, const char *run);
+        ListNode node; /* in a list of the backend, while the query is pending */
+        char *run;     /* owned by the backend */
+};
+
+/* Ask which run a start or restart of the unit would end now, because of Conflicts=. A run is that of a
+ * oneshot service, or of a service that a timer has started; it need not be fleet's. The queries of one
+ * turn are answered in one turn. Returns 1 if `done` will be called, once and from the loop; 0 if the
+ * backend has no conflicts; or a negative errno. */
+int host_find_conflict(Host *host, HostConflictQuery *query);
+
+/* Withdraw a query, so that `done` is not called. Does nothing if it is not pending. */
+void host_cancel_query(Host *host, HostConflictQuery *query);
+
 /* If `skips`, have the service manager skip every start of this oneshot service, as if a condition had
  * failed; otherwise end the skipping. It outlasts the daemon, but not the unit's file or a boot.
  * Errors are not reported. */

@@ -25,6 +25,7 @@ host = static_library('host', [
     'systemd/barrier.c',
     'systemd/call.c',
     'systemd/checks.c',
+    'systemd/conflicts.c',
     'systemd/data.c',
     'systemd/operations/manager.c',
     'systemd/facts.c',

@@ -8,7 +8,7 @@
 
 #include "lib/model/health.h"
 
-static const char middle[] = " (WaitFor=), which ";
+static const char middle[] = " (WaitFor=), which ", conflict_middle[] = " (Conflicts=), which ";
 
 static const char beginnings[][40] = {
         [WAIT_FOR_UNLIMITED] = "waits for ",
@@ -40,13 +40,26 @@ void wait_for_format(WaitForStage stage, const char *awaited, Readiness readines
                        middle, stage == WAIT_FOR_EXPIRED ? "was not ready" : endings[readiness]);
 }
 
-/* Returns the part of `reason` after `middle`, or NULL if it is not a text of this stage. */
-static const char *find_ending(const char *reason, WaitForStage stage) {
+void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]) {
+        (void)snprintf(ret_text, WAIT_FOR_TEXT_BYTES, "%s%s%s%s", beginnings[WAIT_FOR_UNLIMITED],
+                       run, conflict_middle, endings[READINESS_UNFINISHED]);
+}
+
+/* Returns the part of `reason` after the unit's name and `after`, or NULL if it is another text. */
+static const char *find_after(const char *reason, WaitForStage stage, const char *after) {
         if (!reason || !begins_with(reason, beginnings[stage]))
                 return NULL;
         reason += strlen(beginnings[stage]);
         reason += strcspn(reason, " ");
-        return begins_with(reason, middle) ? reason + strlen(middle) : NULL;
+        return begins_with(reason, after) ? reason + strlen(after) : NULL;
+}
+
+static const char *find_ending(const char *reason, WaitForStage stage) {
+        return find_after(reason, stage, middle) ?: find_after(reason, stage, conflict_middle);
+}
+
+bool wait_for_is_conflict(const char *reason) {
+        return find_after(reason, WAIT_FOR_UNLIMITED, conflict_middle);
 }
 
 bool wait_for_is_at(const char *reason, WaitForStage stage) {

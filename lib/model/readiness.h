@@ -50,11 +50,18 @@ typedef enum WaitForStage {
 void wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
                      char ret_text[WAIT_FOR_TEXT_BYTES]);
 
-/* Is `reason` a text of wait_for_format()? Here and below, it may be NULL. */
+/* Write the text of a unit whose start would end the run of the unit `run`, and so waits for that. Its
+ * stage is WAIT_FOR_UNLIMITED. */
+void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]);
+
+/* Is `reason` a text of these two functions? Here and below, it may be NULL. */
 bool wait_for_is_reason(const char *reason);
 
-/* Is `reason` a text of wait_for_format() for this stage? */
+/* Is it such a text for this stage? */
 bool wait_for_is_at(const char *reason, WaitForStage stage);
+
+/* Is it a text of wait_for_format_conflict()? */
+bool wait_for_is_conflict(const char *reason);
 
 /* Does `reason` say that the unit will wait until someone intervenes? */
 bool wait_for_is_blocked(const char *reason);

@@ -13,7 +13,7 @@ QUICK = ["HealthyFor=1s"]
 NO_LIMIT = ["StartLimitIntervalSec=0"]
 RETRIES_S = 90
 LASTED_S = 6  # the healthy period, and the time in which a crash is reported
-STAYS_DOWN = "app.service was down before the restart, and stays down"
+STAYS_DOWN = "app.service was down before the restart, and still is"
 NAMES_PROTOCOL = f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"
 HAS_PROTOCOL = f"grep -qvx 2 {SCRATCH}/protocol"  # version 2 of the proxy breaks the app
 
@@ -485,7 +485,7 @@ class OfNamedUnits(DependentsTest):
         for kind, text in (("service", server(1, unit=NO_LIMIT, service=[refuses])), ("job", job(1, service=["Type=oneshot", refuses], unit=NO_LIMIT))):
             with self.subTest(kind):
                 self.start(proxy=text, app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
-                self.assertNotIn("stays down", self.fleetctl("restart", "proxy.service"))
+                self.assertNotIn("was down before", self.fleetctl("restart", "proxy.service"))
                 self.mark("down")
                 self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
                 self.unmark("down")
@@ -502,14 +502,6 @@ class OfNamedUnits(DependentsTest):
         n_runs = self.starts().count(("setup", 1))
         self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
         self.assertEqual(self.starts().count(("setup", 1)), n_runs)
-
-    def test_nor_does_it_end_a_job_that_conflicts_with_the_app(self):
-        self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
-        self.start("--no-block", backup=job(1, "exec sleep infinity", unit=["Conflicts=app.service", "After=app.service"]))
-        self.assert_alive([("backup", 1), ("proxy", 1)])
-        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "inactive", what="the stop is reported")
-        self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
-        self.assert_alive([("backup", 1), ("proxy", 1)])
 
     def test_an_update_mounts_no_file_system_that_was_stopped(self):
         self.put_folder({"srv-files.mount": "[Mount]\nWhat=tmpfs\nWhere=/srv/files\nType=tmpfs\n"})

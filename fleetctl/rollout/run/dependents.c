@@ -8,12 +8,14 @@
  * single unit are awaited only at the end, since they may work again once a later step has passed. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
+#include "lib/model/readiness.h"
 
 static void take_word(const char **rest, char *word, size_t n_room) {
         const size_t n_bytes = strcspn(*rest, " ");
@@ -336,30 +338,31 @@ static void await_late(Run *run, const UnitState *const *copies, size_t n_copies
         }
 }
 
-static bool is_restart_by_user(const Neighbours *neighbours, const Step *step,
-                               const UnitState *copy) {
-        return step->change->kind == CHANGE_RESTART &&
-               neighbours->rollout->policy->runs == RUNS_MAY_END &&
-               has_restarted(neighbours, step, copy);
-}
-
-/* Like systemctl, `restart` leaves the copies alone that were down: their start could pull in a unit
- * that an admin has stopped, or end a job that conflicts with them. */
+/* As with systemctl, the copies that were down stay down: their start could pull in a unit that an
+ * admin has stopped. Only their machine knows the exceptions (agent/units/stop-cause.c). */
 static void warn_of_stopped(Run *run, Neighbours *neighbours) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const Page *states = neighbours->states;
 
-        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
-                if (streq_optional(state->active, "inactive") &&
-                    (state->is_stopped || state->why) &&
-                    needs_step(neighbours, state, is_restart_by_user) &&
-                    !rollout_find_step(&run->rollout, state->name) &&
-                    users_was_down(&run->rollout.users, state))
-                        xstrlist_add_once(&names, state->name);
-        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items)
-                cli_warn(
-                        "%s was down before the restart, and stays down; to start it: fleetctl start %s",
-                        *name, *name);
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
+                const bool waits = wait_for_is_conflict(state->why);
+
+                if (!streq_optional(state->active, "inactive") ||
+                    !(state->is_stopped || state->why) ||
+                    !needs_step(neighbours, state, has_restarted) ||
+                    rollout_find_step(&run->rollout, state->name) ||
+                    !(waits || users_was_down(&run->rollout.users, state)) ||
+                    strlist_has(&names, state->name))
+                        continue;
+                xstrlist_add(&names, state->name);
+                if (waits)
+                        text_print_line(stderr, "warning: %s is down, and %s", state->name,
+                                        state->why);
+                else
+                        cli_warn(
+                                "%s was down before the restart, and still is; unless that is intended, run: fleetctl start %s",
+                                state->name, state->name);
+        }
 }
 
 int run_find_late_dependents(Run *run, Diag *diag) {

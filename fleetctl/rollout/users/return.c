@@ -310,6 +310,7 @@ Unit user_restart_request(const char *name, const char *machine, JobState desire
                 .desired_state = starts_once && !machine ? job_state_to_string(desired) : NULL,
                 .starts_once = starts_once,
                 .skips_jobs = true,
+                .awaits_runs = true,
                 .keeps_update = true,
         };
 }

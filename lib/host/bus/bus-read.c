@@ -59,6 +59,11 @@ int systemd_find_property(sd_bus_message *reply, const char *name, const char *t
         return r;
 }
 
+bool systemd_enter_names(sd_bus_message *reply, const char *name) {
+        return systemd_find_property(reply, name, "as") > 0 &&
+               sd_bus_message_enter_container(reply, 'a', "s") > 0;
+}
+
 uint32_t systemd_read_job(sd_bus_message *message) {
         uint32_t id = 0;
 

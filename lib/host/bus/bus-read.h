@@ -27,6 +27,9 @@ int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted
  * 1, 0 if the property is missing, or a negative errno. */
 int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
 
+/* Move to the first name in such a property that lists units. Returns false if it is missing. */
+bool systemd_enter_names(sd_bus_message *reply, const char *name);
+
 /* Read the ID of the unit's job from the properties of its interface Unit; 0 if it has no job. */
 uint32_t systemd_read_job(sd_bus_message *message);
 

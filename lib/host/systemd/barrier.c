@@ -88,6 +88,10 @@ struct SystemdBatch {
 
 /* Barriers */
 
+bool systemd_name_is_barrier(const char *name) {
+        return begins_with(name, PREFIX);
+}
+
 static void send_or_disconnect(HostSystemd *host, sd_bus_message *call, int r) {
         if (r < 0 || sd_bus_send(host->bus, call, NULL) < 0)
                 systemd_disconnect(host);
@@ -250,12 +254,6 @@ void systemd_release(Host *base, const char *name, HostRelease how) {
         free(hold);
 }
 
-/* Moves to the first unit name in the list property `key`. */
-static bool enter_names(sd_bus_message *properties, const char *key) {
-        return systemd_find_property(properties, key, "as") > 0 &&
-               sd_bus_message_enter_container(properties, 'a', "s") > 0;
-}
-
 /* Hashes the names of the units that get a job with a start, in whatever order. Never 0. */
 static uint64_t digest_pulled(sd_bus_message *properties) {
         uint64_t sum = 0;
@@ -263,7 +261,7 @@ static uint64_t digest_pulled(sd_bus_message *properties) {
         FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS | DIRECTIVE_NEEDS | DIRECTIVE_EXCLUDES) {
                 const char *name;
 
-                if (!enter_names(properties, directive->name))
+                if (!systemd_enter_names(properties, directive->name))
                         continue;
                 while (sd_bus_message_read_basic(properties, 's', &name) > 0)
                         sum += text_digest(directive->effects, name, strlen(name));
@@ -274,14 +272,14 @@ static uint64_t digest_pulled(sd_bus_message *properties) {
 static bool lists_any_unit(sd_bus_message *properties, const char *key) {
         const char *name;
 
-        return enter_names(properties, key) &&
+        return systemd_enter_names(properties, key) &&
                sd_bus_message_read_basic(properties, 's', &name) > 0;
 }
 
 static bool lists_own_unit(const HostSystemd *host, sd_bus_message *properties, const char *key) {
         const char *name;
 
-        if (!enter_names(properties, key))
+        if (!systemd_enter_names(properties, key))
                 return false;
         while (sd_bus_message_read_basic(properties, 's', &name) > 0)
                 if (host_entry_find(&host->base, name))

@@ -25,6 +25,7 @@
  *                after.c     After= a unit whose check systemd does not wait for
  *                barrier.c   delaying starts and stops that systemd has a job for
  *                relations.c reading which units depend on which
+ *                conflicts.c which run a start would end
  *                timer.c     the stamps of timers, and keeping them from firing because of a reload
  *   calls        call.c      sending calls, and what their errors mean
  */
@@ -62,6 +63,7 @@ enum {
 typedef struct HostSystemd HostSystemd;
 typedef struct SystemdBatch SystemdBatch;
 typedef struct SystemdChecks SystemdChecks;
+typedef struct SystemdConflicts SystemdConflicts;
 typedef struct SystemdData SystemdData;
 typedef struct SystemdOp SystemdOp;
 typedef struct SystemdReading SystemdReading;
@@ -240,7 +242,8 @@ struct HostSystemd {
         List to_batch;          /* SystemdOp.node; starts and stops that begin in the next flush */
         List batches;           /* SystemdBatch.node; those that wait for a barrier to start */
 
-        SystemdReading *reading; /* owned; NULL while relations.c has nothing to read */
+        SystemdReading *reading;     /* owned; NULL while relations.c has nothing to read */
+        SystemdConflicts *conflicts; /* owned; NULL while conflicts.c has no query */
 
         SystemdCall timer_call; /* timer.c */
         char *timer_name;       /* owned; the timer that `timer_call` asks about, or NULL */
@@ -305,6 +308,12 @@ static inline SystemdOp *systemd_op_find(const HostSystemd *host, const char *na
 /* Has the unit stopped or failed? */
 static inline bool systemd_unit_is_down(const HostUnit *unit) {
         return STREQ_ANY(unit->active, "inactive", "failed");
+}
+
+/* Is it a unit that nearly all others need? Following its dependencies would take many calls. */
+static inline bool systemd_name_is_basic(const char *name) {
+        return streq(name, "sysinit.target") || streq(name, "-.mount") ||
+               streq_optional(strrchr(name, '.'), ".slice");
 }
 
 /* Does this result of a job mean success? */

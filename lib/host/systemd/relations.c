@@ -103,12 +103,6 @@ static void end_unit(HostSystemd *host) {
         forget_unit(reading);
 }
 
-/* Nearly every unit needs these, so following them would double the calls. */
-static bool is_basic(const char *name) {
-        return streq(name, "sysinit.target") || streq(name, "-.mount") ||
-               streq_optional(strrchr(name, '.'), ".slice");
-}
-
 static void add_related(HostSystemd *host, HostRelation relation, const char *name) {
         const HostOrigin *origin = host_origin_of(&host->base, name);
         SystemdReading *reading = host->reading;
@@ -118,7 +112,7 @@ static void add_related(HostSystemd *host, HostRelation relation, const char *na
         if (host_entry_find(&host->base, name))
                 (void)strlist_add_once(&reading->found[relation],
                                        origin ? origin->unit.name : name);
-        else if (relation == HOST_NEEDS && !is_basic(name))
+        else if (relation == HOST_NEEDS && !systemd_name_is_basic(name))
                 (void)strlist_add_once(&reading->foreign, name);
 }
 

@@ -265,6 +265,9 @@ void systemd_stop_by_conflict(HostSystemd *host, const char *name);
  * unneeded. The next reload would then stop the unit, unless the guard runs again. */
 void systemd_keep_guard(HostSystemd *host, const SystemdUnit *unit);
 
+/* Is this the name of a barrier? */
+bool systemd_name_is_barrier(const char *name);
+
 /* Ask which units are held. Returns 0 or a negative errno. */
 int systemd_holds_adopt(HostSystemd *host);
 
@@ -293,6 +296,16 @@ void systemd_relations_renew_all(HostSystemd *host);
 /* Send the next call for relations; or give up reading them, because the connection has ended. */
 void systemd_relations_flush(HostSystemd *host);
 void systemd_relations_clear(HostSystemd *host);
+
+/* conflicts.c */
+
+/* See HostVtable. */
+int systemd_conflicts_find(Host *base, HostConflictQuery *query);
+void systemd_conflicts_cancel(Host *base, HostConflictQuery *query);
+
+/* Send the next call for the queries; or end them all, because the connection has ended. */
+void systemd_conflicts_flush(HostSystemd *host);
+void systemd_conflicts_clear(HostSystemd *host);
 
 /* after.c */
 

@@ -208,6 +208,7 @@ static void connection_drop(HostSystemd *host) {
         systemd_facts_drop(host);
         systemd_holds_clear(host);
         systemd_relations_clear(host);
+        systemd_conflicts_clear(host);
         loop_defer_cancel(&host->flush);
         loop_defer_cancel(&host->reconnect);
         bus_glue_detach(&host->glue);
@@ -341,6 +342,7 @@ static void on_flush(LoopDeferred *deferred) {
         systemd_calls_flush(host);
         systemd_stages_flush(host);
         systemd_refresh_flush(host);
+        systemd_conflicts_flush(host);
         systemd_relations_flush(host);
 }
 
@@ -495,6 +497,8 @@ static const HostVtable host_systemd_vtable = {
         .hold = systemd_hold,
         .is_held = systemd_is_held,
         .release_hold = systemd_release,
+        .find_conflict = systemd_conflicts_find,
+        .cancel_query = systemd_conflicts_cancel,
         .skip_starts = systemd_outcome_skip,
         .await_finish = systemd_outcome_await,
         .expect_data = systemd_data_expect,

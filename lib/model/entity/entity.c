@@ -71,6 +71,7 @@ static int options_copy(const void *value, void *ret_copy) {
 const FieldOps unit_options_ops = { options_read, options_write, options_done, options_copy };
 
 static const Field unit_fields[] = {
+        { "awaitsRuns", MEMBER(Unit, awaits_runs) },
         { "by", MEMBER(Unit, by) },
         { "currentState", MEMBER(Unit, current_state) },
         { "dataOf", MEMBER(Unit, data_of) },

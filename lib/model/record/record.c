@@ -65,6 +65,7 @@ static int schedule_finish(void *value, Diag *diag) {
 static const Field schedule_fields[] = {
         { "after", MEMBER(ScheduleRecord, after) },
         { "afterNames", MEMBER(ScheduleRecord, after_names) },
+        { "awaitsRuns", MEMBER(ScheduleRecord, awaits_runs) },
         { "checksDomain", MEMBER(ScheduleRecord, checks_domain) },
         { "data", MEMBER(ScheduleRecord, data_id) },
         { "dataUse", MEMBER_WORD(ScheduleRecord, data_use) },

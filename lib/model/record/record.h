@@ -45,6 +45,7 @@ typedef struct ScheduleRecord {
         bool has_returned;          /* as in UnitRecord */
         bool skips_jobs;            /* as in UnitRecord */
         bool is_proven;             /* as in UnitRecord */
+        bool awaits_runs;           /* as in UnitRecord */
         JobState desired;           /* loaded or launched; an inactive unit has no assignment */
         uint64_t generation;        /* of the user request that it carries out */
         uint64_t restart; /* generation of the last restart that concerns this machine; 0 = never */

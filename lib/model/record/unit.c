@@ -318,6 +318,7 @@ static const FieldOps restarts_ops = { restarts_read, restarts_write, restarts_f
 
 static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
+        { "awaitsRuns", MEMBER(UnitRecord, awaits_runs) },
         { "by", MEMBER(UnitRecord, by), FIELD_OWN_JSON },
         { "change" },
         { "checksDomain", MEMBER(UnitRecord, checks_domain) },

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: whether a unit went down because of another one that it needs (AgentUnit.is_taken_down).
+ * Only then may an update of that one start it again (dependencies.c). Otherwise somebody may want it
+ * down, such as an admin who has stopped its database for a backup, which its start would pull in.
+ *
+ * systemd does not say why it has stopped a unit, so this is judged at the moment when the unit goes
+ * down. If that is missed, as while no daemon runs, the unit counts as down for a cause of its own. */
+
+#include "agent/core/step.h"
+#include "agent/units/units.h"
+#include "lib/base/collections/foreach.h"
+
+/* A failure this soon after the start of a needed unit is blamed on that. */
+enum { BLAME_S = 60 };
+
+DEFINE_UNIT_STATE(was_up_of, bool, stop_cause_feature)
+
+static bool is_up(const AgentUnit *unit) {
+        return agent_progress(agent_unit_active(unit)) > 0;
+}
+
+/* The stop may end before the stops that it has caused are reported. */
+static bool is_being_stopped(const AgentUnit *unit) {
+        if (unit->op && (unit->op->step == AGENT_STEP_STOP || unit->op->step == AGENT_STEP_RESTART))
+                return true;
+        return unit->was_stopped && !agent_unit_is_done(unit);
+}
+
+static bool has_ended(const AgentUnit *unit) {
+        return unit && agent_host_unit(unit) && !is_up(unit) && !agent_host_unit(unit)->was_stopped;
+}
+
+static bool is_bound_to_ended(const AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (agent_unit_read(unit, &file) < 0 ||
+            unit_read_words(file, "Unit", "BindsTo", unit->name, &names) < 0)
+                return false;
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items)
+                if (has_ended(agent_find_meant(unit->agent, *name)))
+                        return true;
+        return false;
+}
+
+/* Does systemd stop the units that need this one, for a reason that lies with fleet's units? */
+static bool stops_others(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return is_being_stopped(unit) || (host_unit && host_unit_is_restarting(host_unit)) ||
+               is_bound_to_ended(unit);
+}
+
+/* A job is down whenever it has done its work. */
+static bool may_fail_others(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+        const uint64_t now_s = env_wall_us(loop_env(unit->agent->loop)) / US_PER_S;
+
+        return host_unit && unit->job_kind == AGENT_JOB_NONE &&
+               (!is_up(unit) || now_s <= (uint64_t)host_unit->since_s + BLAME_S);
+}
+
+static bool is_caused_by_needed(const AgentUnit *unit, const HostUnit *host_unit) {
+        if (!agent_unit_is_to_run(unit) || (unit->op && unit->op->step == AGENT_STEP_STOP))
+                return false;
+        if (!host_unit->was_stopped)
+                return agent_find_needed(unit, may_fail_others);
+        return is_bound_to_ended(unit) || agent_find_needed(unit, stops_others);
+}
+
+static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+        const bool was_up = *was_up_of(unit);
+
+        *was_up_of(unit) = agent_progress(host_unit->active) > 0;
+        if (*was_up_of(unit))
+                unit->is_taken_down = false;
+        else if (was_up)
+                unit->is_taken_down = is_caused_by_needed(unit, host_unit);
+}
+
+const AgentFeature stop_cause_feature = {
+        .unit_bytes = sizeof(bool),
+        .on_host_unit = stop_cause_on_host_unit,
+};

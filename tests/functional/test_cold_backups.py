@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Updates while an app is down for a backup: because the backup has Conflicts= on it, or because an admin has stopped what it needs."""
+
+from harness import wait_for
+from test_dependents import NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
+from test_deploy import DEPLOYABLE, versioned
+from test_needed_services import NEEDS_PROXY
+from tiers import trixie
+from updates import EXITS_1, FOLDER, SCRATCH, job, server
+
+# It runs until the test lets it go, and leaves a file only if nothing has ended it.
+BACKS_UP = f"until test -e {SCRATCH}/go; do sleep 0.1; done; touch {SCRATCH}/saved"
+WAITS = "waits for backup.service (Conflicts=), which has not finished"
+
+
+def backup(excluded, **sections):
+    return job(1, BACKS_UP, unit=[f"Conflicts={excluded}", f"After={excluded}"], **sections)
+
+
+class BackupTest(DependentsTest):
+    def put_on_machine(self, name, text):
+        path = self.desk.root / "run/systemd/system" / name
+        path.write_text(text)
+        self.addCleanup(self.desk.exec, "systemctl", "daemon-reload")
+        self.addCleanup(path.unlink)
+        self.addCleanup(self.desk.exec, "systemctl", "stop", name)
+        self.desk.exec("systemctl", "daemon-reload").ok()
+
+    def await_down(self, name):
+        def is_reported():
+            state = self.cluster.record(f"state/{self.desk.id}/{name}.service")
+            return state["active"] in ("inactive", "failed") and state["generation"] > 0
+
+        wait_for(is_reported, what=f"{name} is reported as down")
+
+    def begin_backup(self, stopped="app", started="backup"):
+        self.desk.exec("systemctl", "start", "--no-block", started).ok()
+        wait_for(lambda: ("backup", 1) in self.starts(), what="the backup runs")
+        self.await_down(stopped)
+
+    def finish_backup(self):
+        self.assertIn(self.desk.show("backup.service", "SubState"), ("start", "running"))
+        self.mark("go")
+        wait_for((self.desk.root / SCRATCH[1:] / "saved").exists, what="the backup has finished")
+        self.assertEqual([1], self.runs_of("backup"))
+
+    def begin_waiting(self, *arguments):
+        command = self.begin(*arguments)
+        wait_for(lambda: WAITS in command.said() or command.process.poll() is not None, 30, "the command waits")
+        self.assertIsNone(command.process.poll(), command.said())
+        return command
+
+    def assert_waits(self, *arguments):
+        command = self.begin_waiting(*arguments)
+        self.finish_backup()
+        self.assertEqual(0, command.wait(), command.said())
+
+
+class OfANeededUnit(BackupTest):
+    """The app is in another set than the proxy, and is not changed."""
+
+    def assert_stays_down(self):
+        self.await_down("app")
+        runs = self.runs_of("app")
+        for command in (["deploy", "--set=site", "V=2"], ["rollback", "proxy"], ["restart", "proxy"]):
+            self.assertIn(STAYS_DOWN, self.fleetctl(*command), command)
+        self.assertIn(STAYS_DOWN, self.apply_proxy(3))
+        self.apply_proxy(4, code=1, service=["ExecStartPre=/bin/false"])
+        self.assert_alive([("proxy", 3)])
+        self.assertEqual(runs, self.runs_of("app"))
+
+    def test_a_job_has_stopped_the_app(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
+        self.load("backup", backup("app.service"))
+        self.begin_backup()
+        self.assert_stays_down()
+        self.finish_backup()
+
+    def test_an_admin_has_stopped_a_database_of_the_machine(self):
+        self.put_on_machine("db.service", server(0))
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=beside("proxy", "db"), fleet=QUICK))
+        self.deploy_site("V=5")
+        self.desk.exec("systemctl", "stop", "db").ok()
+        self.assert_stays_down()
+
+    def test_he_has_done_so_while_the_proxy_was_down(self):
+        self.put_on_machine("db.service", server(0))
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=beside("proxy", "db"), fleet=QUICK))
+        self.kill(self.assert_alive([("app", 0), ("db", 0), ("proxy", 1)])[2])
+        self.desk.exec("systemctl", "stop", "db").ok()
+        self.assert_stays_down()
+
+    def test_a_job_that_the_app_requires_has_failed(self):
+        self.apply_proxy(1)
+        self.apply_others(setup=job(1, EXITS_1), code=1)
+        self.put_folder({"app.service": server(0, unit=beside("proxy", "setup"), fleet=QUICK)})
+        self.fleetctl("start", f"{FOLDER}/app.service", code=1)
+        runs = self.runs_of("setup")
+        self.assert_stays_down()
+        self.assertEqual(runs, self.runs_of("setup"))
+
+    def test_an_app_that_went_down_with_the_proxy_returns_after_the_backup(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, unit=["BindsTo=proxy.service", "After=proxy.service"], fleet=QUICK),
+                          front=server(0, unit=beside("app"), fleet=QUICK))
+        self.load("backup", backup("app.service"))
+        self.kill(self.assert_alive([("app", 0), ("front", 0), ("proxy", 1)])[2])
+        self.begin_backup()
+        self.assertIn(f"app.service is down, and {WAITS}", self.deploy_site("V=2"))
+        self.finish_backup()
+        self.assert_alive([("app", 0), ("front", 0), ("proxy", 2)], timeout_s=10)
+
+
+class OfTheAppItself(BackupTest):
+    def apply_app(self, text=None, **files):
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(text or server(0, unit=NO_LIMIT, fleet=QUICK)),
+                    **{f"{name}.service": text for name, text in files.items()}}, "--var=V=1")
+
+    @trixie
+    def test_an_apply_without_changes_waits(self):
+        self.put_on_machine("backup.service", backup("app.service"))
+        self.apply_app()
+        self.begin_backup()
+        self.assert_waits("apply", "--var=V=1", FOLDER)
+        self.assert_alive([("app", 1)])
+
+    def test_a_deployment_waits_and_only_the_app_names_the_conflict(self):
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["OnSuccess=app.service"]))
+        self.apply_app(server(0, unit=["Conflicts=backup.service", "Before=backup.service"], fleet=QUICK))
+        self.begin_backup()
+        self.assert_waits("deploy", "--set=site", "V=2")
+        self.assert_alive([("app", 2)])
+        self.assertEqual([1, 2], self.runs_of("app"))
+
+    def test_a_timers_service_has_stopped_a_database_of_the_machine(self):
+        self.put_on_machine("db.service", server(0))
+        self.put_on_machine("backup.service", backup("db.service", service=[]))
+        self.put_on_machine("backup.timer", "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n")
+        self.apply_app(server(0, unit=beside("db"), fleet=QUICK))
+        self.begin_backup(started="backup.timer")
+        self.assert_waits("apply", "--var=V=1", FOLDER)
+        self.assert_alive([("app", 1), ("db", 0)])
+
+    def test_the_backup_requires_a_target_that_has_the_conflict(self):
+        self.put_on_machine("offline.target", "[Unit]\nConflicts=app.service\nAfter=app.service\n")
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["Requires=offline.target", "After=offline.target"]))
+        self.apply_app()
+        self.begin_backup()
+        self.assert_waits("deploy", "--set=site", "V=2")
+
+    def test_a_running_app_keeps_its_process_if_a_restart_would_pull_in_the_stopped_unit(self):
+        self.put_on_machine("backup.service", backup("worker.service"))
+        self.apply_app(front=server(0, unit=[*beside("app"), "Wants=worker.service"], fleet=QUICK), worker=server(0, fleet=QUICK))
+        self.begin_backup("worker")
+        running = self.assert_alive([("app", 1), ("front", 0)])
+        deployment = self.begin_waiting("deploy", "--set=site", "V=2")
+        self.assert_untouched(running)
+        self.finish_backup()
+        self.assertEqual(0, deployment.wait(), deployment.said())
+        self.assert_alive([("app", 2), ("front", 0), ("worker", 0)])
+
+    def test_an_instance_that_scale_adds_waits(self):
+        self.put_on_machine("db.service", server(0))
+        self.put_on_machine("backup.service", backup("db.service"))
+        self.apply({"app@.service": server(0, unit=["Wants=db.service"], fleet=[*QUICK, "Instances=1"]), "user.service": server(0, unit=beside("db"))})
+        self.begin_backup("user")
+        self.assert_waits("scale", "app@=2")
+        self.assert_alive([("app@1", 0), ("app@2", 0), ("db", 0)])
+
+    def test_a_wait_that_times_out_marks_nothing_as_failed_and_outlasts_fleetd(self):
+        self.put_on_machine("backup.service", backup("app.service"))
+        self.apply_app()
+        self.begin_backup()
+        self.assertIn("still waiting (Conflicts=)", self.fleetctl("apply", "--block-attempts=1", "--var=V=2", FOLDER, code=1))
+        self.assertNotIn("failed", self.fleetctl("history", "app"))
+        self.desk.exec("systemctl", "restart", "fleet").ok()
+        self.assert_waits("apply", "--var=V=2", FOLDER)
+        self.assert_alive([("app", 2)])
+
+    def test_a_deployment_that_times_out_brings_the_former_version_back_later(self):
+        self.put_on_machine("backup.service", backup("app.service"))
+        self.apply_app(server(0, unit=NO_LIMIT, fleet=[*QUICK, "UpdateTimeout=3s"]))
+        self.begin_backup()
+        self.assertIn(WAITS, self.deploy_site("V=2", code=1))
+        self.finish_backup()
+        self.assert_alive([("app", 1)], timeout_s=10)
+        self.deploy_site("V=2")
+
+    def test_start_ends_the_run_as_systemctl_does_and_stop_ends_the_wait(self):
+        self.put_on_machine("backup.service", backup("app.service"))
+        self.apply_app()
+        self.begin_backup()
+        update = self.begin_waiting("apply", "--var=V=1", FOLDER)
+        self.fleetctl("stop", "app")
+        self.assertEqual(1, update.wait(), update.said())
+        update = self.begin_waiting("apply", "--var=V=1", FOLDER)
+        self.fleetctl("start", "app")
+        self.assert_alive([("app", 1)])
+        self.assertNotEqual("start", self.desk.show("backup.service", "SubState"))
+
+    def test_a_service_that_is_no_run_is_stopped_and_another_run_holds_nothing_up(self):
+        self.put_on_machine("backup.service", job(1, BACKS_UP))
+        self.put_on_machine("notice.service", server(0, unit=["Conflicts=app.service", "After=app.service"]))
+        self.apply_app()
+        self.desk.exec("systemctl", "start", "notice").ok()
+        self.begin_backup()
+        self.deploy_site("V=2")
+        self.assert_alive([("app", 2)])
+        self.finish_backup()
