@@ -257,4 +257,10 @@ MUTATIONS = [
     ("a-forgotten-failure-is-reported-as-a-clean-end", "lib/host/systemd/refresh.c",
      'if (entry->unit.may_restart && streq(active, "inactive"))', "if (0)",
      "tests/unit/host/test-systemd-answers", "a failure is reported although CollectMode= has systemd forget it"),
+    ("a-search-that-times-out-finds-no-run", "lib/host/systemd/conflicts.c",
+     "end_round(host, -EAGAIN);", "end_round(host, 0);",
+     "tests/unit/host/test-systemd-conflicts", "an update ends no run because systemd was slow"),
+    ("units-that-lead-to-a-run-count-as-searched", "lib/host/systemd/conflicts.c",
+     "end_query(conflicts);\n        forget_units(conflicts);", "end_query(conflicts);",
+     "tests/unit/host/test-systemd-conflicts", "each unit of an update waits for the run that it would end"),
 ]

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/host/systemd/private.h"
+#include "tests/unit/host/fake-private.h"
 
 enum { TIMEOUT_US = 10 * US_PER_S, LOOK_US = 20 * US_PER_MS };
 
@@ -360,6 +361,17 @@ static FakeVerdict refuse(const char *member, void *userdata) {
         harness->n_refused--;
         return (FakeVerdict){ .fate = FAKE_FATE_REFUSED,
                               .error = "org.freedesktop.DBus.Error.NoMemory" };
+}
+
+sd_bus_message *harness_intercept(Harness *harness, const char *member) {
+        unsigned n = harness->systemd->n_held;
+
+        fake_systemd_hold(harness->systemd, member);
+        for (unsigned i = 0; i < 1000 && harness->systemd->n_held == n; i++)
+                harness_pass(harness, 1);
+        ck_assert_msg(harness->systemd->n_held > n, "no call of %s", member);
+        fake_systemd_hold(harness->systemd, NULL);
+        return harness->systemd->held[n];
 }
 
 void harness_refuse(Harness *harness, const char *member, unsigned n) {

@@ -111,6 +111,9 @@ void harness_until_active(Harness *harness, const char *name, const char *active
 /* Run the loop until the fake systemd has received `n` calls that start with this text. */
 void harness_until_called(Harness *harness, const char *start, unsigned n);
 
+/* Wait for the next call of this member, which the test must answer. Borrowed. For HARNESS_VIRTUAL. */
+struct sd_bus_message *harness_intercept(Harness *harness, const char *member);
+
 /* Let the fake systemd refuse the next `n` calls of this member (static), for lack of memory. */
 void harness_refuse(Harness *harness, const char *member, unsigned n);
 

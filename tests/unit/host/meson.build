@@ -3,7 +3,7 @@ host_harness = static_library('host_harness', 'fake-systemd.c', 'fake-calls.c', 
   link_with: [fakes, virtual_env, host, unit, loop, base],
   include_directories: root)
 
-foreach name : ['attached-files', 'drop-in', 'guard', 'contract', 'host-fake', 'systemd', 'systemd-answers', 'systemd-facts', 'systemd-health', 'systemd-link', 'systemd-files', 'systemd-load', 'systemd-probe', 'systemd-quadlet', 'systemd-timer', 'systemd-reload', 'systemd-relations', 'systemd-job', 'isolation', 'links', 'process', 'secret-files', 'sub-slice', 'unit-directory', 'bus-glue']
+foreach name : ['attached-files', 'drop-in', 'guard', 'contract', 'host-fake', 'systemd', 'systemd-answers', 'systemd-conflicts', 'systemd-facts', 'systemd-health', 'systemd-link', 'systemd-files', 'systemd-load', 'systemd-probe', 'systemd-quadlet', 'systemd-timer', 'systemd-reload', 'systemd-relations', 'systemd-job', 'isolation', 'links', 'process', 'secret-files', 'sub-slice', 'unit-directory', 'bus-glue']
   test('host ' + name,
     executable('test-host-' + name, 'test-' + name + '.c', dependencies: [unit_test, libsystemd],
       link_with: [host_harness, virtual_env, host, unit, loop, base]),

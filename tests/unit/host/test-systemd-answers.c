@@ -26,21 +26,9 @@ static Harness *open_with(const char *name, const char *text) {
         return harness;
 }
 
-/* Waits for the next call of this member, which the test must answer. Borrowed. */
-static sd_bus_message *intercept(Harness *harness, const char *member) {
-        unsigned n = harness->systemd->n_held;
-
-        fake_systemd_hold(harness->systemd, member);
-        for (unsigned i = 0; i < 1000 && harness->systemd->n_held == n; i++)
-                harness_pass(harness, 1);
-        ck_assert_msg(harness->systemd->n_held > n, "no call of %s", member);
-        fake_systemd_hold(harness->systemd, NULL);
-        return harness->systemd->held[n];
-}
-
 static void answer_states(Harness *harness, const char *load, const char *active) {
-        fake_answer(harness->systemd, intercept(harness, "ListUnitsByNames"), "a(ssssssouso)", 1,
-                    "a.service", "", load, active, "some", "", "/", 0, "", "/");
+        fake_answer(harness->systemd, harness_intercept(harness, "ListUnitsByNames"),
+                    "a(ssssssouso)", 1, "a.service", "", load, active, "some", "", "/", 0, "", "/");
 }
 
 static void tell_job(Harness *harness, uint32_t id, const char *result) {
@@ -81,13 +69,13 @@ START_TEST(test_load_states_after_a_load) {
                 for (unsigned k = 0; k <= rows[i].n_repeats; k++)
                         answer_states(harness, rows[i].load, rows[i].active);
                 if (rows[i].reloads) {
-                        fake_answer(harness->systemd, intercept(harness, "Reload"), "");
+                        fake_answer(harness->systemd, harness_intercept(harness, "Reload"), "");
                         answer_states(harness, rows[i].load, rows[i].active);
                 }
                 END_TEST
                 if (rows[i].error)
-                        fake_answer(harness->systemd, intercept(harness, "Get"), "v", "(ss)",
-                                    rows[i].error, "words");
+                        fake_answer(harness->systemd, harness_intercept(harness, "Get"), "v",
+                                    "(ss)", rows[i].error, "words");
                 ck_assert_int_eq(harness_wait(harness, &ask), rows[i].status);
                 ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), rows[i].reloads);
                 ck_assert_int_eq(harness_has(harness, "systemd/user/a.service"),
@@ -106,7 +94,7 @@ START_TEST(test_links_within_one_tick_are_found) {
         Ask ask = { 0 };
 
         ask_load(harness, &ask, "a.service", plain);
-        (void)intercept(harness, "LinkUnitFiles");
+        (void)harness_intercept(harness, "LinkUnitFiles");
         fake_systemd_release(harness->systemd);
         for (size_t i = 0; i < ELEMENTSOF(answers); i++) {
                 const char *folder = harness_path(harness, "systemd/user");
@@ -133,7 +121,7 @@ START_TEST(test_load_is_verified_once) {
         Ask ask = { 0 };
 
         ask_load(harness, &ask, "a.service", "[X-Fake]\nBad=yes\n");
-        (void)intercept(harness, "Get");
+        (void)harness_intercept(harness, "Get");
         fake_systemd_reload(harness->systemd);
         harness_pass(harness, 30);
         fake_systemd_release(harness->systemd);
@@ -162,10 +150,10 @@ START_TEST(test_errors_of_jobs) {
 
                 ask_start(harness, &start, "a.service");
                 ask_stop(harness, &stop, "a.service");
-                fake_answer_error(harness->systemd, intercept(harness, "StartUnit"), rows[i].error,
-                                  "%s", "");
-                fake_answer_error(harness->systemd, intercept(harness, "StopUnit"), rows[i].error,
-                                  "no");
+                fake_answer_error(harness->systemd, harness_intercept(harness, "StartUnit"),
+                                  rows[i].error, "%s", "");
+                fake_answer_error(harness->systemd, harness_intercept(harness, "StopUnit"),
+                                  rows[i].error, "no");
                 ck_assert_int_eq(harness_wait(harness, &start), rows[i].of_start);
                 ck_assert_int_eq(harness_wait(harness, &stop), rows[i].of_stop);
                 ck_assert(start.status < 0 || strstr(start.why, rows[i].error));
@@ -187,9 +175,9 @@ START_TEST(test_a_forced_stop_ends_as_the_unit_shows) {
                 Ask stop = { 0 };
 
                 ask_force_stop(harness, &stop, "a.service");
-                fake_answer_error(harness->systemd, intercept(harness, "StopUnit"),
+                fake_answer_error(harness->systemd, harness_intercept(harness, "StopUnit"),
                                   "org.freedesktop.systemd1.OnlyByDependency", "no");
-                fake_answer(harness->systemd, intercept(harness, "GetAll"), "a{sv}", 2,
+                fake_answer(harness->systemd, harness_intercept(harness, "GetAll"), "a{sv}", 2,
                             "ActiveState", "s", rows[i].active, "Job", "(uo)", rows[i].job, "/");
                 ck_assert_uint_eq(fake_systemd_count(harness->systemd, "StartTransientUnit"),
                                   i + 1);
@@ -217,7 +205,7 @@ START_TEST(test_a_missing_unit_may_be_elsewhere) {
                 Ask start = { 0 };
 
                 ask_start(harness, &start, "a.service");
-                fake_answer_error(harness->systemd, intercept(harness, "StartUnit"),
+                fake_answer_error(harness->systemd, harness_intercept(harness, "StartUnit"),
                                   "org.freedesktop.systemd1.NoSuchUnit", "%s", rows[i][0]);
                 ck_assert_int_eq(harness_wait(harness, &start), HOST_E_LOAD);
                 ck_assert(strstr(start.why, rows[i][0]));
@@ -251,7 +239,7 @@ START_TEST(test_own_job_among_early_ones) {
                 char path[64];
 
                 ask_stop(harness, &ask, "a.service");
-                call = intercept(harness, "StopUnit");
+                call = harness_intercept(harness, "StopUnit");
                 for (uint32_t id = 1; id <= 6; id++)
                         tell_job(harness, id, id == ours ? "done" : "canceled");
                 (void)snprintf(path, sizeof(path), "%s/job/%u", fake_manager_path, ours);
@@ -270,7 +258,7 @@ START_TEST(test_jobs_that_cannot_be_awaited) {
 
         ck_assert_int_eq(do_load(harness, "alias.service", plain), 0);
         ask_stop(harness, &first, "a.service");
-        fake_answer(harness->systemd, intercept(harness, "StopUnit"), "o",
+        fake_answer(harness->systemd, harness_intercept(harness, "StopUnit"), "o",
                     "/org/freedesktop/systemd1/job/4294967295");
         for (size_t i = 0; i < ELEMENTSOF(ids); i++) {
                 Ask ask = { 0 };
@@ -278,7 +266,7 @@ START_TEST(test_jobs_that_cannot_be_awaited) {
 
                 (void)snprintf(path, sizeof(path), "%s/job/%s", fake_manager_path, ids[i]);
                 ask_stop(harness, &ask, "alias.service");
-                fake_answer(harness->systemd, intercept(harness, "StopUnit"), "o", path);
+                fake_answer(harness->systemd, harness_intercept(harness, "StopUnit"), "o", path);
                 ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
         }
         tell_job(harness, UINT32_MAX, "done");
@@ -315,11 +303,11 @@ START_TEST(test_failure_before_the_list_of_processes) {
         Ask ask = { 0 };
 
         ask_start(harness, &ask, "a.service");
-        call = intercept(harness, "GetUnitProcesses");
+        call = harness_intercept(harness, "GetUnitProcesses");
         fake_systemd_unit_dies(harness->systemd, "a.service");
         harness_pass(harness, 10);
         fake_answer(harness->systemd, call, "a(sus)", 0);
-        fake_answer(harness->systemd, intercept(harness, "Get"), "v", "s", "exit-code");
+        fake_answer(harness->systemd, harness_intercept(harness, "Get"), "v", "s", "exit-code");
         ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
         harness_close(harness);
 }
@@ -393,7 +381,7 @@ START_TEST(test_an_end_is_confirmed) {
 
                 ck_assert_int_eq(do_start(harness, "a.service"), 0);
                 fake_tell_states(harness->systemd, "a.service", rows[i].signalled, "some");
-                call = intercept(harness, "ListUnitsByNames");
+                call = harness_intercept(harness, "ListUnitsByNames");
                 ck_assert(unit->may_restart);
                 harness->n_told = 0;
                 fake_answer(harness->systemd, call, "a(ssssssouso)", 1, "a.service", "", "loaded",
@@ -417,7 +405,7 @@ START_TEST(test_a_restart_or_a_new_connection_confirms_an_end) {
                 fake_unit_find(harness->systemd, "a.service")->job = 77;
                 fake_systemd_unit_dies(harness->systemd, "a.service");
                 fake_job_end(fake_unit_find(harness->systemd, "a.service"), "failed");
-                (void)intercept(harness, "ListUnitsByNames");
+                (void)harness_intercept(harness, "ListUnitsByNames");
                 ck_assert(unit->may_restart);
                 if (is_cut) {
                         harness_set_connected(harness, false);
@@ -468,9 +456,9 @@ START_TEST(test_which_failures_are_timeouts) {
                         "[Service]\nType=oneshot\nTimeoutStartSec=1\nExecStart=/bin/a\n");
 
                 fake_tell_states(harness->systemd, "a.service", "failed", "failed");
-                fake_answer(harness->systemd, intercept(harness, "GetAll"), "a{sv}", 8, "Id", "s",
-                            "a.service", "ActiveState", "s", "failed", "SubState", "s", "failed",
-                            "Result", "s", rows[i].result, "TimeoutStartUSec", "t",
+                fake_answer(harness->systemd, harness_intercept(harness, "GetAll"), "a{sv}", 8,
+                            "Id", "s", "a.service", "ActiveState", "s", "failed", "SubState", "s",
+                            "failed", "Result", "s", rows[i].result, "TimeoutStartUSec", "t",
                             (uint64_t)US_PER_S, "ConditionTimestampMonotonic", "t", began_us,
                             "InactiveExitTimestampMonotonic", "t", forked_us,
                             "InactiveEnterTimestampMonotonic", "t",
@@ -511,7 +499,7 @@ START_TEST(test_which_timers_are_kept) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 Ask ask = { 0 };
                 Harness *harness = open_before_a_reload(timer, &ask);
-                sd_bus_message *call = intercept(harness, "GetAll");
+                sd_bus_message *call = harness_intercept(harness, "GetAll");
 
                 ck_assert_int_eq(do_load(harness, "b.service", plain), 0);
                 ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 0);
@@ -548,7 +536,7 @@ START_TEST(test_restarting_timer_is_not_kept) {
 
         ck_assert_int_eq(do_start(harness, "a.timer"), 0);
         ask_restart(harness, &ask, "a.timer");
-        fake_answer(harness->systemd, intercept(harness, "Get"), "v", "b", true);
+        fake_answer(harness->systemd, harness_intercept(harness, "Get"), "v", "b", true);
         ck_assert_int_eq(harness_wait(harness, &ask), 0);
         ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 1);
         ck_assert_uint_eq(fake_systemd_count(harness->systemd, "GetAll"), 0);
@@ -563,13 +551,13 @@ START_TEST(test_slice_with_mixed_processes) {
 
         fake_systemd_add_own(harness->systemd, "s.slice", &(FakeOwn){ "active", "", "" });
         ask_load(harness, &ask, "s.slice", plain);
-        fake_answer(harness->systemd, intercept(harness, "GetUnitProcesses"), "a(sus)", 3,
+        fake_answer(harness->systemd, harness_intercept(harness, "GetUnitProcesses"), "a(sus)", 3,
                     "/s.slice/a.service", 1, "a", "/s.slice/own.service", 2, "b",
                     "/s.slice/a.service", 3, "c");
         ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_TAKEN);
         ask = (Ask){ 0 };
         ask_load(harness, &ask, "s.slice", plain);
-        fake_answer(harness->systemd, intercept(harness, "GetUnitProcesses"), "a(sus)", 1,
+        fake_answer(harness->systemd, harness_intercept(harness, "GetUnitProcesses"), "a(sus)", 1,
                     "/s.slice/a.service", 1, "a");
         ck_assert_int_eq(harness_wait(harness, &ask), 0);
         harness_close(harness);
@@ -601,10 +589,10 @@ START_TEST(test_refusal_during_a_reload) {
         fake_systemd_pin(harness->systemd, "a.service");
         ck_assert_int_eq(do_load(harness, "b.timer", timer), 0);
         ask_load(harness, &a, "a.service", other);
-        link = intercept(harness, "LinkUnitFiles");
+        link = harness_intercept(harness, "LinkUnitFiles");
         ask_start(harness, &b, "b.timer");
-        fake_answer(harness->systemd, intercept(harness, "Get"), "v", "b", true);
-        reload = intercept(harness, "Reload");
+        fake_answer(harness->systemd, harness_intercept(harness, "Get"), "v", "b", true);
+        reload = harness_intercept(harness, "Reload");
         fake_answer_error(harness->systemd, link, SD_BUS_ERROR_INVALID_ARGS, "no");
         ck_assert_int_eq(harness_wait(harness, &a), HOST_E_LOAD);
         fake_manager_carry_out(harness->systemd, reload);
@@ -639,7 +627,7 @@ START_TEST(test_shared_calls_that_fail) {
                 fake_systemd_forget_calls(harness->systemd);
                 ask_load(harness, &a, "a.service", other);
                 ask_load(harness, &b, "b.service", other);
-                fake_answer_error(harness->systemd, intercept(harness, rows[i].member),
+                fake_answer_error(harness->systemd, harness_intercept(harness, rows[i].member),
                                   rows[i].error, "no");
                 ck_assert_int_eq(harness_wait(harness, &a), rows[i].status);
                 ck_assert_int_eq(harness_wait(harness, &b), rows[i].status);
@@ -660,11 +648,11 @@ START_TEST(test_alone_for_one_call_only) {
 
         for (size_t i = 0; i < 2; i++)
                 ask_load(harness, &asks[i], names[i], installed);
-        call = intercept(harness, "LinkUnitFiles");
+        call = harness_intercept(harness, "LinkUnitFiles");
         ask_load(harness, &asks[2], names[2], installed);
         harness_pass(harness, 20);
         fake_answer_error(harness->systemd, call, SD_BUS_ERROR_INVALID_ARGS, "no");
-        call = intercept(harness, "EnableUnitFiles");
+        call = harness_intercept(harness, "EnableUnitFiles");
         harness_pass(harness, 30);
         fake_manager_carry_out(harness->systemd, call);
         for (size_t i = 0; i < 3; i++)
@@ -684,7 +672,7 @@ START_TEST(test_link_goes_on_after_a_lost_probe) {
                 ck_assert_int_eq(mkdir(harness_path(harness, "deep/units/.a.service.new"), 0700),
                                  0);
                 ask_load(harness, &a, "a.service", plain);
-                (void)intercept(harness, "GetUnit");
+                (void)harness_intercept(harness, "GetUnit");
                 ask_load(harness, &b, "b.service", plain);
                 harness_pass(harness, 30);
                 ck_assert_uint_eq(b.n_done, 0);
