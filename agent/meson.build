@@ -35,6 +35,7 @@ agent = static_library('agent', [
     'moves/orphan.c',
     'moves/stop-order.c',
     'order/after.c',
+    'order/assigned.c',
     'order/blocked.c',
     'order/conflicts.c',
     'order/hold.c',

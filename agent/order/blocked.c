@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "agent/order/assigned.h"
 #include "agent/units/units.h"
 #include "lib/base/text.h"
 #include "lib/model/readiness.h"
@@ -21,11 +22,8 @@
 typedef struct Blocked {
         ListNode node;   /* in blocked_units_of(), while `held` is set */
         AgentUnit *unit; /* back pointer */
-        RegistryFollow follow;
-        bool is_read;
-        UnitFile *file; /* the assigned content; NULL until it is read, or if that is impossible */
-        int error;      /* -ENOMEM if that is why, otherwise 0 */
-        char *held;     /* owned; the name of the unit that it waits for, or NULL */
+        AssignedFile assigned;
+        char *held;                     /* owned; the name of the unit that it waits for, or NULL */
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
         AgentObject object;
 } Blocked;
@@ -121,58 +119,34 @@ static int find_held(const Blocked *blocked, const AgentUnit **ret_held) {
         const AgentUnit *service = agent_unit_has_type(blocked->unit, ".socket")
                                            ? agent_socket_service(blocked->unit)
                                            : NULL;
-        int r = blocked->error ?: strlist_add(&names, blocked->unit->name);
+        int r = blocked->assigned.error ?: strlist_add(&names, blocked->unit->name);
 
         *ret_held = NULL;
         /* A socket's service is stopped for its start (agent/units/socket.c). */
         if (r == 0 && service && agent_unit_is_running(service))
                 r = strlist_add(&names, service->name);
-        for (size_t i = 0; r == 0 && !*ret_held && blocked->file && i < names.n_items; i++) {
+        for (size_t i = 0; r == 0 && !*ret_held && blocked->assigned.file && i < names.n_items;
+             i++) {
                 _cleanup_(order_done) Order order = { names.items[i] };
                 _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
                 r = i > 0 ? agent_unit_read(agent_find(agent, order.name), &file) : 0;
-                r = r ?: order_read(&order, file ?: blocked->file);
+                r = r ?: order_read(&order, file ?: blocked->assigned.file);
                 r = r ?: find_held_first(agent, &order, ret_held);
                 r = only_no_memory(r ?: add_earlier(agent, &order, &names));
         }
         return r;
 }
 
-/* The assigned content */
-
-static void on_record(RegistryFollow *follow, const Record *record) {
-        Blocked *blocked = container_of(follow, Blocked, follow);
-
-        if (!record->is_bad && !blocked->file)
-                blocked->error = only_no_memory(
-                        unit_file_parse(record->text, record->n_text_bytes, &blocked->file, NULL));
-}
-
-static void on_synced(RegistryFollow *follow) {
-        Blocked *blocked = container_of(follow, Blocked, follow);
-
-        registry_follow_stop(follow);
-        blocked->is_read = true;
-        agent_mark_work(blocked->unit);
-}
-
 /* Returns 0 or a negative errno. */
 static int blocked_begin(AgentUnit *unit) {
-        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
-        const RegistryFollowKey key = { .key = { RECORD_FILE, .unit = unit->assignment.file },
-                                        .is_list_only = true };
         Blocked *blocked = calloc(1, sizeof(*blocked));
 
         if (!blocked)
                 return -ENOMEM;
         blocked->unit = unit;
-        blocked->is_read = agent_unit_has_content(unit);
         blocked_attach(unit, blocked);
-        if (!blocked->is_read)
-                return registry_follow_start(unit->agent->registry, &blocked->follow, &key, 1,
-                                             &fns);
-        return only_no_memory(agent_unit_read(unit, &blocked->file));
+        return assigned_file_read(&blocked->assigned, unit);
 }
 
 static void blocked_free(AgentUnit *unit) {
@@ -180,9 +154,8 @@ static void blocked_free(AgentUnit *unit) {
 
         if (!blocked)
                 return;
-        registry_follow_stop(&blocked->follow);
+        assigned_file_done(&blocked->assigned);
         list_remove(&blocked->node);
-        unit_file_free(blocked->file);
         free(blocked->held);
         free(blocked);
 }
@@ -245,7 +218,7 @@ static AgentStep blocked_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         if (blocked || blocked_begin(unit) == 0) {
                 blocked = blocked_of(unit);
-                if (!blocked->is_read || is_held_leaving(blocked))
+                if (!blocked->assigned.is_read || is_held_leaving(blocked))
                         return AGENT_STEP_DEFER;
                 if (find_held(blocked, &held) == 0 && note_held(blocked, held) == 0)
                         return blocked->held ? AGENT_STEP_DEFER : step;
@@ -285,7 +258,7 @@ static void blocked_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 static unsigned blocked_uses(const AgentUnit *unit) {
-        return blocked_of(unit) && !blocked_of(unit)->is_read ? AGENT_USES_TIME : 0;
+        return blocked_of(unit) && !blocked_of(unit)->assigned.is_read ? AGENT_USES_TIME : 0;
 }
 
 const AgentFeature blocked_feature = {

@@ -5,15 +5,16 @@
  *
  * `fleetctl start` and `restart` end such a run, as systemctl does. An update waits for it, and so does
  * any start that the agent repeats by itself. A running unit keeps its process meanwhile, since its
- * stop is the first half of a restart (hold.c).
+ * stop is the first half of a restart (hold.c). Its new content may add the dependency, so that is read
+ * if any run is in progress.
  *
- *   ASKING --no run--> CLEAR, until the step begins
- *      \--a run--> WAITING, and asks again every second --no run--> CLEAR
- *
- * The end of a run that is not fleet's is not reported, hence the repetition. */
+ *   ASKING --no conflict--> CLEAR, until the step begins
+ *     |  \--only other runs--> READING --> ASKING
+ *     \--a conflict--> WAITING, and asks again every second: the end of a run may not be reported */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
+#include "agent/order/assigned.h"
 #include "lib/base/log.h"
 #include "lib/model/readiness.h"
 
@@ -21,6 +22,7 @@ enum { ASK_AGAIN_US = US_PER_S };
 
 typedef enum Stage {
         STAGE_ASKING,
+        STAGE_READING,
         STAGE_WAITING,
         STAGE_CLEAR,
 } Stage;
@@ -31,6 +33,7 @@ typedef struct Check {
         Stage stage;
         bool was_up; /* when the check began */
         HostConflictQuery query;
+        AssignedFile assigned;
         LoopTimer again;
         char *text; /* owned; the reason to report, or NULL */
         AgentObject object;
@@ -46,6 +49,7 @@ static void check_free(AgentUnit *unit) {
         if (!check)
                 return;
         host_cancel_query(unit->agent->host, &check->query);
+        assigned_file_done(&check->assigned);
         timer_clear(&check->again);
         free(check->text);
         free(check);
@@ -57,70 +61,98 @@ static void check_end(AgentUnit *unit) {
         check_free(unit);
 }
 
+static void set_stage(Check *check, Stage stage) {
+        if (check->stage == STAGE_WAITING || stage == STAGE_WAITING)
+                agent_mark_state(check->unit);
+        check->stage = stage;
+}
+
 static void note_run(Check *check, const char *run) {
         char text[WAIT_FOR_TEXT_BYTES];
 
         wait_for_format_conflict(run, text);
-        if (streq_optional(check->text, text))
+        if (check->stage == STAGE_WAITING && streq_optional(check->text, text))
                 return;
         log_unit(LOG_INFO, check->unit->name, "%s %s", check->unit->name, text);
         free(check->text);
         check->text = strdup(text);
-        check->stage = STAGE_WAITING;
-        agent_mark_state(check->unit);
+        set_stage(check, STAGE_WAITING);
 }
 
-static void on_answer(HostConflictQuery *query, int status, const char *run) {
-        Check *check = container_of(query, Check, query);
-
-        if (run)
-                note_run(check, run);
-        if (run || status < 0) {
-                timer_set_in(check->unit->agent->loop, &check->again, ASK_AGAIN_US);
-                return;
-        }
-        if (check->stage == STAGE_WAITING)
-                agent_mark_state(check->unit);
-        check->stage = STAGE_CLEAR;
-        agent_mark_work(check->unit);
-}
-
-static void ask(LoopTimer *timer) {
-        Check *check = container_of(timer, Check, again);
-        const int r = host_find_conflict(check->unit->agent->host, &check->query);
+/* Returns 0 or a negative errno. */
+static int begin_reading(Check *check) {
+        const int r = assigned_file_read(&check->assigned, check->unit);
 
         if (r == 0)
-                check->stage = STAGE_CLEAR;
+                set_stage(check, STAGE_READING);
+        return r;
+}
+
+static void on_answer(HostConflictQuery *query, const HostConflict *answer) {
+        Check *check = container_of(query, Check, query);
+        int r = answer->status;
+
+        if (answer->run)
+                note_run(check, answer->run);
+        else if (r == 0 && answer->has_runs && !check->assigned.is_read &&
+                 !agent_unit_has_content(check->unit))
+                r = begin_reading(check);
+        else if (r == 0) {
+                set_stage(check, STAGE_CLEAR);
+                agent_mark_work(check->unit);
+        }
+        if (answer->run || r < 0)
+                timer_set_in(check->unit->agent->loop, &check->again, ASK_AGAIN_US);
+}
+
+/* Returns false if no answer follows, since there can be no conflict. */
+static bool ask(Check *check) {
+        Agent *agent = check->unit->agent;
+        int r;
+
+        check->query.file = check->assigned.file;
+        r = host_find_conflict(agent->host, &check->query);
+        if (r == 0)
+                set_stage(check, STAGE_CLEAR);
         else if (r < 0)
-                on_answer(&check->query, r, NULL);
+                timer_set_in(agent->loop, &check->again, ASK_AGAIN_US);
+        return r != 0;
 }
 
-static bool may_start(const AgentUnit *unit, AgentStep step) {
-        return (agent_step_starts(step) || step == AGENT_STEP_STOP) && agent_assignment(unit) &&
-               agent_assignment_starts(&unit->assignment) && unit->bar == AGENT_BAR_NONE;
+static void on_again(LoopTimer *timer) {
+        Check *check = container_of(timer, Check, again);
+
+        if (!ask(check))
+                agent_mark_work(check->unit);
 }
 
-/* A unit that is down and has a job only waits for its hold to end, and the run might wait for it. */
+/* A stop is part of a start only the first time that a request is carried out. */
 static bool must_check(const AgentUnit *unit, AgentStep step) {
-        const HostUnit *host_unit = agent_host_unit(unit);
+        const ScheduleRecord *assignment = agent_assignment(unit);
 
-        return may_start(unit, step) &&
-               (unit->assignment.update > 0 || unit->assignment.awaits_runs ||
-                *was_done_of(unit)) &&
-               !(host_unit && host_unit->has_job && !agent_unit_is_running(unit));
+        if (!assignment || !agent_assignment_starts(assignment) || unit->bar != AGENT_BAR_NONE)
+                return false;
+        if (*was_done_of(unit))
+                return agent_step_starts(step);
+        return (agent_step_starts(step) || step == AGENT_STEP_STOP) &&
+               (assignment->update > 0 || assignment->awaits_runs);
+}
+
+/* A run may have begun, and stopped the unit, while another feature deferred the step. */
+static bool is_outdated(const Check *check, bool is_up) {
+        return (check->stage == STAGE_CLEAR && check->was_up && !is_up) ||
+               check->assigned.error < 0;
 }
 
 static AgentStep conflicts_filter(AgentUnit *unit, AgentStep step) {
         const bool is_up = agent_progress(agent_unit_active(unit)) > 0;
         Check *check = check_of(unit);
 
-        if (!must_check(unit, step)) {
+        if (check && (!must_check(unit, step) || is_outdated(check, is_up)))
                 check_end(unit);
+        if (!must_check(unit, step))
                 return step;
-        }
-        /* A run may have begun, and stopped the unit, while another feature deferred the step. */
-        if (check && check->stage == STAGE_CLEAR && check->was_up && !is_up)
-                check_free(unit);
+
         check = check_of(unit);
         if (!check) {
                 check = malloc(sizeof(*check));
@@ -128,28 +160,27 @@ static AgentStep conflicts_filter(AgentUnit *unit, AgentStep step) {
                         agent_retry_later(unit);
                         return AGENT_STEP_DEFER;
                 }
-                *check = (Check){ unit, .was_up = is_up, .query = { unit->name, on_answer },
-                                  .again.fn = ask };
+                *check = (Check){ unit, .was_up = is_up, .query = { unit->name, .done = on_answer },
+                                  .again.fn = on_again };
                 check_attach(unit, check);
-                ask(&check->again);
+                (void)ask(check);
+        } else if (check->stage == STAGE_READING && check->assigned.is_read) {
+                set_stage(check, STAGE_ASKING);
+                (void)ask(check);
         }
         return check->stage == STAGE_CLEAR ? step : AGENT_STEP_DEFER;
 }
 
 static void conflicts_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        if (agent_request(former) == agent_request(&unit->assignment))
-                return;
-        *was_done_of(unit) = false;
-        check_end(unit);
+        const bool is_new = agent_request(former) != agent_request(&unit->assignment);
+
+        *was_done_of(unit) &= !is_new;
+        if (is_new || !streq(former->file, unit->assignment.file))
+                check_end(unit);
 }
 
 static void note_done(AgentUnit *unit) {
         *was_done_of(unit) = agent_unit_is_done(unit);
-}
-
-static void conflicts_planned(AgentUnit *unit, AgentStep step) {
-        if (!may_start(unit, step))
-                check_end(unit);
 }
 
 static int conflicts_begin(AgentOp *op) {
@@ -163,14 +194,13 @@ static void conflicts_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 static unsigned conflicts_uses(const AgentUnit *unit) {
-        return check_of(unit) && check_of(unit)->stage == STAGE_ASKING ? AGENT_USES_TIME : 0;
+        return check_of(unit) && check_of(unit)->stage < STAGE_WAITING ? AGENT_USES_TIME : 0;
 }
 
 const AgentFeature conflicts_feature = {
         .unit_bytes = sizeof(bool),
         .on_assignment = conflicts_on_assignment,
         .adopt = note_done,
-        .planned = conflicts_planned,
         .filter = conflicts_filter,
         .begin = conflicts_begin,
         .request_done = note_done,

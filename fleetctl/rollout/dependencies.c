@@ -127,6 +127,38 @@ static void find_dependencies(const Rollout *rollout, Step *step) {
                     (Dependency){ step, step_is_gate(step, rollout->policy) });
 }
 
+/* --- jobs that stop other units --- */
+
+/* With Conflicts=, After= only has the stop come before the start. */
+static void drop_order(Step *step, const Step *other) {
+        for (size_t i = step->n_dependencies; i-- > 0;)
+                if (step->dependencies[i].step == other && !step->dependencies[i].must_succeed)
+                        ARRAY_REMOVE(step->dependencies, step->n_dependencies, i);
+}
+
+/* The job goes first, since its run would stop the other unit again. */
+static void put_job_first(const Rollout *rollout, Step *job, Step *other) {
+        if (!step_is_gate(job, rollout->policy))
+                return;
+        drop_order(job, other);
+        if (!leads_to(rollout, job, other))
+                add(other, (Dependency){ job, !step_is_gate(other, rollout->policy) });
+}
+
+static void find_conflicts(const Rollout *rollout, Step *step) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_read_named(step->change->file, DIRECTIVE_EXCLUDES, step->change->name, &names));
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items) {
+                Step *other = rollout_find_step(rollout, *name);
+
+                if (other) {
+                        put_job_first(rollout, step, other);
+                        put_job_first(rollout, other, step);
+                }
+        }
+}
+
 /* --- domains that change hands --- */
 
 /* If the step waits for `other`, it now waits only for what that one waits for, such as a migration. */
@@ -338,6 +370,9 @@ void rollout_find_dependencies(Rollout *rollout) {
         FOREACH_STEP (step, rollout)
                 if (step->change->file)
                         find_dependencies(rollout, step);
+        FOREACH_STEP (step, rollout)
+                if (step->change->file)
+                        find_conflicts(rollout, step);
         if (rollout->changes->states)
                 find_reported(rollout);
         find_domain_moves(rollout);

@@ -67,7 +67,8 @@ static bool raises_stakes(const Change *change) {
         if (change->kind == CHANGE_PRUNE)
                 return unit_desired(change->current) != JOB_STATE_INACTIVE ||
                        change_is_swapped_out(change);
-        if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs || change->is_tried)
+        if ((change->kind == CHANGE_CONTENT && (change->runs || change->is_stopped)) ||
+            change->differs || change->is_tried)
                 return true;
         /* A unit that failed before gets a healthy period, or a retry would pass unchecked. */
         return change_is_due(change) &&

@@ -556,6 +556,7 @@ static bool is_way_back(const RolloutPolicy *policy, const Request *request) {
 /* The requests of a stored update need not say so. */
 static bool must_spare_runs(const RolloutPolicy *policy, const Request *request) {
         return policy->runs != RUNS_MAY_END && !policy->update && !request->unit.keeps_running &&
+               request->step->change->kind != CHANGE_SET &&
                (request->unit.starts_once || request->step->change->desired == JOB_STATE_LAUNCHED);
 }
 

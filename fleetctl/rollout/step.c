@@ -366,7 +366,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
         if (change->may_recover && step->failure != WAIT_END_NONE)
                 return is_wanted;
         return is_wanted && (step->service->is_replaced || step->is_early || change->runs ||
-                             change->desired == JOB_STATE_LOADED);
+                             change->is_stopped || change->desired == JOB_STATE_LOADED);
 }
 
 void step_revert(Step *step) {

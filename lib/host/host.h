@@ -268,22 +268,28 @@ typedef enum HostRelease {
 /* End the unit's hold, if it has one. */
 void host_release(Host *host, const char *name, HostRelease how);
 
-/* The question of host_find_conflict(). Zero it, and set the first two members. */
+/* The answer of host_find_conflict(). */
+typedef struct HostConflict {
+        int status;      /* 0 or a negative errno */
+        const char *run; /* borrowed: the unit whose run would be ended, or NULL */
+        bool has_runs;   /* some run may be in progress on the machine */
+} HostConflict;
+
+/* Its question. Zero it, and set the first three members, which are borrowed until the answer. */
 typedef struct HostConflictQuery HostConflictQuery;
 struct HostConflictQuery {
-        const char
-                *name; /* borrowed until the answer: the unit that is to be started or restarted */
-        /* Gets 0 and the name of the run, which is borrowed, or NULL if there is none; or a negative
-         * errno. It must not cancel another query. */
-        void (*done)(HostConflictQuery *query, int status, const char *run);
+        const char *name;     /* the unit that is to be started or restarted */
+        const UnitFile *file; /* the content that it gets before that start, or NULL */
+        /* It must not cancel another query. */
+        void (*done)(HostConflictQuery *query, const HostConflict *answer);
         ListNode node; /* in a list of the backend, while the query is pending */
         char *run;     /* owned by the backend */
 };
 
 /* Ask which run a start or restart of the unit would end now, because of Conflicts=. A run is that of a
- * oneshot service, or of a service that a timer has started; it need not be fleet's. The queries of one
- * turn are answered in one turn. Returns 1 if `done` will be called, once and from the loop; 0 if the
- * backend has no conflicts; or a negative errno. */
+ * oneshot service, or of a service that a timer has started; it need not be fleet's. A unit whose start
+ * is queued already ends none. The queries of one turn are answered in one turn. Returns 1 if `done`
+ * will be called, once and from the loop; 0 if there is no such run; or a negative errno. */
 int host_find_conflict(Host *host, HostConflictQuery *query);
 
 /* Withdraw a query, so that `done` is not called. Does nothing if it is not pending. */

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Updates while an app is down for a backup: because the backup has Conflicts= on it, or because an admin has stopped what it needs."""
 
+import signal
+
 from harness import wait_for
 from test_dependents import NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import NEEDS_PROXY
 from tiers import trixie
-from updates import EXITS_1, FOLDER, SCRATCH, job, server
+from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, if_marked, job, server
 
 # It runs until the test lets it go, and leaves a file only if nothing has ended it.
 BACKS_UP = f"until test -e {SCRATCH}/go; do sleep 0.1; done; touch {SCRATCH}/saved"
@@ -210,3 +212,77 @@ class OfTheAppItself(BackupTest):
         self.deploy_site("V=2")
         self.assert_alive([("app", 2)])
         self.finish_backup()
+
+    def test_the_backup_starts_the_app_itself_and_waits_for_that(self):
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["Conflicts=app.service"], service=["Type=oneshot", "ExecStopPost=systemctl start app"]))
+        self.apply_app()
+        self.begin_backup()
+        self.assert_waits("deploy", "--set=site", "V=2")
+        self.assert_alive([("app", 2)])
+        wait_for(lambda: self.desk.show("backup.service", "ActiveState") == "inactive", what="the backup has succeeded")
+
+    def test_a_broken_version_is_reverted_after_the_wait(self):
+        self.put_on_machine("backup.service", backup("app.service"))
+        self.apply_app(server(0, f"test $$VERSION != 2 || {{ {EXITS_1_SOON}; }}", unit=NO_LIMIT))
+        self.begin_backup()
+        update = self.begin_waiting("apply", "--var=V=2", FOLDER)
+        self.finish_backup()
+        self.assertEqual(1, update.wait(), update.said())
+        self.assert_alive([("app", 1)])
+
+    def test_only_the_new_content_pulls_in_the_stopped_unit(self):
+        self.put_on_machine("backup.service", backup("db.service"))
+        self.apply_others(db=server(0))
+        self.apply_app()
+        self.begin_backup("db")
+        running = self.assert_alive([("app", 1)])
+        self.put_folder({"app.service": server(2, unit=["Wants=db.service"], fleet=QUICK)})
+        update = self.begin_waiting("apply", FOLDER)
+        self.assert_untouched(running)
+        self.finish_backup()
+        self.assertEqual(0, update.wait(), update.said())
+        self.assert_alive([("app", 2), ("db", 0)])
+
+
+class OfItsOwnJob(BackupTest):
+    """The update's migration stops the app. The front end needs the app, and is in another set."""
+
+    def apply_site(self, app, *order):
+        migrate = job(0, f"{if_marked('slow', BACKS_UP)}; test $$VERSION != 3", unit=[*NO_LIMIT, *order])
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "app.service": app}, "--var=V=1")
+        self.apply_others(front=server(0, unit=beside("app"), fleet=QUICK))
+
+    def check_commands(self, version_of):
+        self.assert_alive([("app", version_of(1)), ("front", 0)])
+        for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
+            self.assertNotIn("was down before", self.fleetctl(*command, code=code))
+            self.assert_alive([("app", version_of(version)), ("front", 0)])
+        self.assertEqual([1, 2, 3], self.runs_of("migrate"))
+
+    def test_the_app_changes_too(self):
+        self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=QUICK)), "Conflicts=app.service", "After=app.service")
+        self.check_commands(lambda version: version)
+        self.assertEqual([("migrate", 1), ("app", 1), ("migrate", 2), ("app", 2), ("migrate", 3), ("app", 2)],
+                         [start for start in self.starts() if start[0] != "front"])
+
+    def test_the_app_does_not_change_and_names_the_conflict(self):
+        self.apply_site(server(0, unit=[*NO_LIMIT, "Conflicts=migrate.service", "After=migrate.service"], fleet=QUICK))
+        self.check_commands(lambda version: 0)
+
+    def test_an_apply_fails_and_the_next_is_killed(self):
+        app = versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, "WaitFor=migrate.service"]))
+        self.apply_site(app, "Conflicts=app.service", "Before=app.service")
+        self.put_folder({"fleet.set": DEPLOYABLE, "app.service": app, "migrate.service": self.fleetctl("cat", "migrate").replace("VERSION=1", "VERSION={{V}}")})
+        self.fleetctl("apply", "--var=V=3", FOLDER, code=1)
+        self.assert_alive([("app", 1), ("front", 0)])
+
+        self.mark("slow")
+        update = self.begin("apply", "--var=V=4", FOLDER)
+        wait_for(lambda: ("migrate", 4) in self.starts())
+        update.end(signal.SIGTERM)
+        self.mark("go")
+        self.assert_alive([("app", 4), ("front", 0)], timeout_s=30)
+
+    def test_two_jobs_that_exclude_each_other_take_turns(self):
+        self.apply({"one.service": job(1, "sleep 0.3", unit=["Conflicts=two.service"]), "two.service": job(1, "sleep 0.3")})
+        self.assertCountEqual([("one", 1), ("two", 1)], self.starts())

@@ -70,7 +70,7 @@ MUTATIONS = [
      "&names, units, NULL);",
      "tests/unit/fleetctl/test_commands.py", "a request that fails says why"),
     ("replaced-units-are-not-watched", "fleetctl/rollout/make.c",
-     "change->kind == CHANGE_CONTENT && change->runs",
+     "change->kind == CHANGE_CONTENT && (change->runs || change->is_stopped)",
      "false",
      "tests/unit/fleetctl/test_commands.py", "what replaces a running unit must keep running"),
     ("fleetctl-unplaced-time-not-restarted", "fleetctl/units/wait.c",

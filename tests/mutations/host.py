@@ -261,6 +261,6 @@ MUTATIONS = [
      "end_round(host, -EAGAIN);", "end_round(host, 0);",
      "tests/unit/host/test-systemd-conflicts", "an update ends no run because systemd was slow"),
     ("units-that-lead-to-a-run-count-as-searched", "lib/host/systemd/conflicts.c",
-     "end_query(conflicts);\n        forget_units(conflicts);", "end_query(conflicts);",
+     "return -ENOMEM;\n        end_query(conflicts);\n        forget_units(conflicts);", "return -ENOMEM;\n        end_query(conflicts);",
      "tests/unit/host/test-systemd-conflicts", "each unit of an update waits for the run that it would end"),
 ]

@@ -350,6 +350,7 @@ static void note_not_back(Run *first, const Step *step) {
 static bool bring_back(Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,
+                                       .runs = RUNS_ARE_LEFT,
                                        .is_take_back = first->rollout.policy->is_take_back,
                                        .is_rollback = first->rollout.policy->is_rollback ||
                                                       has_reverted(&first->rollout),

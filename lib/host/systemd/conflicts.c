@@ -14,9 +14,10 @@
  *   JOBS --no oneshot has one--> TIMERS --none is running--> no conflicts
  *     \---------------------------\--> UNITS, for one query after the other */
 
+#include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/active-state.h"
-#include "lib/unit/directive.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/quadlet.h"
 
@@ -61,6 +62,7 @@ static void forget_units(SystemdConflicts *conflicts) {
 
 static void end_round(HostSystemd *host, int status) {
         SystemdConflicts *conflicts = host->conflicts;
+        const bool has_runs = conflicts->phase == PHASE_UNITS;
         ListNode *node;
 
         systemd_call_drop(&conflicts->call);
@@ -71,7 +73,7 @@ static void end_round(HostSystemd *host, int status) {
                 HostConflictQuery *query = container_of(node, HostConflictQuery, node);
                 _cleanup_(freep) char *run = TAKE(query->run);
 
-                query->done(query, status, status < 0 ? NULL : run);
+                query->done(query, &(HostConflict){ status, status < 0 ? NULL : run, has_runs });
         }
         loop_defer(host->base.loop, &host->flush);
 }
@@ -194,7 +196,7 @@ static bool is_down(sd_bus_message *properties) {
 
         (void)systemd_read_properties(properties, &(SystemdProperty){ "ActiveState", "s", &active },
                                       1);
-        return active_state_is_down(active) && systemd_read_job(properties) == 0;
+        return active_state_is_down(active);
 }
 
 static void end_query(SystemdConflicts *conflicts) {
@@ -208,10 +210,19 @@ static void end_query(SystemdConflicts *conflicts) {
 static int take_unit(SystemdConflicts *conflicts, sd_bus_message *properties) {
         Reached *reached = &conflicts->reached[conflicts->effect];
         const char *name = reached->names.items[reached->n_read++];
+        const bool has_job = systemd_read_job(properties) != 0;
 
+        /* Its start only waits for its hold to end, and the run may be waiting for that start. */
+        if (has_job && is_down(properties) &&
+            quadlet_is_same_service(name, conflicts->current->name) &&
+            conflicts->effect != EFFECT_STOP) {
+                end_query(conflicts);
+                forget_units(conflicts);
+                return 0;
+        }
         if (conflicts->effect == EFFECT_START)
                 return add_for_start(conflicts, properties);
-        if (is_down(properties))
+        if (!has_job && is_down(properties))
                 return 0;
         if (conflicts->effect == EFFECT_RESTART)
                 return add_for_start(conflicts, properties) ?: add_dependents(reached, properties);
@@ -235,14 +246,30 @@ static void on_unit(HostSystemd *host, sd_bus_message *reply) {
                 continue_with(host, PHASE_UNITS);
 }
 
+/* systemd does not know this content yet. Returns 0 or -ENOMEM, like the next one. */
+static int add_from_file(Reached *reached, const HostConflictQuery *query, DirectiveEffect effect) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = query->file ? unit_read_named(query->file, effect, query->name, &names) : 0;
+        QuadletName room;
+
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items)
+                if (r == 0 && strlist_add_once(&reached->names, quadlet_service(*name, &room)) < 0)
+                        r = -ENOMEM;
+        return r;
+}
+
 static int begin_query(HostSystemd *host, HostConflictQuery *query) {
+        Reached *reached = host->conflicts->reached;
         QuadletName room;
         const char *name = quadlet_service(query->name, &room);
         const HostUnit *unit = host_entry_unit(&host->base, name);
         const Effect effect = !unit || systemd_unit_is_down(unit) ? EFFECT_START : EFFECT_RESTART;
 
         host->conflicts->current = query;
-        return strlist_add_once(&host->conflicts->reached[effect].names, name);
+        if (strlist_add_once(&reached[effect].names, name) < 0)
+                return -ENOMEM;
+        return add_from_file(&reached[EFFECT_START], query, DIRECTIVE_PULLS)
+                       ?: add_from_file(&reached[EFFECT_STOP], query, DIRECTIVE_EXCLUDES);
 }
 
 /* Returns the next unit to read, or NULL; sets `effect`. */
@@ -315,7 +342,12 @@ void systemd_conflicts_flush(HostSystemd *host) {
 
 int systemd_conflicts_find(Host *base, HostConflictQuery *query) {
         HostSystemd *host = systemd_of(base);
+        QuadletName room;
+        const HostUnit *unit = host_entry_unit(base, quadlet_service(query->name, &room));
 
+        /* As after the stop for an update, which take_unit() would find out later. */
+        if (unit && unit->has_job && systemd_unit_is_down(unit))
+                return 0;
         if (!host->conflicts)
                 host->conflicts = calloc(1, sizeof(*host->conflicts));
         if (!host->conflicts)

@@ -205,7 +205,8 @@ class Apply(PlanTest):
         self.unit("a", PLAIN, PLAIN)
         self.cluster.states = [{"name": "b.service", "machineID": IDS[0]}, {"name": "a.service", "machineID": IDS[0], "why": "no"}]
         self.do("apply --by=me f")
-        self.assertEqual(self.sent(*UNITS), [{"units": [{"name": "a.service", "desiredState": "launched", "healthyMs": 2000, "replaces": hash_of(PLAIN)}]}])
+        self.assertEqual(self.sent(*UNITS), [{"units": [{"name": "a.service", "desiredState": "launched", "healthyMs": 2000, "replaces": hash_of(PLAIN),
+                                                         "awaitsRuns": True}]}])
         self.assertEqual(self.awaited("name"), ["a.service", "b.service"])
 
     def test_what_a_timer_starts_is_only_loaded(self):

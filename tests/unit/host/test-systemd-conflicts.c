@@ -17,16 +17,16 @@ typedef struct Question {
         char run[64];
 } Question;
 
-static void on_answer(HostConflictQuery *query, int status, const char *run) {
+static void on_answer(HostConflictQuery *query, const HostConflict *answer) {
         Question *question = container_of(query, Question, query);
 
         question->n_done++;
-        question->status = status;
-        (void)snprintf(question->run, sizeof(question->run), "%s", run ?: "");
+        question->status = answer->status;
+        (void)snprintf(question->run, sizeof(question->run), "%s", answer->run ?: "");
 }
 
 static void ask(Harness *harness, Question *question, const char *name) {
-        *question = (Question){ .query = { name, on_answer } };
+        *question = (Question){ .query = { name, .done = on_answer } };
         ck_assert_int_eq(host_find_conflict(harness->host, &question->query), 1);
 }
 
