@@ -140,7 +140,9 @@ static void drop_order(Step *step, const Step *other) {
 static void put_job_first(const Rollout *rollout, Step *job, Step *other) {
         if (!step_is_gate(job, rollout->policy))
                 return;
-        drop_order(job, other);
+        /* A backup may need the data that the first start makes. */
+        if (other->change->kind != CHANGE_CREATE)
+                drop_order(job, other);
         if (!leads_to(rollout, job, other))
                 add(other, (Dependency){ job, !step_is_gate(other, rollout->policy) });
 }

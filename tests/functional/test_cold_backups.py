@@ -244,45 +244,83 @@ class OfTheAppItself(BackupTest):
         self.assert_alive([("app", 2), ("db", 0)])
 
 
-class OfItsOwnJob(BackupTest):
+class MigrationTest(BackupTest):
     """The update's migration stops the app. The front end needs the app, and is in another set."""
 
+    placement = []  # of all three units
+
     def apply_site(self, app, *order):
-        migrate = job(0, f"{if_marked('slow', BACKS_UP)}; test $$VERSION != 3", unit=[*NO_LIMIT, *order])
-        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "app.service": app}, "--var=V=1")
-        self.apply_others(front=server(0, unit=beside("app"), fleet=QUICK))
+        migrate = job(0, f"{if_marked('slow', BACKS_UP)}; test $$VERSION != 3", unit=[*NO_LIMIT, *order], fleet=self.placement)
+        self.site = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), "app.service": app}
+        self.apply(self.site, "--var=V=1")
+        self.apply_others(front=server(0, unit=beside("app"), fleet=[*QUICK, *self.placement]))
 
     def check_commands(self, version_of):
-        self.assert_alive([("app", version_of(1)), ("front", 0)])
+        self.assert_alive([("app", version_of(1)), ("front", 0)] * self.n_machines)
         for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
             self.assertNotIn("was down before", self.fleetctl(*command, code=code))
-            self.assert_alive([("app", version_of(version)), ("front", 0)])
-        self.assertEqual([1, 2, 3], self.runs_of("migrate"))
+            self.assert_alive([("app", version_of(version)), ("front", 0)] * self.n_machines)
+        self.assertCountEqual([1, 2] * self.n_machines + [3], self.runs_of("migrate"))
 
+
+class OfItsOwnJob(MigrationTest):
     def test_the_app_changes_too(self):
         self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=QUICK)), "Conflicts=app.service", "After=app.service")
         self.check_commands(lambda version: version)
-        self.assertEqual([("migrate", 1), ("app", 1), ("migrate", 2), ("app", 2), ("migrate", 3), ("app", 2)],
+        self.assertEqual([("app", 1), ("migrate", 1), ("app", 1), ("migrate", 2), ("app", 2), ("migrate", 3), ("app", 2)],
                          [start for start in self.starts() if start[0] != "front"])
 
     def test_the_app_does_not_change_and_names_the_conflict(self):
         self.apply_site(server(0, unit=[*NO_LIMIT, "Conflicts=migrate.service", "After=migrate.service"], fleet=QUICK))
         self.check_commands(lambda version: 0)
 
+    def apply_with_wait_for(self):
+        self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, "WaitFor=migrate.service"])), "Conflicts=app.service", "Before=app.service")
+        self.put_folder(self.site)
+
+    def begin_migration(self, version, **options):
+        self.mark("slow")
+        update = self.begin("apply", f"--var=V={version}", FOLDER, **options)
+        wait_for(lambda: ("migrate", version) in self.starts())
+        return update
+
     def test_an_apply_fails_and_the_next_is_killed(self):
-        app = versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, "WaitFor=migrate.service"]))
-        self.apply_site(app, "Conflicts=app.service", "Before=app.service")
-        self.put_folder({"fleet.set": DEPLOYABLE, "app.service": app, "migrate.service": self.fleetctl("cat", "migrate").replace("VERSION=1", "VERSION={{V}}")})
+        self.apply_with_wait_for()
         self.fleetctl("apply", "--var=V=3", FOLDER, code=1)
         self.assert_alive([("app", 1), ("front", 0)])
 
-        self.mark("slow")
-        update = self.begin("apply", "--var=V=4", FOLDER)
-        wait_for(lambda: ("migrate", 4) in self.starts())
-        update.end(signal.SIGTERM)
+        self.begin_migration(4).end(signal.SIGTERM)
         self.mark("go")
         self.assert_alive([("app", 4), ("front", 0)], timeout_s=30)
+
+    def test_another_update_takes_the_place_of_the_apply(self):
+        self.apply_with_wait_for()
+        for begun, command, version in (2, ["rollback", "--set=site"], 1), (4, ["apply", "--var=V=5", FOLDER], 5):
+            self.unmark("go")
+            self.begin_migration(begun, has_terminal=True).end(signal.SIGINT)
+            later = self.begin(*command)
+            wait_for(lambda: "superseded" in [update["state"] for update in self.desk.api("GET", "/fleet/v1/updates").body["updates"][-2:]])
+            self.mark("go")
+            self.assertEqual(0, later.wait(), later.said())
+            self.assert_alive([("app", version), ("front", 0)])
+
+    def test_the_job_stops_a_database_of_the_machine(self):
+        self.put_on_machine("db.service", server(0))
+        self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), idle=server(0))
+        self.desk.exec("systemctl", "stop", "idle").ok()
+        self.await_down("idle")
+        self.apply({"migrate.service": job(1, unit=["Conflicts=db.service", "After=db.service"])})
+        self.assert_alive([("app", 0), ("db", 0)])
 
     def test_two_jobs_that_exclude_each_other_take_turns(self):
         self.apply({"one.service": job(1, "sleep 0.3", unit=["Conflicts=two.service"]), "two.service": job(1, "sleep 0.3")})
         self.assertCountEqual([("one", 1), ("two", 1)], self.starts())
+
+
+class OfItsOwnGlobalJob(MigrationTest):
+    n_machines = 2
+    placement = ["Global=true"]
+
+    def test_all_copies_return(self):
+        self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement])), "Conflicts=app.service", "Before=app.service")
+        self.check_commands(lambda version: version)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Lists the copies that systemd restarts together with an update's units, or stops for its jobs, before
- * the request that causes it. Afterwards, nobody could tell them from copies that have failed by
- * themselves. recover.c brings them back.
+/* Lists the copies that systemd restarts together with an update's units, before the request that
+ * causes it. Afterwards, nobody could tell them from copies that have failed by themselves. recover.c
+ * brings them back.
  *
  * The users of a service with several copies are awaited in each turn (users/users.h). Those of a
  * single unit are awaited only at the end, since they may work again once a later step has passed. */
@@ -16,7 +16,6 @@
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
-#include "lib/unit/needs.h"
 
 static void take_word(const char **rest, char *word, size_t n_room) {
         const size_t n_bytes = strcspn(*rest, " ");
@@ -49,7 +48,7 @@ void run_await_dependent(Run *run, const char *entry) {
         run_add_progress(run, &run_progress(run)->awaited, entry);
 }
 
-static void await_copy(Run *run, const UnitState *copy) {
+void run_await_copy(Run *run, const UnitState *copy) {
         _cleanup_(freep) char *entry = format_entry(copy);
 
         run_await_dependent(run, entry);
@@ -215,7 +214,7 @@ void run_await_dependents_of(Run *run, const Page *states, const StrList *names)
                 if (!needs_any(&graph, state, names))
                         continue;
                 if (users_expect(&run->rollout.users, state, env_system_wall_s()))
-                        await_copy(run, state);
+                        run_await_copy(run, state);
                 else
                         note_down(run, state);
         }
@@ -247,66 +246,6 @@ static int note_of_singles(Run *run, const Requests *requests, Diag *diag) {
         return r;
 }
 
-/* --- of the units that a job stops by Conflicts= --- */
-
-static bool runs_job(const Request *request, const RolloutPolicy *policy) {
-        return request->kind == REQUEST_CHANGE && step_is_gate(request->step, policy) &&
-               !request->step->keeps_running && !request->step->change->has_run &&
-               request->step->change->file;
-}
-
-/* Either unit may name the other. */
-static void list_excluded(const Run *run, const Change *job, StrList *ret_names) {
-        const Page *units = &run->snapshot->units;
-
-        must(unit_read_named(job->file, DIRECTIVE_EXCLUDES, job->name, ret_names));
-        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
-                _cleanup_(strlist_done) StrList names = { 0 };
-
-                if (unit->options)
-                        must(unit_read_named(unit->options, DIRECTIVE_EXCLUDES, unit->name,
-                                             &names));
-                if (unit_is_among(&names, job->name))
-                        xstrlist_add_once(ret_names, unit->name);
-        }
-}
-
-/* A job that has no machine yet may get any. */
-static int note_of_job(Run *run, const Change *job, Diag *diag) {
-        _cleanup_(strlist_done) StrList excluded = { 0 }, names = { 0 };
-        _cleanup_(page_done) Page states = { 0 };
-        const char *machine = job->current && !job->may_move ? job->current->machine_id : NULL;
-        const StrList machines = { (char **)&machine, 1 };
-        int r;
-
-        list_excluded(run, job, &excluded);
-        if (excluded.n_items == 0)
-                return 0;
-        client_want_facts(run->cli->client);
-        r = run_list(run->cli->client, LIST_STATES,
-                     (ListScope){ .machines = machine ? &machines : NULL }, &states, diag);
-        if (r < 0)
-                return r;
-        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
-                if (!state->name || !state->machine_id || !unit_is_among(&excluded, state->name))
-                        continue;
-                xstrlist_add_once(&names, state->name);
-                if (users_expect(&run->rollout.users, state, env_system_wall_s()))
-                        await_copy(run, state);
-        }
-        run_await_dependents_of(run, &states, &names);
-        return 0;
-}
-
-static int note_of_jobs(Run *run, const Requests *requests, Diag *diag) {
-        int r = 0;
-
-        FOREACH_IN_ARRAY (const Request, request, requests->items, requests->n_items)
-                if (r == 0 && runs_job(request, run->rollout.policy))
-                        r = note_of_job(run, request->step->change, diag);
-        return r;
-}
-
 /* --- of services with several copies --- */
 
 /* Those that have passed leave the list, so that it does not grow with the cluster. */
@@ -328,7 +267,7 @@ static void note_users(Run *run) {
                                                              user->hash });
 }
 
-/* --- all of them --- */
+/* --- both --- */
 
 int run_note_dependents(Run *run, const Requests *requests, Diag *diag) {
         const RolloutPolicy *policy = run->rollout.policy;
@@ -341,7 +280,8 @@ int run_note_dependents(Run *run, const Requests *requests, Diag *diag) {
         FOREACH_IN_ARRAY (const Request, request, requests->items, requests->n_items)
                 is_way_back |= request->kind == REQUEST_REVERT;
         if (!is_way_back)
-                return note_of_singles(run, requests, diag) ?: note_of_jobs(run, requests, diag);
+                return note_of_singles(run, requests, diag)
+                               ?: run_note_excluded(run, requests, diag);
         (void)note_of_singles(run, requests, &(Diag){ 0 });
         return 0;
 }
@@ -395,7 +335,7 @@ static void await_late(Run *run, const UnitState *const *copies, size_t n_copies
                      user_has_settled(state, env_system_wall_s())))
                         continue;
                 last = state->name;
-                await_copy(run, state);
+                run_await_copy(run, state);
         }
 }
 
@@ -439,7 +379,7 @@ int run_find_late_dependents(Run *run, Diag *diag) {
             (!run->result.has_asked && !run->has_dependents))
                 return 0;
         client_want_facts(run->cli->client);
-        r = run_read_neighbours(run, &now.states, diag);
+        r = run_find_late_excluded(run, diag) ?: run_read_neighbours(run, &now.states, diag);
         if (r < 0)
                 return r;
         neighbours = neighbours_make(run, &now.states);

@@ -34,7 +34,8 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        bool has_unsaved;        /* the progress must be stored before the next request */
+        StrList beside_jobs; /* "UNIT MACHINE": they ran where a job with conflicts was to run */
+        bool has_unsaved;    /* the progress must be stored before the next request */
         bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
@@ -169,7 +170,8 @@ int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
 /* Add a copy to UpdateProgress.dependents. It needs only its name, machine and hash. */
 void run_add_dependent(Run *run, const UnitState *copy);
 
-/* Add an entry to that list and to `awaited`. */
+/* Add a copy, or its entry, to that list and to `awaited`. */
+void run_await_copy(Run *run, const UnitState *copy);
 void run_await_dependent(Run *run, const char *entry);
 
 /* Likewise for the copies that need one of the units, unless they are down. The states must have
@@ -178,6 +180,11 @@ void run_await_dependents_of(Run *run, const Page *states, const StrList *names)
 
 /* After the rollout: remove the copies that it has watched itself, or will prune. */
 void run_forget_settled(Run *run);
+
+/* excluded.c: list the copies that the jobs of these requests stop; and after the last request, those
+ * that this has missed. Both return as run_send(). */
+int run_note_excluded(Run *run, const Requests *requests, Diag *diag);
+int run_find_late_excluded(Run *run, Diag *diag);
 
 /* recover.c: as rollout_recover(). */
 int run_recover(Run *run, RecoveryScope scope, Diag *diag);

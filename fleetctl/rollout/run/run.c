@@ -43,6 +43,7 @@ static void run_done(Run *run) {
         }
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
+        strlist_done(&run->beside_jobs);
         rollout_done(&run->rollout);
 }
 

@@ -220,6 +220,18 @@ static int inherit_unfinished(StrList *newer, const UpdateRecord *last,
         return r;
 }
 
+static int add_all(const StrList *from, StrList *to) {
+        FOREACH_IN_ARRAY (char *, item, from->items, from->n_items)
+                if (strlist_add_once(to, *item) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other) {
+        return add_all(&other->progress.dependents, &record->progress.dependents)
+                       ?: add_all(&other->progress.awaited, &record->progress.awaited);
+}
+
 int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases) {
         const bool has_failed = last->progress.is_reverting || last->progress.failed.n_items > 0;
         const StrList *pending = has_failed ? &last->services : &last->progress.pending;

@@ -195,6 +195,9 @@ static inline bool update_has_work(const UpdateRecord *record) {
 /* Has the service failed in this update, with its new version as the cause? */
 bool update_blames(const UpdateRecord *record, const char *service);
 
+/* Add the copies that `other` has restarted or stopped, and not brought back. Returns 0 or -ENOMEM. */
+int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other);
+
 /* Give a new deployment the way back that `last`, the set's previous one, has not finished. Returns 0
  * or -ENOMEM. */
 int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases);
