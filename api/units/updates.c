@@ -236,8 +236,7 @@ static int write_overruled(UpdatesCall *self, UpdateRecord *other) {
         self->has_stopped_other |= was_active || other->owner;
         if (update_overrule(other, &self->asked) < 0)
                 return -ENOMEM;
-        /* Those of a deployment are left to the leader's retries. */
-        if (!update_has_work(other) && other->kind != UPDATE_DEPLOY &&
+        if (was_active && !update_is_active(other) &&
             update_inherit_dependents(self->own, other) < 0)
                 return -ENOMEM;
         put_update(&self->call, other);

@@ -258,7 +258,7 @@ class MigrationTest(BackupTest):
     def check_commands(self, version_of):
         self.assert_alive([("app", version_of(1)), ("front", 0)] * self.n_machines)
         for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
-            self.assertNotIn("was down before", self.fleetctl(*command, code=code))
+            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running")
             self.assert_alive([("app", version_of(version)), ("front", 0)] * self.n_machines)
         self.assertCountEqual([1, 2] * self.n_machines + [3], self.runs_of("migrate"))
 
@@ -304,12 +304,16 @@ class OfItsOwnJob(MigrationTest):
             self.assertEqual(0, later.wait(), later.said())
             self.assert_alive([("app", version), ("front", 0)])
 
-    def test_the_job_stops_a_database_of_the_machine(self):
+    def test_the_job_stops_a_database_of_the_machine_and_an_admin_stops_another_service(self):
         self.put_on_machine("db.service", server(0))
-        self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), idle=server(0))
-        self.desk.exec("systemctl", "stop", "idle").ok()
-        self.await_down("idle")
-        self.apply({"migrate.service": job(1, unit=["Conflicts=db.service", "After=db.service"])})
+        self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), other=server(0))
+        self.put_folder({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, BACKS_UP, unit=["Conflicts=db.service", "After=db.service"]))})
+        update = self.begin_migration(1)
+        self.desk.exec("systemctl", "stop", "other").ok()
+        self.await_down("other")
+        update.end(signal.SIGTERM)
+        self.mark("go")
+        self.await_update("complete")
         self.assert_alive([("app", 0), ("db", 0)])
 
     def test_two_jobs_that_exclude_each_other_take_turns(self):

@@ -379,7 +379,7 @@ int run_find_late_dependents(Run *run, Diag *diag) {
             (!run->result.has_asked && !run->has_dependents))
                 return 0;
         client_want_facts(run->cli->client);
-        r = run_find_late_excluded(run, diag) ?: run_read_neighbours(run, &now.states, diag);
+        r = run_read_neighbours(run, &now.states, diag);
         if (r < 0)
                 return r;
         neighbours = neighbours_make(run, &now.states);

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Lists the copies that a job of the update stops by Conflicts=, so that recover.c brings them back.
- *
- * Those that the files and the reported dependencies show are listed before the job's request, and so
- * outlast this process. A stop may also lead through units that are not fleet's. Such copies are found
- * at the end: they ran beside the job before, and systemd has stopped them since. */
+/* Lists the copies that a job of the update stops by Conflicts=, before the job's request. recover.c
+ * brings them back. A copy that merely stops during the job is left out: that may be for a backup. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run/private.h"
@@ -12,14 +9,12 @@
 #include "lib/base/env.h"
 #include "lib/unit/needs.h"
 
-static bool runs_job(const Step *step, const RolloutPolicy *policy) {
-        return step_is_gate(step, policy) && !step->keeps_running && !step->change->has_run &&
-               step->change->file;
-}
-
 /* A global job gets a request for each machine. Others only load the job, or take it back. */
 static bool begins_run(const Request *request, const RolloutPolicy *policy) {
-        return runs_job(request->step, policy) &&
+        const Step *step = request->step;
+
+        return step_is_gate(step, policy) && !step->keeps_running && !step->change->has_run &&
+               step->change->file &&
                (request->kind == REQUEST_CHANGE ||
                 (request->kind == REQUEST_OTHER && (request->unit.upto || request->unit.restart)));
 }
@@ -49,34 +44,62 @@ static const char *machine_of(const Request *request) {
         return job->current && !job->may_move ? job->current->machine_id : NULL;
 }
 
-static int read_states(const Run *run, const StrList *machines, Page *ret_states, Diag *diag) {
-        client_want_facts(run->cli->client);
-        return run_list(run->cli->client, LIST_STATES, (ListScope){ .machines = machines },
-                        ret_states, diag);
+static bool stops_with_any(const Unit *unit, const StrList *names) {
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+
+        if (unit->options)
+                must(unit_needs(unit->options, unit->name, &needs));
+        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items)
+                if (unit_needs_stop_with(&needs, *name))
+                        return true;
+        return false;
+}
+
+/* States report only the needs among fleet's units. So if the job excludes another unit, this adds the
+ * units whose files name that. Returns as run_send(). */
+static int add_users_of_foreign(const Run *run, const Page *states, StrList *excluded, Diag *diag) {
+        _cleanup_(strlist_done) StrList present = { 0 }, foreign = { 0 };
+        _cleanup_(page_done) Page units = { 0 };
+        int r;
+
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name)
+                        xstrlist_add(&present, state->name);
+        FOREACH_IN_ARRAY (char *, name, excluded->items, excluded->n_items)
+                if (!unit_is_among(&present, *name))
+                        xstrlist_add(&foreign, *name);
+        if (foreign.n_items == 0 || present.n_items == 0)
+                return 0;
+        r = run_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &present },
+                     &units, diag);
+        FOREACH_IN_ARRAY (const Unit, unit, units.units, units.n_units)
+                if (stops_with_any(unit, &foreign))
+                        xstrlist_add_once(excluded, unit->name);
+        return r;
 }
 
 static int note_of_job(Run *run, const Request *request, Diag *diag) {
         _cleanup_(strlist_done) StrList excluded = { 0 }, names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
         const char *machine = machine_of(request);
+        const StrList machines = { (char **)&machine, 1 };
+        const ListScope scope = { .machines = machine ? &machines : NULL };
         int r;
 
         list_excluded(run, request->step->change, &excluded);
         if (excluded.n_items == 0)
                 return 0;
-        r = read_states(run, machine ? &(StrList){ (char **)&machine, 1 } : NULL, &states, diag);
+        client_want_facts(run->cli->client);
+        r = run_list(run->cli->client, LIST_STATES, scope, &states, diag)
+                    ?: add_users_of_foreign(run, &states, &excluded, diag);
         if (r < 0)
                 return r;
-        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
-                if (!state->name || !state->machine_id ||
-                    !users_expect(&run->rollout.users, state, env_system_wall_s()))
-                        continue;
-                xstrlist_addf(&run->beside_jobs, "%s %s", state->name, state->machine_id);
-                if (unit_is_among(&excluded, state->name)) {
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
+                if (state->name && state->machine_id && unit_is_among(&excluded, state->name) &&
+                    users_expect(&run->rollout.users, state, env_system_wall_s())) {
                         xstrlist_add_once(&names, state->name);
                         run_await_copy(run, state);
                 }
-        }
         run_await_dependents_of(run, &states, &names);
         return 0;
 }
@@ -88,42 +111,4 @@ int run_note_excluded(Run *run, const Requests *requests, Diag *diag) {
                 if (r == 0 && begins_run(request, run->rollout.policy))
                         r = note_of_job(run, request, diag);
         return r;
-}
-
-static void list_machines_of_jobs(const Run *run, const Page *states, StrList *ret_machines) {
-        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
-                const Step *step = state->name ? rollout_find_step(&run->rollout, state->name)
-                                               : NULL;
-
-                if (step && state->machine_id && runs_job(step, run->rollout.policy))
-                        xstrlist_add_once(ret_machines, state->machine_id);
-        }
-}
-
-int run_find_late_excluded(Run *run, Diag *diag) {
-        _cleanup_(strlist_done) StrList jobs = { 0 }, machines = { 0 };
-        _cleanup_(page_done) Page states = { 0 };
-        int r;
-
-        if (run->beside_jobs.n_items == 0)
-                return 0;
-        FOREACH_STEP (step, &run->rollout)
-                if (runs_job(step, run->rollout.policy))
-                        xstrlist_add_once(&jobs, step->change->name);
-        r = run_read_services(run, LIST_STATES, &jobs, &states, diag);
-        if (r == 0)
-                list_machines_of_jobs(run, &states, &machines);
-        if (machines.n_items == 0)
-                return r;
-        r = read_states(run, &machines, &states, diag);
-        if (r < 0)
-                return r;
-        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
-                _cleanup_(freep) char *copy =
-                        state->is_stopped ? xformat("%s %s", state->name, state->machine_id) : NULL;
-
-                if (copy && strlist_has(&run->beside_jobs, copy))
-                        run_await_copy(run, state);
-        }
-        return 0;
 }

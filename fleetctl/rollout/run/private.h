@@ -34,8 +34,7 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        StrList beside_jobs; /* "UNIT MACHINE": they ran where a job with conflicts was to run */
-        bool has_unsaved;    /* the progress must be stored before the next request */
+        bool has_unsaved;        /* the progress must be stored before the next request */
         bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
@@ -181,10 +180,8 @@ void run_await_dependents_of(Run *run, const Page *states, const StrList *names)
 /* After the rollout: remove the copies that it has watched itself, or will prune. */
 void run_forget_settled(Run *run);
 
-/* excluded.c: list the copies that the jobs of these requests stop; and after the last request, those
- * that this has missed. Both return as run_send(). */
+/* excluded.c: list the copies that the jobs of these requests stop. Returns as run_send(). */
 int run_note_excluded(Run *run, const Requests *requests, Diag *diag);
-int run_find_late_excluded(Run *run, Diag *diag);
 
 /* recover.c: as rollout_recover(). */
 int run_recover(Run *run, RecoveryScope scope, Diag *diag);

@@ -262,6 +262,11 @@ static int restart(Recovery *recovery, const Dependent *copy, Diag *diag) {
         return 1;
 }
 
+/* Then a failed wait only means that no start by systemd has followed, and its restart is next. */
+static bool may_be_only_stopped(const Dependent *copy) {
+        return copy->state && copy->state->is_stopped && copy->tried->attempt == ATTEMPT_BY_SYSTEMD;
+}
+
 /* Sets `wait` if the copy is to be awaited. Returns 0, or a negative errno with a message. */
 static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag *diag) {
         const Unit *unit = copy->unit;
@@ -276,7 +281,7 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
         r = copy->state && needs_restart(copy) ? restart(recovery, copy, diag) : 1;
         if (r <= 0)
                 return r;
-        copy->wait.voice = WAIT_SAYS_FAILURES;
+        copy->wait.voice = may_be_only_stopped(copy) ? WAIT_SAYS_TIMEOUTS : WAIT_SAYS_FAILURES;
         copy->wait.unit = (Unit){
                 .name = unit->name,
                 .machine_id = machine_of(copy),

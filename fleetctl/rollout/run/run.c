@@ -43,7 +43,6 @@ static void run_done(Run *run) {
         }
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
-        strlist_done(&run->beside_jobs);
         rollout_done(&run->rollout);
 }
 
