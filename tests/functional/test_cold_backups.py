@@ -258,7 +258,7 @@ class MigrationTest(BackupTest):
     def check_commands(self, version_of):
         self.assert_alive([("app", version_of(1)), ("front", 0)] * self.n_machines)
         for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
-            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running")
+            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running|has stopped since")
             self.assert_alive([("app", version_of(version)), ("front", 0)] * self.n_machines)
         self.assertCountEqual([1, 2] * self.n_machines + [3], self.runs_of("migrate"))
 
@@ -315,6 +315,18 @@ class OfItsOwnJob(MigrationTest):
         self.mark("go")
         self.await_update("complete")
         self.assert_alive([("app", 0), ("db", 0)])
+
+    def test_a_stop_through_a_chain_of_the_machines_units_is_named(self):
+        self.put_on_machine("db.service", server(0))
+        self.put_on_machine("pool.service", server(0, unit=beside("db")))
+        self.apply_others(app=server(0, unit=beside("pool"), fleet=QUICK), other=server(0))
+        self.put_folder({"migrate.service": job(1, BACKS_UP, unit=["Conflicts=db.service", "After=db.service"])})
+        update = self.begin("apply", FOLDER)
+        self.await_down("app")
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assertIn("app.service has stopped since a job with Conflicts= began", update.said())
+        self.assertNotIn("other.service", update.said())
 
     def test_two_jobs_that_exclude_each_other_take_turns(self):
         self.apply({"one.service": job(1, "sleep 0.3", unit=["Conflicts=two.service"]), "two.service": job(1, "sleep 0.3")})

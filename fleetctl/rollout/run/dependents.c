@@ -288,8 +288,9 @@ int run_note_dependents(Run *run, const Requests *requests, Diag *diag) {
 
 /* --- after the last request --- */
 
-static bool is_listed(const StrList *entries, const UnitState *state) {
-        _cleanup_(freep) char *prefix = xformat("%s %s ", state->name, state->machine_id);
+bool run_is_awaited(Run *run, const UnitState *copy) {
+        _cleanup_(freep) char *prefix = xformat("%s %s ", copy->name, copy->machine_id);
+        const StrList *entries = &run_progress(run)->awaited;
 
         FOREACH_IN_ARRAY (char *, entry, entries->items, entries->n_items)
                 if (begins_with(*entry, prefix))
@@ -311,7 +312,7 @@ static bool is_unjudged(Run *run, const UnitState *state) {
                 return false;
         return !(user && user->was_tried) && user_health(state) != HEALTH_WAITING &&
                !users_was_down(users, state) && !users_was_failing(users, state->name) &&
-               !is_listed(&run_progress(run)->awaited, state);
+               !run_is_awaited(run, state);
 }
 
 /* Not if an update has started it with a content that has not passed: that update decides on it. */
@@ -351,8 +352,7 @@ static void warn_of_stopped(Run *run, Neighbours *neighbours) {
                 if (!streq_optional(state->active, "inactive") ||
                     !(state->is_stopped || state->why) ||
                     !needs_step(neighbours, state, has_restarted) ||
-                    rollout_find_step(&run->rollout, state->name) ||
-                    is_listed(&run_progress(run)->awaited, state) ||
+                    rollout_find_step(&run->rollout, state->name) || run_is_awaited(run, state) ||
                     !(waits || users_was_down(&run->rollout.users, state)) ||
                     strlist_has(&names, state->name))
                         continue;

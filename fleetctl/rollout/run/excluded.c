@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Lists the copies that a job of the update stops by Conflicts=, before the job's request. recover.c
- * brings them back. A copy that merely stops during the job is left out: that may be for a backup. */
+ * brings them back. Any other copy that stops meanwhile only gets a warning: the stop may have reached
+ * it through units that are not fleet's, but it may also be for a backup. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run/private.h"
@@ -78,6 +79,12 @@ static int add_users_of_foreign(const Run *run, const Page *states, StrList *exc
         return r;
 }
 
+static void note_running(Run *run, const Page *states) {
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && state->machine_id && streq_optional(state->active, "active"))
+                        xstrlist_addf(&run->beside_jobs, "%s %s", state->name, state->machine_id);
+}
+
 static int note_of_job(Run *run, const Request *request, Diag *diag) {
         _cleanup_(strlist_done) StrList excluded = { 0 }, names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
@@ -94,6 +101,7 @@ static int note_of_job(Run *run, const Request *request, Diag *diag) {
                     ?: add_users_of_foreign(run, &states, &excluded, diag);
         if (r < 0)
                 return r;
+        note_running(run, &states);
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
                 if (state->name && state->machine_id && unit_is_among(&excluded, state->name) &&
                     users_expect(&run->rollout.users, state, env_system_wall_s())) {
@@ -111,4 +119,30 @@ int run_note_excluded(Run *run, const Requests *requests, Diag *diag) {
                 if (r == 0 && begins_run(request, run->rollout.policy))
                         r = note_of_job(run, request, diag);
         return r;
+}
+
+void run_warn_of_excluded(Run *run) {
+        _cleanup_(strlist_done) StrList machines = { 0 }, named = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+
+        FOREACH_IN_ARRAY (char *, entry, run->beside_jobs.items, run->beside_jobs.n_items)
+                xstrlist_add_once(&machines, dependent_name(*entry).machine);
+        if (machines.n_items == 0 ||
+            client_list(run->cli->client, LIST_STATES, (ListScope){ .machines = &machines },
+                        &states, &(Diag){ 0 }) < 0)
+                return;
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
+                _cleanup_(freep) char *entry = NULL;
+
+                if (!state->is_stopped || !state->name || !state->machine_id ||
+                    strlist_has(&named, state->name) || run_is_awaited(run, state))
+                        continue;
+                entry = xformat("%s %s", state->name, state->machine_id);
+                if (!strlist_has(&run->beside_jobs, entry))
+                        continue;
+                xstrlist_add(&named, state->name);
+                cli_warn(
+                        "%s has stopped since a job with Conflicts= began; unless that is intended, run: fleetctl start %s",
+                        state->name, state->name);
+        }
 }

@@ -43,6 +43,7 @@ static void run_done(Run *run) {
         }
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
+        strlist_done(&run->beside_jobs);
         rollout_done(&run->rollout);
 }
 
@@ -606,6 +607,7 @@ static int conclude(Run *run) {
         recover_after_failure(run);
         make_result(run, prunes && code == EXIT_OK);
 
+        run_warn_of_excluded(run);
         run_warn_of_data(run);
         run_warn_of_old_copies(run);
         is_ok = rollout_has_succeeded(rollout, false);
