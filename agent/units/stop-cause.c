@@ -14,7 +14,13 @@
 /* A failure this soon after the start of a needed unit is blamed on that. */
 enum { BLAME_S = 60 };
 
-DEFINE_UNIT_STATE(was_up_of, bool, stop_cause_feature)
+/* The unit as the host has last reported it. */
+typedef struct Seen {
+        bool is_up : 1;
+        bool lacked_need : 1;
+} Seen;
+
+DEFINE_UNIT_STATE(seen_of, Seen, stop_cause_feature)
 
 static bool is_up(const AgentUnit *unit) {
         return agent_progress(agent_unit_active(unit)) > 0;
@@ -53,6 +59,13 @@ static bool stops_others(const AgentUnit *unit) {
 }
 
 /* A job is down whenever it has done its work. */
+static bool is_missing(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return unit->job_kind == AGENT_JOB_NONE &&
+               (!is_up(unit) || (host_unit && host_unit_is_restarting(host_unit)));
+}
+
 static bool may_fail_others(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         const uint64_t now_s = env_wall_us(loop_env(unit->agent->loop)) / US_PER_S;
@@ -70,16 +83,20 @@ static bool is_caused_by_needed(const AgentUnit *unit, const HostUnit *host_unit
 }
 
 static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        const bool was_up = *was_up_of(unit);
+        const Seen former = *seen_of(unit);
+        const Seen seen = { agent_progress(host_unit->active) > 0, host_unit->lacked_need };
 
-        *was_up_of(unit) = agent_progress(host_unit->active) > 0;
-        if (*was_up_of(unit))
+        *seen_of(unit) = seen;
+        if (seen.is_up)
                 unit->is_taken_down = false;
-        else if (was_up)
+        /* Somebody wants it up again, as a backup that has finished. */
+        else if (seen.lacked_need && !former.lacked_need && agent_find_needed(unit, is_missing))
+                unit->is_taken_down = true;
+        else if (former.is_up)
                 unit->is_taken_down = is_caused_by_needed(unit, host_unit);
 }
 
 const AgentFeature stop_cause_feature = {
-        .unit_bytes = sizeof(bool),
+        .unit_bytes = sizeof(Seen),
         .on_host_unit = stop_cause_on_host_unit,
 };

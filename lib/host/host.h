@@ -108,6 +108,7 @@ struct HostUnit {
         bool was_reported_inactive : 1; /* it was last reported as inactive before `awaits_facts` */
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
         bool has_job : 1;           /* it is down or stopping, and has a job that may start it */
+        bool lacked_need : 1;       /* its last job has failed because that of a needed unit did */
         bool is_restart_queued : 1; /* it is inactive after RestartSec=, and that job is the start */
         /* Its run has just ended, and it is not yet known whether an automatic restart follows. It is
          * reported again once that is known. */

@@ -230,6 +230,21 @@ class OfTheAppItself(BackupTest):
         self.assertEqual(1, update.wait(), update.said())
         self.assert_alive([("app", 1)])
 
+    def test_so_is_one_that_cannot_start_and_the_services_that_need_it_return(self):
+        starts = [f"{key}=app.service front.service other.service" for key in ("OnSuccess", "OnFailure")]
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["Conflicts=app.service", "After=app.service", *starts]))
+        self.apply_app(server(0, unit=NO_LIMIT, service=["ExecStartPre=test ${VERSION} != 2"]), front=server(0, unit=beside("app")))
+        (self.desk.root / "root/other.service").write_text(server(0, unit=beside("app")))
+        self.fleetctl("start", "/root/other.service")
+        for command in (["apply", "--var=V=2", FOLDER], ["deploy", "--set=site", "V=2"]):
+            self.fleetctl("apply", "--var=V=1", FOLDER)
+            self.unmark("go")
+            self.begin_backup()
+            update = self.begin_waiting(*command)
+            self.mark("go")
+            self.assertEqual(1, update.wait(), update.said())
+            self.assert_alive([("app", 1), ("front", 0), ("other", 0)], timeout_s=10)
+
     def test_only_the_new_content_pulls_in_the_stopped_unit(self):
         self.put_on_machine("backup.service", backup("db.service"))
         self.apply_others(db=server(0))

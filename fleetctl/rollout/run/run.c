@@ -533,6 +533,29 @@ static bool has_failed_user(const Rollout *rollout) {
         return false;
 }
 
+static bool has_lacked_need(const Step *step) {
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (dependency->must_succeed && dependency->step->state != STEP_DONE)
+                        return true;
+        return false;
+}
+
+/* A stopped service that was only to be started may have failed with a version that is reverted now. */
+static void await_unstarted(Run *run) {
+        FOREACH_STEP (step, &run->rollout) {
+                size_t n_states;
+                const UnitState *states = states_of_unit(&run->snapshot->states, step->change->name,
+                                                         &n_states);
+
+                if (step->change->kind != CHANGE_STATE || step->state == STEP_DONE ||
+                    !has_lacked_need(step))
+                        continue;
+                FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                        if (state->is_stopped)
+                                run_await_copy(run, state);
+        }
+}
+
 /* A deployment only lists the copies, since its way back restarts them again. */
 static void recover_after_failure(Run *run) {
         Diag diag = { 0 };
@@ -543,6 +566,8 @@ static void recover_after_failure(Run *run) {
         if (run->rollout.policy->is_deployment)
                 return;
         run_forget_settled(run);
+        if (has_reverted(&run->rollout))
+                await_unstarted(run);
         if (run_recover(run, RECOVER_AWAITED, &diag) == RECOVERY_E_DOWN)
                 (void)cli_fail("Unit %s", diag.message);
 }

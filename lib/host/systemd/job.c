@@ -68,8 +68,12 @@ void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, co
         HostEntry *entry = host_entry_find(&host->base, unit);
         SystemdOp *op;
 
-        if (entry)
+        if (entry) {
                 systemd_note_job(host, entry, false);
+                entry->unit.lacked_need = streq(result, "dependency");
+                if (entry->unit.lacked_need)
+                        host_entry_changed(&host->base, entry);
+        }
         if (streq(result, "canceled"))
                 host_note_cancelled_job(&host->base, unit);
 
