@@ -43,7 +43,8 @@ const AgentFeature *const agent_features[] = {
 
         /* Features that observe the unit */
         &keeper_feature,      /* moves/keeper.c: wakes the units that have stayed for it */
-        &stop_cause_feature,  /* units/stop-cause.c: notes if it goes down with a unit it needs */
+        &stop_cause_feature,  /* units/stop-cause.c: notes why it goes down */
+        &excluded_feature,    /* order/excluded.c: reports the units that its start stops */
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */

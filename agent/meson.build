@@ -38,6 +38,7 @@ agent = static_library('agent', [
     'order/assigned.c',
     'order/blocked.c',
     'order/conflicts.c',
+    'order/excluded.c',
     'order/hold.c',
     'order/together.c',
     'order/awaited.c',

@@ -58,6 +58,7 @@ static int hide_in_state(const ApiCall *call, UnitState *state) {
         free_text(TAKE(state->relations.needs));
         free_text(TAKE(state->relations.after));
         free_text(TAKE(state->relations.before));
+        free_text(TAKE(state->excluded));
         return hide_in_text(call, &state->why) ?: hide_in_text(call, &state->fell);
 }
 

@@ -222,12 +222,14 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->waits);
         digest = digest_string(digest, state->why);
         digest = digest_string(digest, state->data_warning);
+        digest = digest_string(digest, state->excluded);
         digest = digest_string(digest, state->relations.needs);
         digest = digest_string(digest, state->relations.after);
         digest = digest_string(digest, state->relations.before);
         digest = text_digest(digest, &state->is_stuck, state->is_stuck);
         digest = text_digest(digest, &state->is_differing, state->is_differing);
         digest = text_digest(digest, &state->is_stopped, state->is_stopped);
+        digest = text_digest(digest, &state->stop_cause, sizeof(state->stop_cause));
         digest = text_digest(digest, &state->secrets.at_s, state->secrets.at_s > 0);
         digest = digest_string(digest, state->fell ? "fell" : NULL);
         digest = text_digest(digest, &state->endpoint, sizeof(state->endpoint));
@@ -265,6 +267,8 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
         if (state->is_stopped)
                 host_adopt_stop(unit->agent->host, unit->name);
+        if (state->stop_cause == STOP_CAUSE_OUTSIDE)
+                unit->stop_cause = state->stop_cause;
         free(TAKE(unit->why));
         if (state->why && !state->is_data_missing &&
             !begins_with(state->why, HEALTH_CHECK_REASON) &&

@@ -125,6 +125,7 @@ struct AgentUnit {
         AgentJobKind job_kind : 2;
         AgentFailure failure : 2;
         AgentOrigin origin : 2;
+        StopCause stop_cause : 3;
 
         /* About the assignment. Several can be true at once: an update may be prepared, then found to
          * need a restart, and then stop the unit. */
@@ -143,9 +144,8 @@ struct AgentUnit {
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool is_replaced : 1; /* it was let go for a copy elsewhere that does not wait for its stop */
         bool may_start : 1;   /* we gave up waiting for a start that may still happen */
-        bool skips_jobs : 1;    /* its next start repeats no job, whatever its request says */
-        bool is_taken_down : 1; /* it went down because of a unit that it needs */
-        bool may_run_old : 1;   /* a socket may have started it just before its file changed */
+        bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
+        bool may_run_old : 1; /* a socket may have started it just before its file changed */
 
         /* About its endpoint */
         bool is_announced : 1;    /* the store may have the endpoint */

@@ -471,8 +471,9 @@ static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *reques
 
                 if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
                     unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
-                    !has_gone_down(unit, request->skips_jobs) || !unit->is_taken_down ||
-                    is_returning(unit) || !returns_with(needs, other))
+                    !has_gone_down(unit, request->skips_jobs) ||
+                    unit->stop_cause != STOP_CAUSE_NEED || is_returning(unit) ||
+                    !returns_with(needs, other))
                         continue;
                 /* A oneshot may be a migration. */
                 if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))

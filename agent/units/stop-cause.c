@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: whether a unit went down because of another one that it needs (AgentUnit.is_taken_down).
- * Only then may an update of that one start it again (dependencies.c). Otherwise somebody may want it
- * down, such as an admin who has stopped its database for a backup, which its start would pull in.
+/* The agent: why a unit went down (AgentUnit.stop_cause). That decides whether an update starts it
+ * again, since somebody may want it down: an admin may have stopped its database for a backup, which
+ * its start would pull in.
+ *
+ *   NEED      the next update of the needed unit starts it (dependencies.c)
+ *   JOB       the update that has run the job starts it (order/excluded.c sets this cause)
+ *   OUTSIDE   an update that has restarted it earlier leaves it alone (fleetctl/rollout/run/recover.c)
  *
  * systemd does not say why it has stopped a unit, so this is judged at the moment when the unit goes
- * down. If that is missed, as while no daemon runs, the unit counts as down for a cause of its own. */
+ * down. If that is missed, as while no daemon runs, the cause is unknown. */
 
 #include "agent/core/step.h"
 #include "agent/units/units.h"
@@ -74,12 +78,26 @@ static bool may_fail_others(const AgentUnit *unit) {
                (!is_up(unit) || now_s <= (uint64_t)host_unit->since_s + BLAME_S);
 }
 
-static bool is_caused_by_needed(const AgentUnit *unit, const HostUnit *host_unit) {
+/* The step is the socket's, so is_being_stopped() does not hold for its service. */
+static bool is_any_service_being_stopped(const Agent *agent) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                if (unit->op && unit->op->step == AGENT_STEP_STOP_SERVICE)
+                        return true;
+        return false;
+}
+
+static StopCause find_cause(const AgentUnit *unit, const HostUnit *host_unit) {
         if (!agent_unit_is_to_run(unit) || (unit->op && unit->op->step == AGENT_STEP_STOP))
-                return false;
+                return STOP_CAUSE_UNKNOWN;
         if (!host_unit->was_stopped)
-                return agent_find_needed(unit, may_fail_others);
-        return is_bound_to_ended(unit) || agent_find_needed(unit, stops_others);
+                return agent_find_needed(unit, may_fail_others) ? STOP_CAUSE_NEED
+                                                                : STOP_CAUSE_UNKNOWN;
+        if (is_bound_to_ended(unit) || agent_find_needed(unit, stops_others))
+                return STOP_CAUSE_NEED;
+        if (is_being_stopped(unit) || agent_needs_barred(unit, false) ||
+            is_any_service_being_stopped(unit->agent))
+                return STOP_CAUSE_UNKNOWN;
+        return STOP_CAUSE_OUTSIDE;
 }
 
 static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
@@ -87,16 +105,25 @@ static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) 
         const Seen seen = { agent_progress(host_unit->active) > 0, host_unit->lacked_need };
 
         *seen_of(unit) = seen;
+        /* That cause is set before the stop, and lasts until the next start. */
+        if (unit->stop_cause == STOP_CAUSE_JOB && (former.is_up || !seen.is_up))
+                return;
         if (seen.is_up)
-                unit->is_taken_down = false;
+                unit->stop_cause = STOP_CAUSE_UNKNOWN;
         /* Somebody wants it up again, as a backup that has finished. */
         else if (seen.lacked_need && !former.lacked_need && agent_find_needed(unit, is_missing))
-                unit->is_taken_down = true;
+                unit->stop_cause = STOP_CAUSE_NEED;
         else if (former.is_up)
-                unit->is_taken_down = is_caused_by_needed(unit, host_unit);
+                unit->stop_cause = find_cause(unit, host_unit);
+}
+
+static void stop_cause_report(const AgentUnit *unit, StateRecord *state) {
+        if (state->is_stopped || unit->stop_cause == STOP_CAUSE_JOB)
+                state->stop_cause = unit->stop_cause;
 }
 
 const AgentFeature stop_cause_feature = {
         .unit_bytes = sizeof(Seen),
         .on_host_unit = stop_cause_on_host_unit,
+        .report = stop_cause_report,
 };

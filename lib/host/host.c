@@ -396,9 +396,11 @@ static int host_submit(Host *host, HostRequest *request, HostVerb verb, const ch
 
         op->request = request;
         op->queue = queue;
-        *request = (HostRequest){
-                .done = done, .host = host, .op = op, .completion.fn = host_on_completion
-        };
+        *request = (HostRequest){ .done = done,
+                                  .on_conflict = request->on_conflict,
+                                  .host = host,
+                                  .op = op,
+                                  .completion.fn = host_on_completion };
         list_append(&queue->ops, &op->node);
         host_queue_advance(host, queue);
         host->n_pending++;

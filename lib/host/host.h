@@ -17,6 +17,7 @@
 
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/list.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
 #include "lib/unit/options/forward.h"
@@ -47,9 +48,18 @@ enum { HOST_WHY_MAX_BYTES = 1000 };
  * callback returns. */
 typedef void (*HostDone)(HostRequest *request, int status, const char *why);
 
+/* The other units of the host to which a start extends. */
+typedef struct HostTransaction {
+        StrList started; /* by Wants= and its like */
+        StrList stopped; /* by Conflicts=, directly or through any other unit */
+} HostTransaction;
+
 /* A request; embed it and zero it before the first use. */
 struct HostRequest {
         HostDone done;
+        /* Optional, and set by the caller. If the request queues a start that stops other units, this
+         * is called before their stops are reported. It must not cancel the request. */
+        void (*on_conflict)(HostRequest *request, const HostTransaction *transaction);
         Host *host;              /* borrowed; NULL while idle */
         struct HostOp *op;       /* owned; NULL while idle */
         LoopDeferred completion; /* calls `done` */

@@ -23,6 +23,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/host/files/origin.h"
 #include "lib/unit/quadlet.h"
 #include "tests/fakes/host-fake-private.h"
@@ -143,6 +144,24 @@ static void do_start_active(FakeOp *op, FakeUnit *unit) {
                 host_op_end(&op->base, 0, NULL);
 }
 
+/* Of Conflicts=, only that of a running unit which names the starting one is modelled. */
+static void stop_conflicting(FakeOp *op, const FakeUnit *unit) {
+        HostRequest *request = op->base.request;
+        HostTransaction transaction = { 0 };
+        char lines[320];
+
+        (void)snprintf(lines, sizeof(lines), "[Unit]\nConflicts=%s\n", unit->name);
+        FOREACH_IN_MAP (FakeUnit, other, &unit->machine->units, node)
+                if (host_fake_unit_is_active(other) && other->text &&
+                    memmem(other->text, other->n_bytes, lines, strlen(lines)))
+                        (void)strlist_add(&transaction.stopped, other->name);
+        if (transaction.stopped.n_items > 0 && request->on_conflict)
+                request->on_conflict(request, &transaction);
+        FOREACH_IN_ARRAY (char *, name, transaction.stopped.items, transaction.stopped.n_items)
+                host_fake_unit_begin_job(fake_machine_find(unit->machine, *name), FAKE_JOB_STOP);
+        strlist_done(&transaction.stopped);
+}
+
 static void do_start_or_restart(FakeOp *op, bool is_restart) {
         FakeUnit *unit = fake_machine_find(op_machine(op), host_op_name(&op->base));
 
@@ -162,8 +181,10 @@ static void do_start_or_restart(FakeOp *op, bool is_restart) {
                 do_start_active(op, unit);
         else if (unit->machine->refuses_reloads)
                 host_op_end(&op->base, HOST_E_LACK, "%s", no_reload);
-        else
+        else {
+                stop_conflicting(op, unit);
                 do_job(op, unit, is_restart ? FAKE_JOB_RESTART : FAKE_JOB_START);
+        }
 }
 
 static void do_start(FakeOp *op) {

@@ -13,6 +13,7 @@ from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, if_marked, job, serv
 # It runs until the test lets it go, and leaves a file only if nothing has ended it.
 BACKS_UP = f"until test -e {SCRATCH}/go; do sleep 0.1; done; touch {SCRATCH}/saved"
 WAITS = "waits for backup.service (Conflicts=), which has not finished"
+WAS_STOPPED = "was stopped during the update, and stays down"
 
 
 def backup(excluded, **sections):
@@ -273,7 +274,7 @@ class MigrationTest(BackupTest):
     def check_commands(self, version_of):
         self.assert_alive([("app", version_of(1)), ("front", 0)] * self.n_machines)
         for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
-            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running|has stopped since")
+            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running|was stopped during")
             self.assert_alive([("app", version_of(version)), ("front", 0)] * self.n_machines)
         self.assertCountEqual([1, 2] * self.n_machines + [3], self.runs_of("migrate"))
 
@@ -331,21 +332,160 @@ class OfItsOwnJob(MigrationTest):
         self.await_update("complete")
         self.assert_alive([("app", 0), ("db", 0)])
 
-    def test_a_stop_through_a_chain_of_the_machines_units_is_named(self):
-        self.put_on_machine("db.service", server(0))
-        self.put_on_machine("pool.service", server(0, unit=beside("db")))
-        self.apply_others(app=server(0, unit=beside("pool"), fleet=QUICK), other=server(0))
-        self.put_folder({"migrate.service": job(1, BACKS_UP, unit=["Conflicts=db.service", "After=db.service"])})
-        update = self.begin("apply", FOLDER)
-        self.await_down("app")
-        self.mark("go")
-        self.assertEqual(0, update.wait(), update.said())
-        self.assertIn("app.service has stopped since a job with Conflicts= began", update.said())
-        self.assertNotIn("other.service", update.said())
-
     def test_two_jobs_that_exclude_each_other_take_turns(self):
         self.apply({"one.service": job(1, "sleep 0.3", unit=["Conflicts=two.service"]), "two.service": job(1, "sleep 0.3")})
         self.assertCountEqual([("one", 1), ("two", 1)], self.starts())
+
+
+class OfAJobByOtherWays(BackupTest):
+    """The app is in another set. The migration's file need not name it, nor any unit that the app's file names."""
+
+    def apply_migration(self, *unit, command="true", **files):
+        migrate = job(0, f"{if_marked('slow', BACKS_UP)}; {command}", unit=[*NO_LIMIT, *unit])
+        self.site = {"fleet.set": DEPLOYABLE, "migrate.service": versioned(migrate), **{f"{name}.service": text for name, text in files.items()}}
+        self.apply(self.site, "--var=V=1")
+
+    def begin_migration(self, *arguments, **options):
+        self.mark("slow")
+        update = self.begin(*arguments, **options)
+        wait_for(lambda: ("migrate", 2) in self.starts())
+        return update
+
+    def begin_with_app(self, *arguments, files=None, **options):
+        self.apply_others(app=server(0, fleet=QUICK))
+        self.apply_migration("Conflicts=app.service", "After=app.service", **(files or {}))
+        return self.begin_migration(*arguments, **options)
+
+    @trixie
+    def test_through_a_target_an_alias_and_a_chain_of_the_machines_units(self):
+        self.put_on_machine("db.service", server(0))
+        alias = self.desk.root / "run/systemd/system/sql.service"
+        alias.symlink_to("db.service")
+        self.addCleanup(alias.unlink)
+        self.put_on_machine("pool.service", server(0, unit=beside("db")))
+        self.put_on_machine("offline.target", "[Unit]\nConflicts=sql.service\nAfter=sql.service\nStopWhenUnneeded=yes\n")
+        self.apply_others(app=server(0, unit=[*NO_LIMIT, *beside("pool")], fleet=QUICK), idle=server(0, unit=beside("pool")), other=server(0))
+        self.desk.exec("systemctl", "stop", "idle").ok()
+        self.apply_migration("Requires=offline.target", "After=offline.target", command="test $$VERSION != 3")
+        for version, code in (2, 0), (3, 1):
+            self.assert_alive([("app", 0), ("db", 0), ("other", 0), ("pool", 0)])
+            self.assertNotIn("warning", self.deploy_site(f"V={version}", code=code))
+        self.assert_alive([("app", 0), ("db", 0), ("other", 0), ("pool", 0)])
+        self.assertEqual((4, 1), (len(self.runs_of("app")), len(self.runs_of("other"))))
+
+    def test_a_service_pulls_the_job_in_again(self):
+        self.apply_others(app=server(0, fleet=QUICK))
+        migrate = job(1, "true", unit=["Conflicts=app.service", "After=app.service"])
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": migrate, "web.service": versioned(server(0, unit=beside("migrate"), fleet=QUICK))}, "--var=V=1")
+        self.deploy_site("V=2")
+        self.assert_alive([("app", 0), ("web", 2)])
+
+    def test_a_service_with_a_conflict_of_its_own_replaces_the_app(self):
+        self.apply_others(app=server(0))
+        said = self.apply({"migrate.service": job(1), "web.service": server(1, unit=[*beside("migrate"), "Conflicts=app.service", "After=app.service"])})
+        self.assertIn(f"app.service {WAS_STOPPED}", said)
+        self.assert_alive([("web", 1)])
+
+    def test_a_stop_by_the_jobs_script_stands(self):
+        self.apply_others(app=server(0))
+        self.apply_migration(command="test $$VERSION = 1 || systemctl stop app")
+        self.assertEqual(1, self.deploy_site("V=2").count(f"app.service {WAS_STOPPED}"))
+        self.assertNotIn("app.service", self.deploy_site("V=1"))
+        self.assert_alive([])
+
+    def test_an_app_that_has_only_just_started_returns(self):
+        self.apply_migration("Conflicts=app.service", "After=app.service")
+        self.mark("broken")
+        self.apply_others(app=server(0, service=[f"ExecStartPre=test ! -e {SCRATCH}/broken"], fleet=QUICK), code=1)
+        self.unmark("broken")
+        self.desk.exec("systemctl", "start", "app").ok()
+        self.deploy_site("V=2")
+        self.assert_alive([("app", 0)])
+
+    def test_an_app_that_the_job_starts_itself_is_awaited_and_its_next_content_is_started_once(self):
+        self.apply_others(app=server(0, if_marked("migrated", EXITS_1_SOON), unit=NO_LIMIT))
+        self.apply_migration("Conflicts=app.service", "After=app.service", "OnSuccess=app.service", command=f"test $$VERSION = 1 || touch {SCRATCH}/migrated")
+        self.assertIn("app.service", self.deploy_site("V=2", code=1))
+        self.apply_others(app=server(5, fleet=QUICK))
+        self.assertNotIn("warning", self.deploy_site("V=3"))
+        self.assert_alive([("app", 5)])
+
+    def test_an_app_in_a_crash_loop_is_started_and_fails_nothing(self):
+        self.apply_others(app=server(0, if_marked("broken", EXITS_1), unit=NO_LIMIT, service=["Restart=always", "RestartSec=0.5"], fleet=QUICK))
+        self.apply_migration("Conflicts=app.service", "After=app.service")
+        self.mark("broken")
+        self.kill(*self.assert_alive([("app", 0)]))
+        wait_for(lambda: int(self.desk.show("app.service", "NRestarts")) > 2)
+        self.deploy_site("V=2")
+        self.unmark("broken")
+        self.assert_alive([("app", 0)], timeout_s=10)
+
+    def test_fleetd_is_killed_as_soon_as_the_job_runs(self):
+        update = self.begin_with_app("deploy", "--set=site", "V=2")
+        self.desk.exec("systemctl", "kill", "--signal=KILL", "--kill-who=main", "fleet").ok()
+        self.desk.exec("systemctl", "restart", "fleet").ok()
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assert_alive([("app", 0)])
+
+    def test_the_job_is_destroyed(self):
+        update = self.begin_with_app("deploy", "--set=site", "V=2")
+        self.fleetctl("destroy", "migrate")
+        self.assertEqual(1, update.wait(), update.said())
+        self.assert_alive([("app", 0)], timeout_s=10)
+
+    def test_an_apply_that_prunes_the_job_takes_over(self):
+        web = versioned(server(0, unit=["After=migrate.service"], fleet=QUICK))
+        update = self.begin_with_app("deploy", "--set=site", "V=2", files={"web": web})
+        self.put_folder({"fleet.set": DEPLOYABLE, "web.service": web})
+        later = self.begin("apply", "--prune", "--var=V=3", FOLDER)
+        self.assertEqual(1, update.wait(), update.said())
+        self.mark("go")
+        self.assertEqual(0, later.wait(), later.said())
+        self.assert_alive([("app", 0), ("web", 3)])
+
+    def test_a_paused_apply_leaves_nothing_down(self):
+        self.begin_with_app("apply", "--var=V=2", FOLDER, has_terminal=True).end(signal.SIGINT)
+        self.mark("go")
+        self.assert_alive([("app", 0)], timeout_s=30)
+
+
+class OfADependentThatHasPassed(BackupTest):
+    """A deployment has restarted the app with its proxy, and goes on. A backup script then stops the app's database."""
+
+    def begin_deployment(self):
+        self.put_on_machine("db.service", server(0))
+        slow = server(0, unit=["After=proxy.service"], service=[f"ExecStartPre=/bin/sh -c '{if_marked('slow', BACKS_UP)}'"], fleet=QUICK)
+        self.site = {"fleet.set": DEPLOYABLE, "proxy.service": versioned(server(0, fleet=QUICK)), "slow.service": versioned(slow)}
+        self.apply(self.site, "--var=V=1")
+        self.apply_others(app=server(0, unit=beside("proxy", "db"), fleet=QUICK))
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: self.desk.show("slow.service", "SubState") == "start-pre" and len(self.runs_of("app")) == 2)
+        wait_for(lambda: int(self.desk.exec("ps", "-o", "etimes=", self.desk.show("app.service", "MainPID")).ok()) > 1)
+        self.desk.exec("systemctl", "stop", "db").ok()
+        self.await_down("app")
+        return deployment
+
+    def assert_left_down(self, update):
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assertEqual(1, update.said().count(f"app.service {WAS_STOPPED}"), update.said())
+        wait_for(lambda: not self.retried(), 30, "the retries have ended")
+        self.assert_alive([("proxy", 2), ("slow", 2)])
+        self.assertEqual([0], self.runs_of("db"))
+
+    def test_the_deployment_leaves_it_down_also_after_a_restart_of_fleetd(self):
+        deployment = self.begin_deployment()
+        self.desk.exec("systemctl", "restart", "fleet").ok()
+        self.assert_left_down(deployment)
+
+    def test_so_do_an_apply_that_takes_over_and_the_retry(self):
+        deployment = self.begin_deployment()
+        self.put_folder(self.site)
+        later = self.begin("apply", "--var=V=2", FOLDER)
+        self.assertEqual(1, deployment.wait(), deployment.said())
+        self.assert_left_down(later)
 
 
 class OfItsOwnGlobalJob(MigrationTest):

@@ -37,14 +37,31 @@ static char *format_entry(const UnitState *copy) {
         return xformat("%s %s %s", copy->name, copy->machine_id, copy->hash ?: "");
 }
 
+/* An earlier deployment may have listed the copy with another content. It would be restarted twice. */
+static void add_entry(Run *run, const char *entry) {
+        UpdateProgress *progress = run_progress(run);
+        const char *hash = strrchr(entry, ' ') ?: entry + strlen(entry);
+
+        for (size_t i = progress->dependents.n_items; i-- > 0;) {
+                const char *other = progress->dependents.items[i];
+
+                if (strncmp(other, entry, (size_t)(hash - entry) + 1) != 0 || streq(other, entry))
+                        continue;
+                if (strlist_has(&progress->awaited, other))
+                        run_add_progress(run, &progress->awaited, entry);
+                dependent_forget(progress, other);
+        }
+        run_add_progress(run, &progress->dependents, entry);
+}
+
 void run_add_dependent(Run *run, const UnitState *copy) {
         _cleanup_(freep) char *entry = format_entry(copy);
 
-        run_add_progress(run, &run_progress(run)->dependents, entry);
+        add_entry(run, entry);
 }
 
 void run_await_dependent(Run *run, const char *entry) {
-        run_add_progress(run, &run_progress(run)->dependents, entry);
+        add_entry(run, entry);
         run_add_progress(run, &run_progress(run)->awaited, entry);
 }
 
@@ -280,8 +297,7 @@ int run_note_dependents(Run *run, const Requests *requests, Diag *diag) {
         FOREACH_IN_ARRAY (const Request, request, requests->items, requests->n_items)
                 is_way_back |= request->kind == REQUEST_REVERT;
         if (!is_way_back)
-                return note_of_singles(run, requests, diag)
-                               ?: run_note_excluded(run, requests, diag);
+                return note_of_singles(run, requests, diag);
         (void)note_of_singles(run, requests, &(Diag){ 0 });
         return 0;
 }

@@ -34,8 +34,7 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        StrList beside_jobs; /* "UNIT MACHINE": they ran where a job with conflicts was to run */
-        bool has_unsaved;    /* the progress must be stored before the next request */
+        bool has_unsaved;        /* the progress must be stored before the next request */
         bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
@@ -184,11 +183,11 @@ bool run_is_awaited(Run *run, const UnitState *copy);
 /* After the rollout: remove the copies that it has watched itself, or will prune. */
 void run_forget_settled(Run *run);
 
-/* excluded.c: list the copies that the jobs of these requests stop. Returns as run_send(). */
-int run_note_excluded(Run *run, const Requests *requests, Diag *diag);
+/* excluded.c: list the copies that the update's jobs have stopped. Returns as run_send(). */
+int run_find_excluded(Run *run, Diag *diag);
 
-/* At the end: name the other copies that have stopped since then. Errors are ignored. */
-void run_warn_of_excluded(Run *run);
+/* Say that the copy stays down, since its stop was not the update's doing. */
+void run_warn_of_stop(const UnitState *state);
 
 /* recover.c: as rollout_recover(). */
 int run_recover(Run *run, RecoveryScope scope, Diag *diag);

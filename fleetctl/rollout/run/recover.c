@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Brings back the copies that dependents.c has listed. Each is awaited, and started once more if it is
- * down. It leaves the list only when it has passed, or when somebody has stopped it. One may need
- * another, so this goes in rounds. */
+/* Brings back the copies that dependents.c and excluded.c have listed. Each is awaited, and started
+ * once more if it is down. It leaves the list only when it has passed, or when somebody has stopped it.
+ * One may need another, so this goes in rounds. */
 
 #include <sys/param.h>
 
@@ -103,8 +103,8 @@ static bool needs_restart(const Dependent *copy) {
 
         if (copy->tried->attempt != ATTEMPT_BY_SYSTEMD)
                 return copy->tried->attempt == ATTEMPT_DUE;
-        return health_is_failing(health) || health == HEALTH_RECOVERED ||
-               (health == HEALTH_ENDED && !machine_of(copy));
+        return copy->state->stop_cause == STOP_CAUSE_JOB || health_is_failing(health) ||
+               health == HEALTH_RECOVERED || (health == HEALTH_ENDED && !machine_of(copy));
 }
 
 /* After its restart, it must outlast the run that has failed, as far as its deadline allows. */
@@ -133,6 +133,13 @@ static bool is_stopped(Run *run, const Dependent *copy) {
                  strlist_has(&run_progress(run)->awaited, copy->entry));
 }
 
+/* Had it passed when something else stopped it? Its start might spoil a backup. */
+static bool has_passed_and_stopped(const Dependent *copy) {
+        return copy->state && copy->state->stop_cause == STOP_CAUSE_OUTSIDE &&
+               (copy->state->facts.run_ms == 0 ||
+                copy->state->facts.run_ms >= copy->pace.healthy_ms);
+}
+
 /* Does it stay up for its healthy period? Its age is no proof, since clocks may differ. */
 static bool stays_up(const Recovery *recovery, const Round *round, const UnitState *state,
                      uint32_t healthy_ms) {
@@ -149,8 +156,11 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
                 return true;
         if (!copy->state)
                 return found_is_global(copy->unit) && recovery->scope == RECOVER_MISSING;
-        if (is_stopped(recovery->run, copy) || is_idle(recovery, copy))
+        if (is_stopped(recovery->run, copy) || is_idle(recovery, copy) ||
+            has_passed_and_stopped(copy))
                 return true;
+        if (copy->state->stop_cause == STOP_CAUSE_JOB)
+                return false;
         return (user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
                 (health_is_up(user_health(copy->state)) && needs_restart(copy) &&
                  recovery->scope != RECOVER_ALL)) &&
@@ -180,6 +190,7 @@ static bool is_in_scope(const Recovery *recovery, const Round *round, const Depe
         if (!copy->state)
                 return is_awaited && !found_is_global(copy->unit) && recovery->scope != RECOVER_ALL;
         return recovery->scope == RECOVER_ALL || is_awaited ||
+               copy->state->stop_cause == STOP_CAUSE_JOB ||
                (recovery->scope == RECOVER_MISSING && !runs_elsewhere(recovery, round, copy));
 }
 
@@ -267,6 +278,13 @@ static bool may_be_only_stopped(const Dependent *copy) {
         return copy->state && copy->state->is_stopped && copy->tried->attempt == ATTEMPT_BY_SYSTEMD;
 }
 
+/* A job has only interrupted its crash loop, which is not the update's fault. */
+static bool is_only_started(const Recovery *recovery, const Dependent *copy) {
+        return copy->state && copy->state->stop_cause == STOP_CAUSE_JOB &&
+               user_was_looping(copy->state) &&
+               !strlist_has(&run_progress(recovery->run)->awaited, copy->entry);
+}
+
 /* Sets `wait` if the copy is to be awaited. Returns 0, or a negative errno with a message. */
 static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag *diag) {
         const Unit *unit = copy->unit;
@@ -279,6 +297,10 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
         if (copy->tried->attempt == ATTEMPT_GIVEN_UP)
                 return 0;
         r = copy->state && needs_restart(copy) ? restart(recovery, copy, diag) : 1;
+        if (r >= 0 && is_only_started(recovery, copy)) {
+                dependent_forget(run_progress(recovery->run), copy->entry);
+                return 0;
+        }
         if (r <= 0)
                 return r;
         copy->wait.voice = may_be_only_stopped(copy) ? WAIT_SAYS_TIMEOUTS : WAIT_SAYS_FAILURES;
@@ -370,6 +392,8 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         /* First, since a restart may list them again. */
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
                 copy->is_over = is_over(recovery, &round, copy);
+                if (has_passed_and_stopped(copy))
+                        run_warn_of_stop(copy->state);
                 if (copy->is_over)
                         dependent_forget(run_progress(recovery->run), copy->entry);
         }

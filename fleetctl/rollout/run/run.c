@@ -43,7 +43,6 @@ static void run_done(Run *run) {
         }
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
-        strlist_done(&run->beside_jobs);
         rollout_done(&run->rollout);
 }
 
@@ -562,6 +561,7 @@ static void recover_after_failure(Run *run) {
 
         if (rollout_has_succeeded(&run->rollout, true) || run->rollout.is_stopped)
                 return;
+        (void)run_find_excluded(run, &(Diag){ 0 });
         (void)run_find_late_dependents(run, &(Diag){ 0 });
         if (run->rollout.policy->is_deployment)
                 return;
@@ -581,7 +581,7 @@ static bool recover_dependents(Run *run) {
 
         if (!rollout_has_succeeded(&run->rollout, true))
                 return true;
-        r = run_find_late_dependents(run, &diag);
+        r = run_find_excluded(run, &diag) ?: run_find_late_dependents(run, &diag);
         must(strlist_copy(&run_progress(run)->awaited, &awaited));
         run_forget_settled(run);
         if (recovers_later(run->rollout.policy) ||
@@ -632,7 +632,6 @@ static int conclude(Run *run) {
         recover_after_failure(run);
         make_result(run, prunes && code == EXIT_OK);
 
-        run_warn_of_excluded(run);
         run_warn_of_data(run);
         run_warn_of_old_copies(run);
         is_ok = rollout_has_succeeded(rollout, false);
@@ -681,5 +680,5 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
 int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag) {
         _cleanup_(run_done) Run run = { .cli = cli, .rollout.policy = policy };
 
-        return run_recover(&run, scope, diag);
+        return run_find_excluded(&run, diag) ?: run_recover(&run, scope, diag);
 }

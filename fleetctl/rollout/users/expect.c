@@ -113,6 +113,11 @@ static bool fails_to_start(const UnitState *state, uint64_t now_s) {
         return (state->fell || user_health(state) == HEALTH_RESTARTING) && has_run_briefly(facts);
 }
 
+bool user_was_looping(const UnitState *state) {
+        return state->fell && state->facts.run_ms / 1000 < STEADY_S &&
+               has_run_briefly(&state->facts);
+}
+
 bool users_expect(const Users *users, const UnitState *state, uint64_t now_s) {
         const Health health = user_health(state);
 

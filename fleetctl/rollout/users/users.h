@@ -132,6 +132,9 @@ void users_take_records(const Users *users, const StrList *names, const Page *un
 /* Has the copy been up for so long that its start counts as passed? */
 bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
 
+/* Was the copy in a crash loop when it was stopped? */
+bool user_was_looping(const UnitState *state);
+
 /* Is its start so long ago that a crash is not blamed on it any more? */
 bool user_has_settled(const UnitState *state, uint64_t now_s);
 

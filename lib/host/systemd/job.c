@@ -7,6 +7,9 @@
  * missed, but it may arrive before the answer. So while an operation waits for its answer, it keeps
  * the last few job results of its unit.
  *
+ * EnqueueUnitJob also lists the other jobs of the transaction. It is used if the caller wants to know
+ * which units a start stops (HostRequest.on_conflict).
+ *
  * A job takes as long as the unit's own timeouts allow; there is no timeout here. "done" and
  * "skipped" are success, as for systemctl(1): if a Condition= of a unit is not met, the unit is not
  * started, and nothing is wrong with it.
@@ -208,11 +211,65 @@ static void force_stop(SystemdOp *op) {
         systemd_op_get(op, systemd_unit_interface, NULL, on_conflict_asked);
 }
 
+/* Leaves the reply where that of StartUnit begins: at the path of the job. */
+static void read_transaction(SystemdOp *op, sd_bus_message *reply) {
+        HostRequest *request = op->base.request;
+        HostTransaction transaction = { 0 };
+        const bool has_jobs = sd_bus_message_skip(reply, "uosos") > 0 &&
+                              sd_bus_message_enter_container(reply, 'a', "(uosos)") > 0;
+        const char *name, *type;
+
+        while (has_jobs &&
+               sd_bus_message_read(reply, "(uosos)", NULL, NULL, &name, NULL, &type) > 0)
+                if (host_entry_find(request->host, name) && STREQ_ANY(type, "start", "stop"))
+                        (void)strlist_add(streq(type, "stop") ? &transaction.stopped
+                                                              : &transaction.started,
+                                          name);
+        if (transaction.stopped.n_items > 0)
+                request->on_conflict(request, &transaction);
+        strlist_done(&transaction.started);
+        strlist_done(&transaction.stopped);
+        (void)sd_bus_message_rewind(reply, true);
+        (void)sd_bus_message_skip(reply, "u");
+}
+
+static HostVerb job_verb(const SystemdOp *op) {
+        return op->stops_by_restart ? HOST_VERB_RESTART : op->base.verb;
+}
+
+static bool lists_transaction(SystemdOp *op) {
+        return op->base.request->on_conflict && !systemd_of_op(op)->lacks_enqueue &&
+               (job_verb(op) == HOST_VERB_START || job_verb(op) == HOST_VERB_RESTART);
+}
+
+static int compose_job(SystemdOp *op, sd_bus_message **ret_call) {
+        const HostVerb verb = job_verb(op);
+
+        if (op->base.verb != HOST_VERB_STOP)
+                systemd_outcome_begin(systemd_of_op(op), host_op_name(&op->base));
+        op->is_job_asked = true;
+        op->is_enqueued = lists_transaction(op);
+        if (op->is_enqueued)
+                return systemd_manager_call(systemd_of_op(op), ret_call, "EnqueueUnitJob", "sss",
+                                            host_op_name(&op->base), jobs[verb].verb, "replace");
+        /* A reload must not take the place of a stop that waits in the queue. */
+        return systemd_manager_call(systemd_of_op(op), ret_call, jobs[verb].method, "ss",
+                                    host_op_name(&op->base),
+                                    verb == HOST_VERB_RELOAD ? "fail" : "replace");
+}
+
 static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         bool is_stop = op->base.verb == HOST_VERB_STOP;
         char what[64];
 
+        if (op->is_enqueued && sd_bus_error_has_name(error, SD_BUS_ERROR_UNKNOWN_METHOD)) {
+                systemd_of_op(op)->lacks_enqueue = true;
+                systemd_op_call(op, compose_job, on_job_asked);
+                return;
+        }
+        if (op->is_enqueued && !error)
+                read_transaction(op, reply);
         if (is_stop && op->base.is_forced && !op->stops_by_restart &&
             sd_bus_error_has_name(error, "org.freedesktop.systemd1.OnlyByDependency")) {
                 force_stop(op);
@@ -236,18 +293,6 @@ static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
 int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call) {
         return systemd_manager_call(systemd_of_op(op), ret_call, "StopUnit", "ss",
                                     host_op_name(&op->base), "replace");
-}
-
-static int compose_job(SystemdOp *op, sd_bus_message **ret_call) {
-        const HostVerb verb = op->stops_by_restart ? HOST_VERB_RESTART : op->base.verb;
-
-        if (op->base.verb != HOST_VERB_STOP)
-                systemd_outcome_begin(systemd_of_op(op), host_op_name(&op->base));
-        op->is_job_asked = true;
-        /* A reload must not take the place of a stop that waits in the queue. */
-        return systemd_manager_call(systemd_of_op(op), ret_call, jobs[verb].method, "ss",
-                                    host_op_name(&op->base),
-                                    verb == HOST_VERB_RELOAD ? "fail" : "replace");
 }
 
 static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {

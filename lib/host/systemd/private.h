@@ -153,6 +153,7 @@ struct SystemdOp {
         char job_key[12];    /* the job's ID in decimal; empty = none known */
         bool has_job_credit; /* counted in HostSystemd.n_jobs */
         bool is_job_asked;   /* waiting for the reply that names the job */
+        bool is_enqueued;    /* the job was asked for by EnqueueUnitJob */
         SystemdEarlyJob early[SYSTEMD_EARLY_JOBS];
         unsigned n_early;        /* results stored in `early` so far; the oldest is overwritten */
         LoopTimer proof;         /* proof.c: when to check next */
@@ -227,6 +228,7 @@ struct HostSystemd {
         bool relinks_alone; /* linking several files in one call failed: link them one by one */
         sd_bus *bus;        /* owned; NULL while down */
         BusGlue glue;
+        bool lacks_enqueue;     /* systemd has EnqueueUnitJob only since version 242 */
         bool is_bus;            /* `bus` is a connection to a message bus */
         SystemdCall setup_call; /* sets up the connection */
         unsigned candidate;     /* which address of systemd to try next: private socket or bus */

@@ -119,20 +119,31 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
         return relations->needs || relations->after || relations->before;
 }
 
+/* Why a unit is down, as far as its machine has seen (agent/units/stop-cause.c). */
+typedef enum StopCause {
+        STOP_CAUSE_UNKNOWN,
+        STOP_CAUSE_NEED,    /* a unit of fleet that it needs has taken it down */
+        STOP_CAUSE_JOB,     /* an update has run a job that conflicts with it; it may still be up */
+        STOP_CAUSE_OUTSIDE, /* anything else has stopped it, such as systemctl or a backup */
+        _STOP_CAUSE_MAX,
+} StopCause;
+
 /* The API's entity UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {
         const char *name;
         const char *machine_id;
         const char *hash;
-        const char *load;    /* systemdLoadState */
-        const char *active;  /* systemdActiveState */
-        const char *sub;     /* systemdSubState */
-        const char *why;     /* our addition ("why"): why the last request failed there, or NULL */
-        const char *fell;    /* our addition ("fell"): how it stopped unexpectedly, or NULL */
-        const char *current; /* our addition ("currentState"), if asked for: as in Unit */
-        bool is_differing;   /* our addition ("differs"): as in StateRecord */
-        bool is_stale;       /* our addition ("stale"): as in StateRecord */
-        bool is_stopped;     /* our addition ("stopped"): as in StateRecord */
+        const char *load;     /* systemdLoadState */
+        const char *active;   /* systemdActiveState */
+        const char *sub;      /* systemdSubState */
+        const char *why;      /* our addition ("why"): why the last request failed there, or NULL */
+        const char *fell;     /* our addition ("fell"): how it stopped unexpectedly, or NULL */
+        const char *current;  /* our addition ("currentState"), if asked for: as in Unit */
+        bool is_differing;    /* our addition ("differs"): as in StateRecord */
+        bool is_stale;        /* our addition ("stale"): as in StateRecord */
+        bool is_stopped;      /* our addition ("stopped"): as in StateRecord */
+        StopCause stop_cause; /* our addition ("stopCause"): as in StateRecord */
+        const char *excluded; /* our addition ("excluded"): as in StateRecord */
         /* our addition ("dataWarning"): as in StateRecord */
         const char *data_warning;
         HeldSecrets secrets;     /* our additions ("secrets", "secretsAt"): as in StateRecord */

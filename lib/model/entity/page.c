@@ -13,6 +13,13 @@
 #include "lib/model/health.h"
 #include "lib/model/json/fields.h"
 
+static const FieldWord stop_causes[_STOP_CAUSE_MAX] = {
+        [STOP_CAUSE_NEED] = "need",
+        [STOP_CAUSE_JOB] = "job",
+        [STOP_CAUSE_OUTSIDE] = "outside",
+};
+const FieldWords stop_cause_words = { stop_causes, _STOP_CAUSE_MAX };
+
 static const Field state_fields[] = {
         { "currentState", MEMBER(UnitState, current) },
         { "fell", MEMBER(UnitState, fell) },
@@ -32,10 +39,13 @@ static const Field state_fields[] = {
         { "secretsAt", MEMBER(UnitState, secrets.at_s) },
         { "stale", MEMBER(UnitState, is_stale) },
         { "stopped", MEMBER(UnitState, is_stopped) },
+        { "stopCause", MEMBER_WORD(UnitState, stop_cause) },
+        { "excluded", MEMBER(UnitState, excluded) },
         { "since", offsetof(UnitState, facts) },
 };
 const Schema unit_state_schema = { SCHEMA(UnitState, state_fields), "a state",
-                                   LINKS({ "since", .ops = &unit_facts_ops }) };
+                                   LINKS({ "stopCause", .words = &stop_cause_words },
+                                         { "since", .ops = &unit_facts_ops }) };
 
 static const char **text_slot(const UnitState *state, const Field *field) {
         return (const char **)((char *)state + field->offset);

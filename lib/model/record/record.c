@@ -159,6 +159,7 @@ static const Field state_fields[] = {
         { "dataWarning", MEMBER(StateRecord, data_warning) },
         { "differs", MEMBER(StateRecord, is_differing) },
         { "endpoint", MEMBER(StateRecord, endpoint) },
+        { "excluded", MEMBER(StateRecord, excluded) },
         { "fell", MEMBER(StateRecord, fell) },
         { "generation", MEMBER(StateRecord, generation), FIELD_ALWAYS },
         { "hash", MEMBER(StateRecord, hash) },
@@ -170,6 +171,7 @@ static const Field state_fields[] = {
         { "since", offsetof(StateRecord, facts) },
         { "stale", MEMBER(StateRecord, is_stale) },
         { "state", MEMBER(StateRecord, state) },
+        { "stopCause", MEMBER_WORD(StateRecord, stop_cause) },
         { "stopped", MEMBER(StateRecord, is_stopped) },
         { "stuck", MEMBER(StateRecord, is_stuck) },
         { "sub", MEMBER(StateRecord, sub), FIELD_NOT_NULL },
@@ -177,7 +179,8 @@ static const Field state_fields[] = {
         { "why", MEMBER(StateRecord, why) },
 };
 const Schema state_record_schema = { SCHEMA(StateRecord, state_fields), .finish = state_finish,
-                                     LINKS({ "since", .ops = &unit_facts_ops }) };
+                                     LINKS({ "since", .ops = &unit_facts_ops },
+                                           { "stopCause", .words = &stop_cause_words }) };
 
 const char *state_record_reason(const StateRecord *record) {
         return record->why ? record->why : record->waits;

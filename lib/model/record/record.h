@@ -130,7 +130,10 @@ typedef struct StateRecord {
         bool is_differing;   /* it runs newer content than the restored store has */
         bool is_stale;       /* its systemd does not answer: this is the last known state */
         bool is_stopped;     /* it is launched, but was stopped by hand or with another unit */
-        bool is_data_missing;     /* its start waits for its local data; `why` says for which */
+        bool is_data_missing; /* its start waits for its local data; `why` says for which */
+        StopCause stop_cause;
+        const char
+                *excluded; /* the units that its update has stopped, separated by spaces; or NULL */
         const char *data_warning; /* data that it began without, or loses at a restart; or NULL */
         const char *fell; /* how it went down unasked since the last request, even if up; or NULL */
         uint64_t endpoint;   /* endpoint_record_digest() of its endpoint; 0 = it has none */

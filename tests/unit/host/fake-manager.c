@@ -198,6 +198,12 @@ static void do_restart(FakeSystemd *systemd, sd_bus_message *call) {
         start_or_restart(systemd, call, FAKE_JOB_RESTART);
 }
 
+/* As systemd before 242. The functional tests cover its answer. */
+static void do_enqueue(FakeSystemd *systemd, sd_bus_message *call) {
+        fake_answer_error(systemd, call, SD_BUS_ERROR_UNKNOWN_METHOD, "Unknown method %s.",
+                          "EnqueueUnitJob");
+}
+
 static void do_stop(FakeSystemd *systemd, sd_bus_message *call) {
         FakeUnit *unit = read_unit(systemd, call);
 
@@ -473,6 +479,7 @@ static const struct {
         { "KillUnit", do_kill_barrier },
         { "StartUnit", do_start },
         { "RestartUnit", do_restart },
+        { "EnqueueUnitJob", do_enqueue },
         { "StopUnit", do_stop },
         { "ResetFailedUnit", do_reset_failed },
         { "Reload", do_reload },

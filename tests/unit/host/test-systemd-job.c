@@ -26,6 +26,23 @@ START_TEST(test_job_ends_before_reply) {
 }
 END_TEST
 
+static void on_conflict(HostRequest *request, const HostTransaction *transaction) {
+        (void)request;
+        ck_abort_msg("%zu units are said to stop", transaction->stopped.n_items);
+}
+
+START_TEST(test_systemd_that_lists_no_transactions) {
+        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+        Ask ask = { .request.on_conflict = on_conflict };
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        ask_start(harness, &ask, "a.service");
+        ck_assert_int_eq(harness_wait(harness, &ask), 0);
+        ck_assert(container_of(harness->host, HostSystemd, base)->lacks_enqueue);
+        harness_close(harness);
+}
+END_TEST
+
 /* A failed start explains what happened and where to find more. */
 START_TEST(test_failure_is_explained) {
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
@@ -279,6 +296,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_job_ends_before_reply,
+                test_systemd_that_lists_no_transactions,
                 test_failure_is_explained,
                 test_fall_is_explained,
                 test_failed_helper_is_blamed,
