@@ -4,9 +4,9 @@
  * again, since somebody may want it down: an admin may have stopped its database for a backup, which
  * its start would pull in.
  *
- *   NEED      the next update of the needed unit starts it (dependencies.c)
- *   JOB       the update that has run the job starts it (order/excluded.c sets this cause)
- *   OUTSIDE   an update that has restarted it earlier leaves it alone (fleetctl/rollout/run/recover.c)
+ *   NEED       the next update of the needed unit starts it (dependencies.c)
+ *   CONFLICT   the update that has stopped it starts it (order/excluded.c sets this cause)
+ *   OUTSIDE    an update that has restarted it earlier leaves it alone (fleetctl/rollout/run/recover.c)
  *
  * systemd does not say why it has stopped a unit, so this is judged at the moment when the unit goes
  * down. If that is missed, as while no daemon runs, the cause is unknown. */
@@ -33,6 +33,10 @@ static bool is_up(const AgentUnit *unit) {
 /* The stop may end before the stops that it has caused are reported. */
 static bool is_being_stopped(const AgentUnit *unit) {
         if (unit->op && (unit->op->step == AGENT_STEP_STOP || unit->op->step == AGENT_STEP_RESTART))
+                return true;
+        /* A unit that was down when its restart was requested may have been pulled in since. */
+        if (unit->op && unit->op->step == AGENT_STEP_START && unit->is_restarted_here &&
+            unit->op->restart > unit->restarted)
                 return true;
         return unit->was_stopped && !agent_unit_is_done(unit);
 }
@@ -86,6 +90,13 @@ static bool is_any_service_being_stopped(const Agent *agent) {
         return false;
 }
 
+static bool stops_when_unneeded(const AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return agent_unit_read(unit, &file) == 0 &&
+               unit_file_is_true(file, "Unit", "StopWhenUnneeded");
+}
+
 static StopCause find_cause(const AgentUnit *unit, const HostUnit *host_unit) {
         if (!agent_unit_is_to_run(unit) || (unit->op && unit->op->step == AGENT_STEP_STOP))
                 return STOP_CAUSE_UNKNOWN;
@@ -95,7 +106,7 @@ static StopCause find_cause(const AgentUnit *unit, const HostUnit *host_unit) {
         if (is_bound_to_ended(unit) || agent_find_needed(unit, stops_others))
                 return STOP_CAUSE_NEED;
         if (is_being_stopped(unit) || agent_needs_barred(unit, false) ||
-            is_any_service_being_stopped(unit->agent))
+            is_any_service_being_stopped(unit->agent) || stops_when_unneeded(unit))
                 return STOP_CAUSE_UNKNOWN;
         return STOP_CAUSE_OUTSIDE;
 }
@@ -106,7 +117,7 @@ static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) 
 
         *seen_of(unit) = seen;
         /* That cause is set before the stop, and lasts until the next start. */
-        if (unit->stop_cause == STOP_CAUSE_JOB && (former.is_up || !seen.is_up))
+        if (unit->stop_cause == STOP_CAUSE_CONFLICT && (former.is_up || !seen.is_up))
                 return;
         if (seen.is_up)
                 unit->stop_cause = STOP_CAUSE_UNKNOWN;
@@ -118,7 +129,7 @@ static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) 
 }
 
 static void stop_cause_report(const AgentUnit *unit, StateRecord *state) {
-        if (state->is_stopped || unit->stop_cause == STOP_CAUSE_JOB)
+        if (state->is_stopped || unit->stop_cause == STOP_CAUSE_CONFLICT)
                 state->stop_cause = unit->stop_cause;
 }
 

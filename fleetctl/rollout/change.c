@@ -350,6 +350,7 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
         bool has_pods = false;
 
         changes->states = &snapshot->states;
+        changes->units = &snapshot->units;
         FOREACH_IN_ARRAY (const Unit, unit, snapshot->units.units, snapshot->units.n_units)
                 activations_add(&activations, unit->name, unit->options, unit);
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)

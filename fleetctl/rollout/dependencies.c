@@ -10,6 +10,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/oneshot.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/wait-for.h"
@@ -161,6 +162,43 @@ static void find_conflicts(const Rollout *rollout, Step *step) {
         }
 }
 
+static bool names_conflict(const UnitFile *file, const char *unit, const char *other) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (file)
+                must(unit_read_named(file, DIRECTIVE_EXCLUDES, unit, &names));
+        return unit_is_among(&names, other);
+}
+
+/* The content that the unit will have, if it is a job. */
+static const UnitFile *find_job(const Rollout *rollout, const char *name) {
+        const Step *step = rollout_find_step(rollout, name);
+        const Page *units = rollout->changes->units;
+        const Unit *unit = units ? page_find_unit(units, name) : NULL;
+        const UnitFile *file = step ? step->change->file : unit ? unit->options : NULL;
+
+        return file && unit_runs_once(file) ? file : NULL;
+}
+
+/* The same holds for a service that pulls such a job in, even if systemd then skips the run. */
+static void find_pulled_conflicts(const Rollout *rollout, Step *step) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        must(unit_read_named(step->change->file, DIRECTIVE_PULLS, step->change->name, &names));
+        FOREACH_IN_ARRAY (char *, name, names.items, names.n_items) {
+                const UnitFile *job = find_job(rollout, *name);
+
+                if (!job)
+                        continue;
+                FOREACH_STEP (other, rollout)
+                        if (other->service != step->service &&
+                            (names_conflict(job, *name, other->change->name) ||
+                             names_conflict(other->change->file, other->change->name, *name)) &&
+                            !leads_to(rollout, step, other))
+                                add(other, (Dependency){ step, .is_stopped = true });
+        }
+}
+
 /* --- domains that change hands --- */
 
 /* If the step waits for `other`, it now waits only for what that one waits for, such as a migration. */
@@ -289,7 +327,7 @@ static void find_ties(const Rollout *rollout, Step *step) {
         size_t n_kept = 0;
 
         FOREACH_IN_ARRAY (Dependency, dependency, step->dependencies, step->n_dependencies) {
-                dependency->is_tied = !dependency->is_awaited &&
+                dependency->is_tied = !dependency->is_awaited && !dependency->is_stopped &&
                                       keeps_order(step, dependency->step);
                 dependency->step->has_ties |= dependency->is_tied;
                 if (dependency->is_tied || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
@@ -375,6 +413,9 @@ void rollout_find_dependencies(Rollout *rollout) {
         FOREACH_STEP (step, rollout)
                 if (step->change->file)
                         find_conflicts(rollout, step);
+        FOREACH_STEP (step, rollout)
+                if (step->change->file)
+                        find_pulled_conflicts(rollout, step);
         if (rollout->changes->states)
                 find_reported(rollout);
         find_domain_moves(rollout);

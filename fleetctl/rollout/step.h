@@ -109,6 +109,7 @@ typedef struct Dependency {
         Step *step;
         bool must_succeed;
         bool is_awaited; /* the waiting unit names this one in WaitFor= */
+        bool is_stopped; /* the other step's start would stop the waiting unit */
         bool is_pulled;  /* starting the waiting unit would start this one too early */
         bool is_tied;    /* both start on one machine, so they may share a request */
 } Dependency;

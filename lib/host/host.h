@@ -48,18 +48,13 @@ enum { HOST_WHY_MAX_BYTES = 1000 };
  * callback returns. */
 typedef void (*HostDone)(HostRequest *request, int status, const char *why);
 
-/* The other units of the host to which a start extends. */
-typedef struct HostTransaction {
-        StrList started; /* by Wants= and its like */
-        StrList stopped; /* by Conflicts=, directly or through any other unit */
-} HostTransaction;
-
 /* A request; embed it and zero it before the first use. */
 struct HostRequest {
         HostDone done;
-        /* Optional, and set by the caller. If the request queues a start that stops other units, this
-         * is called before their stops are reported. It must not cancel the request. */
-        void (*on_conflict)(HostRequest *request, const HostTransaction *transaction);
+        /* Optional, and set by the caller. If the request queues a start that stops other units of the
+         * host by Conflicts=, also indirectly, this is called before their stops are reported. It must
+         * not cancel the request. */
+        void (*on_conflict)(HostRequest *request, const StrList *stopped);
         Host *host;              /* borrowed; NULL while idle */
         struct HostOp *op;       /* owned; NULL while idle */
         LoopDeferred completion; /* calls `done` */
@@ -282,19 +277,20 @@ void host_release(Host *host, const char *name, HostRelease how);
 /* The answer of host_find_conflict(). */
 typedef struct HostConflict {
         int status;      /* 0 or a negative errno */
-        const char *run; /* borrowed: the unit whose run would be ended, or NULL */
+        const char *run; /* borrowed: the unit that would be stopped, or NULL */
         bool has_runs;   /* some run may be in progress on the machine */
 } HostConflict;
 
-/* Its question. Zero it, and set the first three members, which are borrowed until the answer. */
+/* Its question. Zero it, and set the first members, which are borrowed until the answer. */
 typedef struct HostConflictQuery HostConflictQuery;
 struct HostConflictQuery {
         const char *name;     /* the unit that is to be started or restarted */
         const UnitFile *file; /* the content that it gets before that start, or NULL */
         /* It must not cancel another query. */
         void (*done)(HostConflictQuery *query, const HostConflict *answer);
-        ListNode node; /* in a list of the backend, while the query is pending */
-        char *run;     /* owned by the backend */
+        bool finds_service; /* look for a service or a unit of the host that is up, and is no run */
+        ListNode node;      /* in a list of the backend, while the query is pending */
+        char *run;          /* owned by the backend */
 };
 
 /* Ask which run a start or restart of the unit would end now, because of Conflicts=. A run is that of a

@@ -147,19 +147,18 @@ static void do_start_active(FakeOp *op, FakeUnit *unit) {
 /* Of Conflicts=, only that of a running unit which names the starting one is modelled. */
 static void stop_conflicting(FakeOp *op, const FakeUnit *unit) {
         HostRequest *request = op->base.request;
-        HostTransaction transaction = { 0 };
+        _cleanup_(strlist_done) StrList stopped = { 0 };
         char lines[320];
 
         (void)snprintf(lines, sizeof(lines), "[Unit]\nConflicts=%s\n", unit->name);
         FOREACH_IN_MAP (FakeUnit, other, &unit->machine->units, node)
                 if (host_fake_unit_is_active(other) && other->text &&
                     memmem(other->text, other->n_bytes, lines, strlen(lines)))
-                        (void)strlist_add(&transaction.stopped, other->name);
-        if (transaction.stopped.n_items > 0 && request->on_conflict)
-                request->on_conflict(request, &transaction);
-        FOREACH_IN_ARRAY (char *, name, transaction.stopped.items, transaction.stopped.n_items)
+                        (void)strlist_add(&stopped, other->name);
+        if (stopped.n_items > 0 && request->on_conflict)
+                request->on_conflict(request, &stopped);
+        FOREACH_IN_ARRAY (char *, name, stopped.items, stopped.n_items)
                 host_fake_unit_begin_job(fake_machine_find(unit->machine, *name), FAKE_JOB_STOP);
-        strlist_done(&transaction.stopped);
 }
 
 static void do_start_or_restart(FakeOp *op, bool is_restart) {

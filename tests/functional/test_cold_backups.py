@@ -13,7 +13,7 @@ from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, if_marked, job, serv
 # It runs until the test lets it go, and leaves a file only if nothing has ended it.
 BACKS_UP = f"until test -e {SCRATCH}/go; do sleep 0.1; done; touch {SCRATCH}/saved"
 WAITS = "waits for backup.service (Conflicts=), which has not finished"
-WAS_STOPPED = "was stopped during the update, and stays down"
+WAS_STOPPED = "has been stopped, and stays down"
 
 
 def backup(excluded, **sections):
@@ -274,7 +274,7 @@ class MigrationTest(BackupTest):
     def check_commands(self, version_of):
         self.assert_alive([("app", version_of(1)), ("front", 0)] * self.n_machines)
         for command, code, version in ((["deploy", "--set=site", "V=2"], 0, 2), (["deploy", "--set=site", "V=3"], 1, 2)):
-            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running|was stopped during")
+            self.assertNotRegex(self.fleetctl(*command, code=code), "was down before|must keep running|has been stopped")
             self.assert_alive([("app", version_of(version)), ("front", 0)] * self.n_machines)
         self.assertCountEqual([1, 2] * self.n_machines + [3], self.runs_of("migrate"))
 
@@ -373,18 +373,61 @@ class OfAJobByOtherWays(BackupTest):
         self.assert_alive([("app", 0), ("db", 0), ("other", 0), ("pool", 0)])
         self.assertEqual((4, 1), (len(self.runs_of("app")), len(self.runs_of("other"))))
 
-    def test_a_service_pulls_the_job_in_again(self):
+    def test_a_service_pulls_in_a_job_of_the_machine_and_has_another_conflict(self):
+        self.put_on_machine("migrate.service", job(1, unit=["Conflicts=app.service", "After=app.service"]))
         self.apply_others(app=server(0, fleet=QUICK))
-        migrate = job(1, "true", unit=["Conflicts=app.service", "After=app.service"])
-        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": migrate, "web.service": versioned(server(0, unit=beside("migrate"), fleet=QUICK))}, "--var=V=1")
-        self.deploy_site("V=2")
+        web = server(0, unit=[*beside("migrate"), "Conflicts=backup.service"], fleet=QUICK)
+        self.apply({"fleet.set": DEPLOYABLE, "web.service": versioned(web)}, "--var=V=1")
+        self.assertNotIn("warning", self.deploy_site("V=2"))
         self.assert_alive([("app", 0), ("web", 2)])
 
-    def test_a_service_with_a_conflict_of_its_own_replaces_the_app(self):
-        self.apply_others(app=server(0))
-        said = self.apply({"migrate.service": job(1), "web.service": server(1, unit=[*beside("migrate"), "Conflicts=app.service", "After=app.service"])})
-        self.assertIn(f"app.service {WAS_STOPPED}", said)
-        self.assert_alive([("web", 1)])
+    def test_the_app_changes_after_a_service_that_pulls_the_job_in(self):
+        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": job(1, "sleep 0.3", unit=[*NO_LIMIT, "Conflicts=app.service", "After=app.service"]),
+                    "app.service": versioned(server(0, unit=NO_LIMIT, fleet=QUICK)),
+                    "web.service": versioned(server(0, unit=beside("migrate"), fleet=QUICK))}, "--var=V=1")
+        self.deploy_site("V=2")
+        self.assert_alive([("app", 2), ("web", 2)])
+        self.assertEqual([("web", 2), ("app", 2)], [start for start in self.starts() if start[1] == 2])
+
+    def test_the_return_of_the_app_pulls_in_a_job_that_stops_a_third_service(self):
+        self.apply_others(app=server(0, unit=beside("setup"), fleet=QUICK), worker=server(0, unit=NO_LIMIT, fleet=QUICK),
+                          setup=job(1, unit=["Conflicts=worker.service", "After=worker.service"]))
+        self.apply_migration("Conflicts=app.service", "After=app.service")
+        self.assert_alive([("app", 0), ("worker", 0)])
+
+    def test_a_service_with_a_conflict_of_its_own_replaces_the_app_until_it_is_taken_back(self):
+        conflict = [*beside("migrate"), "Conflicts=app.service", "After=app.service"]
+        self.apply_others(app=server(0, fleet=QUICK))
+        self.apply({"migrate.service": job(1), "web.service": server(1, fleet=QUICK)})
+        self.apply({"migrate.service": job(1), "web.service": server(2, EXITS_1_SOON, unit=conflict)}, code=1)
+        self.assert_alive([("app", 0), ("web", 1)])
+
+        self.assertIn(f"app.service {WAS_STOPPED}", self.apply({"migrate.service": job(1), "web.service": server(3, unit=conflict, fleet=QUICK)}))
+        self.assert_alive([("web", 3)])
+        self.fleetctl("rollback", "web")
+        self.assert_alive([("app", 0), ("web", 1)])
+
+    def test_a_database_that_a_script_stops_meanwhile_is_not_pulled_in(self):
+        self.apply_others(app=server(0, unit=beside("db", "helper"), fleet=QUICK), db=server(0, fleet=["HealthyFor=0"]),
+                          helper=server(0, unit=["StopWhenUnneeded=yes"], fleet=["HealthyFor=0"]))
+        self.apply_migration("Conflicts=app.service", "After=app.service", command="test $$VERSION = 1 || systemctl stop db")
+        self.assert_alive([("app", 0), ("db", 0), ("helper", 0)])
+        said = self.deploy_site("V=2")
+        for name in "app", "db":
+            self.assertIn(f"{name}.service {WAS_STOPPED}", said)
+        self.assert_alive([])
+
+    def test_an_unclean_stop_is_no_crash_loop(self):
+        self.apply_others(app=server(0, if_marked("migrated", EXITS_1_SOON), unit=NO_LIMIT, service=["ExecStop=/bin/false"]))
+        self.apply_migration("Conflicts=app.service", "After=app.service", command=f"test $$VERSION = 1 || touch {SCRATCH}/migrated")
+        self.deploy_site("V=2", code=1)
+
+    def test_a_oneshot_without_a_stop_command_is_only_named(self):
+        self.apply_others(app=server(0, fleet=QUICK), rules=job(1, unit=beside("app"), service=["Type=oneshot", "RemainAfterExit=yes"]))
+        self.apply_migration()
+        self.site["migrate.service"] = job(2, unit=["Conflicts=app.service", "After=app.service"])
+        self.assertEqual(1, self.apply(self.site).count(f"rules.service {WAS_STOPPED}"))
+        self.assertEqual([1], self.runs_of("rules"))
 
     def test_a_stop_by_the_jobs_script_stands(self):
         self.apply_others(app=server(0))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Lists the copies that the update's jobs have stopped by Conflicts=. recover.c brings them back.
+/* Lists the copies that the update has stopped by Conflicts=. recover.c brings them back.
  *
  * Their machine names them in the state of the unit whose start has stopped them, and keeps doing so
  * while they are down (agent/order/excluded.c). So any later owner of the update finds them, and so
@@ -42,7 +42,7 @@ static void add_words(const char *words, StrList *to) {
 
 void run_warn_of_stop(const UnitState *state) {
         cli_warn(
-                "%s was stopped during the update, and stays down; unless that is intended, run: fleetctl start %s",
+                "%s has been stopped, and stays down; unless that is intended, run: fleetctl start %s",
                 state->name, state->name);
 }
 
@@ -52,9 +52,9 @@ static void take_copy(Run *run, const UnitState *copy, bool is_own, StrList *war
         if (strlist_has(&run_progress(run)->pending, service_name(copy->name).text) &&
             !run->snapshot)
                 return;
-        if (copy->stop_cause == STOP_CAUSE_JOB && user_was_looping(copy))
+        if (copy->stop_cause == STOP_CAUSE_CONFLICT && user_was_looping(copy))
                 run_add_dependent(run, copy);
-        else if (copy->stop_cause == STOP_CAUSE_JOB ||
+        else if (copy->stop_cause == STOP_CAUSE_CONFLICT ||
                  (is_own && copy->stop_cause != STOP_CAUSE_OUTSIDE))
                 run_await_copy(run, copy);
         else if (is_own && !run_is_awaited(run, copy) && !strlist_has(warned, copy->name)) {

@@ -128,6 +128,10 @@ int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Dia
 /* Has somebody stopped the unit, and has nothing started this copy since? The state must have facts. */
 bool copy_is_stopped(const Unit *unit, const UnitState *state);
 
+/* Has something outside fleet stopped the copy after its healthy period? Its start might spoil a
+ * backup. Takes NULL. The state must have facts. */
+bool copy_is_kept_down(const Unit *unit, const UnitState *state);
+
 /* Was the unit's last stop before this rollout? Then it does not explain a new failure. */
 bool run_is_after_stop(const Run *run, const Unit *unit);
 
@@ -183,10 +187,10 @@ bool run_is_awaited(Run *run, const UnitState *copy);
 /* After the rollout: remove the copies that it has watched itself, or will prune. */
 void run_forget_settled(Run *run);
 
-/* excluded.c: list the copies that the update's jobs have stopped. Returns as run_send(). */
+/* excluded.c: list the copies that the update has stopped by Conflicts=. Returns as run_send(). */
 int run_find_excluded(Run *run, Diag *diag);
 
-/* Say that the copy stays down, since its stop was not the update's doing. */
+/* Say that the copy stays down. */
 void run_warn_of_stop(const UnitState *state);
 
 /* recover.c: as rollout_recover(). */

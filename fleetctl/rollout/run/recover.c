@@ -103,7 +103,7 @@ static bool needs_restart(const Dependent *copy) {
 
         if (copy->tried->attempt != ATTEMPT_BY_SYSTEMD)
                 return copy->tried->attempt == ATTEMPT_DUE;
-        return copy->state->stop_cause == STOP_CAUSE_JOB || health_is_failing(health) ||
+        return copy->state->stop_cause == STOP_CAUSE_CONFLICT || health_is_failing(health) ||
                health == HEALTH_RECOVERED || (health == HEALTH_ENDED && !machine_of(copy));
 }
 
@@ -133,13 +133,6 @@ static bool is_stopped(Run *run, const Dependent *copy) {
                  strlist_has(&run_progress(run)->awaited, copy->entry));
 }
 
-/* Had it passed when something else stopped it? Its start might spoil a backup. */
-static bool has_passed_and_stopped(const Dependent *copy) {
-        return copy->state && copy->state->stop_cause == STOP_CAUSE_OUTSIDE &&
-               (copy->state->facts.run_ms == 0 ||
-                copy->state->facts.run_ms >= copy->pace.healthy_ms);
-}
-
 /* Does it stay up for its healthy period? Its age is no proof, since clocks may differ. */
 static bool stays_up(const Recovery *recovery, const Round *round, const UnitState *state,
                      uint32_t healthy_ms) {
@@ -157,14 +150,20 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
         if (!copy->state)
                 return found_is_global(copy->unit) && recovery->scope == RECOVER_MISSING;
         if (is_stopped(recovery->run, copy) || is_idle(recovery, copy) ||
-            has_passed_and_stopped(copy))
+            copy_is_kept_down(copy->unit, copy->state))
                 return true;
-        if (copy->state->stop_cause == STOP_CAUSE_JOB)
+        if (copy->state->stop_cause == STOP_CAUSE_CONFLICT)
                 return false;
         return (user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
                 (health_is_up(user_health(copy->state)) && needs_restart(copy) &&
                  recovery->scope != RECOVER_ALL)) &&
                stays_up(recovery, round, copy->state, copy->pace.healthy_ms);
+}
+
+/* Besides one that is kept down, this is a oneshot that has nothing to undo when it stops. */
+static bool is_left_stopped(const Dependent *copy) {
+        return copy_is_kept_down(copy->unit, copy->state) ||
+               (copy->state && copy->state->stop_cause == STOP_CAUSE_CONFLICT);
 }
 
 /* Has another copy of its service lasted, or passed in this rollout? */
@@ -190,7 +189,7 @@ static bool is_in_scope(const Recovery *recovery, const Round *round, const Depe
         if (!copy->state)
                 return is_awaited && !found_is_global(copy->unit) && recovery->scope != RECOVER_ALL;
         return recovery->scope == RECOVER_ALL || is_awaited ||
-               copy->state->stop_cause == STOP_CAUSE_JOB ||
+               copy->state->stop_cause == STOP_CAUSE_CONFLICT ||
                (recovery->scope == RECOVER_MISSING && !runs_elsewhere(recovery, round, copy));
 }
 
@@ -228,8 +227,9 @@ static int send_restart(Run *run, const Dependent *copy, const Page *beside, Dia
         request.replaces_generation = unit->generation;
         /* A start resets the count of its crashes, too. And it leaves the process alone, which systemd
          * may have started since this state. */
-        if ((health == HEALTH_RECOVERED || health == HEALTH_ENDED) && request.restart &&
-            !request.machine_id) {
+        if ((health == HEALTH_RECOVERED || health == HEALTH_ENDED ||
+             (health == HEALTH_FAILED && copy->state->stop_cause == STOP_CAUSE_CONFLICT)) &&
+            request.restart && !request.machine_id) {
                 request.restart = false;
                 request.desired_state = unit->desired_state;
         } else
@@ -242,10 +242,12 @@ static int send_restart(Run *run, const Dependent *copy, const Page *beside, Dia
 static void leave_alone(Recovery *recovery, const Dependent *copy, Obstacle obstacle) {
         UpdateProgress *progress = run_progress(recovery->run);
 
-        if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped)
+        if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped) {
+                if (is_left_stopped(copy))
+                        run_warn_of_stop(copy->state);
                 dependent_forget(progress, copy->entry);
-        else if ((obstacle == OBSTACLE_STOPPED || has_other_content(copy)) &&
-                 !strlist_has(&progress->awaited, copy->entry))
+        } else if ((obstacle == OBSTACLE_STOPPED || has_other_content(copy)) &&
+                   !strlist_has(&progress->awaited, copy->entry))
                 strlist_remove(&recovery->down, copy->entry);
 }
 
@@ -280,7 +282,7 @@ static bool may_be_only_stopped(const Dependent *copy) {
 
 /* A job has only interrupted its crash loop, which is not the update's fault. */
 static bool is_only_started(const Recovery *recovery, const Dependent *copy) {
-        return copy->state && copy->state->stop_cause == STOP_CAUSE_JOB &&
+        return copy->state && copy->state->stop_cause == STOP_CAUSE_CONFLICT &&
                user_was_looping(copy->state) &&
                !strlist_has(&run_progress(recovery->run)->awaited, copy->entry);
 }
@@ -392,7 +394,7 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         /* First, since a restart may list them again. */
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
                 copy->is_over = is_over(recovery, &round, copy);
-                if (has_passed_and_stopped(copy))
+                if (copy->is_over && is_left_stopped(copy))
                         run_warn_of_stop(copy->state);
                 if (copy->is_over)
                         dependent_forget(run_progress(recovery->run), copy->entry);
@@ -420,7 +422,7 @@ int run_recover(Run *run, RecoveryScope scope, Diag *diag) {
                         continue;
                 (void)diag_set(
                         diag, 0,
-                        "%s is down since an update has restarted it with a unit that it needs. Remove the cause and start it, or stop it; see: fleetctl why %s",
+                        "%s is down since an update has stopped or restarted it. Remove the cause and start it, or stop it; see: fleetctl why %s",
                         name.unit, name.unit);
                 return RECOVERY_E_DOWN;
         }

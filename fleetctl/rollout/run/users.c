@@ -141,6 +141,16 @@ bool copy_is_stopped(const Unit *unit, const UnitState *state) {
         return state->facts.since_s <= unit->stopped_s + MAX(options.timeout_ms / 1000, STOP_S);
 }
 
+/* An earlier stop may still be the update's fault, as by BindsTo= on a unit that has crashed. */
+bool copy_is_kept_down(const Unit *unit, const UnitState *state) {
+        UpdateOptions options;
+
+        if (!unit || !unit->options || !state || state->stop_cause != STOP_CAUSE_OUTSIDE)
+                return false;
+        (void)update_options_read(unit->options, &options, NULL);
+        return state->facts.run_ms == 0 || state->facts.run_ms >= options.healthy_ms;
+}
+
 bool run_is_after_stop(const Run *run, const Unit *unit) {
         const uint64_t began_s = (env_wall_us(env_system()) - (env_system_us() - run->began_us)) /
                                  US_PER_S;
@@ -156,6 +166,8 @@ static Obstacle obstacle_of(const Unit *unit, const UnitState *state, const Unit
 
         if (!unit || !state || health_is_up(health))
                 return OBSTACLE_NONE;
+        if (!is_job && copy_is_kept_down(unit, state))
+                return OBSTACLE_STOPPED;
         if (copy_is_stopped(unit, state))
                 return is_job && !copy->is_stopped ? OBSTACLE_UNSAFE : OBSTACLE_STOPPED;
         if (health_is_failing(health) && (state->why || unit->has_failed || unit->healthy_ms > 0))

@@ -114,8 +114,8 @@ static bool fails_to_start(const UnitState *state, uint64_t now_s) {
 }
 
 bool user_was_looping(const UnitState *state) {
-        return state->fell && state->facts.run_ms / 1000 < STEADY_S &&
-               has_run_briefly(&state->facts);
+        return state->fell && state->facts.n_restarts > 0 &&
+               state->facts.run_ms / 1000 < STEADY_S && has_run_briefly(&state->facts);
 }
 
 bool users_expect(const Users *users, const UnitState *state, uint64_t now_s) {

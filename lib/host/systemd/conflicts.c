@@ -12,7 +12,9 @@
  * progress on the machine, which is rare:
  *
  *   JOBS --no oneshot has one--> TIMERS --none is running--> no conflicts
- *     \---------------------------\--> UNITS, for one query after the other */
+ *     \---------------------------\--> UNITS, for one query after the other
+ *
+ * A query with `finds_service` looks for a service in place of a run, so its round begins at UNITS. */
 
 #include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/state.h"
@@ -202,12 +204,23 @@ static bool is_down(sd_bus_message *properties) {
 static void end_query(SystemdConflicts *conflicts) {
         HostConflictQuery *query = TAKE(conflicts->current);
 
+        if (query->finds_service)
+                forget_units(conflicts);
         list_remove(&query->node);
         list_append(&conflicts->answered, &query->node);
 }
 
+static bool is_sought(const HostSystemd *host, const char *name, sd_bus_message *properties) {
+        if (!host->conflicts->current->finds_service)
+                return is_run(properties);
+        return !is_run(properties) && !is_down(properties) &&
+               (streq_optional(strrchr(name, '.'), ".service") ||
+                host_entry_find(&host->base, name));
+}
+
 /* Returns 0 or -ENOMEM. */
-static int take_unit(SystemdConflicts *conflicts, sd_bus_message *properties) {
+static int take_unit(HostSystemd *host, sd_bus_message *properties) {
+        SystemdConflicts *conflicts = host->conflicts;
         Reached *reached = &conflicts->reached[conflicts->effect];
         const char *name = reached->names.items[reached->n_read++];
         const bool has_job = systemd_read_job(properties) != 0;
@@ -226,8 +239,8 @@ static int take_unit(SystemdConflicts *conflicts, sd_bus_message *properties) {
                 return 0;
         if (conflicts->effect == EFFECT_RESTART)
                 return add_for_start(conflicts, properties) ?: add_dependents(reached, properties);
-        if (!is_run(properties))
-                return add_dependents(reached, properties);
+        if (!is_sought(host, name, properties))
+                return is_run(properties) ? 0 : add_dependents(reached, properties);
 
         conflicts->current->run = strdup(name);
         if (!conflicts->current->run)
@@ -240,7 +253,7 @@ static int take_unit(SystemdConflicts *conflicts, sd_bus_message *properties) {
 static void on_unit(HostSystemd *host, sd_bus_message *reply) {
         if (ends_by_error(host, reply))
                 return;
-        if (take_unit(host->conflicts, reply) < 0)
+        if (take_unit(host, reply) < 0)
                 end_round(host, -ENOMEM);
         else
                 continue_with(host, PHASE_UNITS);
@@ -265,6 +278,8 @@ static int begin_query(HostSystemd *host, HostConflictQuery *query) {
         const HostUnit *unit = host_entry_unit(&host->base, name);
         const Effect effect = !unit || systemd_unit_is_down(unit) ? EFFECT_START : EFFECT_RESTART;
 
+        if (query->finds_service)
+                forget_units(host->conflicts);
         host->conflicts->current = query;
         if (strlist_add_once(&reached[effect].names, name) < 0)
                 return -ENOMEM;
@@ -332,8 +347,12 @@ void systemd_conflicts_flush(HostSystemd *host) {
 
         if (!conflicts || conflicts->call.slot)
                 return;
-        if (conflicts->phase == PHASE_JOBS)
+        if (conflicts->phase == PHASE_JOBS) {
                 list_splice(&conflicts->open, &conflicts->next);
+                FOREACH_IN_LIST (const HostConflictQuery, query, &conflicts->open, node)
+                        if (query->finds_service)
+                                conflicts->phase = PHASE_UNITS;
+        }
         if (conflicts->phase == PHASE_JOBS && list_is_empty(&conflicts->open))
                 free(TAKE(host->conflicts));
         else

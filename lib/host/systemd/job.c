@@ -211,24 +211,22 @@ static void force_stop(SystemdOp *op) {
         systemd_op_get(op, systemd_unit_interface, NULL, on_conflict_asked);
 }
 
-/* Leaves the reply where that of StartUnit begins: at the path of the job. */
+/* A job that is older than ours was not caused by it. Leaves the reply where that of StartUnit begins:
+ * at the path of the job. */
 static void read_transaction(SystemdOp *op, sd_bus_message *reply) {
+        _cleanup_(strlist_done) StrList stopped = { 0 };
         HostRequest *request = op->base.request;
-        HostTransaction transaction = { 0 };
-        const bool has_jobs = sd_bus_message_skip(reply, "uosos") > 0 &&
+        uint32_t own = 0, id;
+        const bool has_jobs = sd_bus_message_read(reply, "uosos", &own, NULL, NULL, NULL, NULL) >
+                                      0 &&
                               sd_bus_message_enter_container(reply, 'a', "(uosos)") > 0;
         const char *name, *type;
 
-        while (has_jobs &&
-               sd_bus_message_read(reply, "(uosos)", NULL, NULL, &name, NULL, &type) > 0)
-                if (host_entry_find(request->host, name) && STREQ_ANY(type, "start", "stop"))
-                        (void)strlist_add(streq(type, "stop") ? &transaction.stopped
-                                                              : &transaction.started,
-                                          name);
-        if (transaction.stopped.n_items > 0)
-                request->on_conflict(request, &transaction);
-        strlist_done(&transaction.started);
-        strlist_done(&transaction.stopped);
+        while (has_jobs && sd_bus_message_read(reply, "(uosos)", &id, NULL, &name, NULL, &type) > 0)
+                if (id > own && streq(type, "stop") && host_entry_find(request->host, name))
+                        (void)strlist_add(&stopped, name);
+        if (stopped.n_items > 0)
+                request->on_conflict(request, &stopped);
         (void)sd_bus_message_rewind(reply, true);
         (void)sd_bus_message_skip(reply, "u");
 }

@@ -122,9 +122,9 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
 /* Why a unit is down, as far as its machine has seen (agent/units/stop-cause.c). */
 typedef enum StopCause {
         STOP_CAUSE_UNKNOWN,
-        STOP_CAUSE_NEED,    /* a unit of fleet that it needs has taken it down */
-        STOP_CAUSE_JOB,     /* an update has run a job that conflicts with it; it may still be up */
-        STOP_CAUSE_OUTSIDE, /* anything else has stopped it, such as systemctl or a backup */
+        STOP_CAUSE_NEED,     /* a unit of fleet that it needs has taken it down */
+        STOP_CAUSE_CONFLICT, /* a start by an update stops it by Conflicts=; it may still be up */
+        STOP_CAUSE_OUTSIDE,  /* anything else has stopped it, such as systemctl or a backup */
         _STOP_CAUSE_MAX,
 } StopCause;
 

@@ -35,7 +35,7 @@ START_TEST(test_a_unit_is_listed_until_it_has_run_and_the_job_has_a_new_request)
         set_up_migrated(&sim, by_update);
         set_row(&sim, "migrate.service", migration, JOB_STATE_LOADED, 2);
         expect_state(&sim, "migrate.service", "\"excluded\":\"app.service\"");
-        expect_state(&sim, "app.service", "\"stopCause\":\"job\"");
+        expect_state(&sim, "app.service", "\"stopCause\":\"conflict\"");
 
         set_row(&sim, "app.service", conflicting, JOB_STATE_LAUNCHED, 2);
         expect_state(&sim, "migrate.service", "\"excluded\":\"app.service\"");

@@ -26,9 +26,9 @@ START_TEST(test_job_ends_before_reply) {
 }
 END_TEST
 
-static void on_conflict(HostRequest *request, const HostTransaction *transaction) {
+static void on_conflict(HostRequest *request, const StrList *stopped) {
         (void)request;
-        ck_abort_msg("%zu units are said to stop", transaction->stopped.n_items);
+        ck_abort_msg("%zu units are said to stop", stopped->n_items);
 }
 
 START_TEST(test_systemd_that_lists_no_transactions) {
