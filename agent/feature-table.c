@@ -45,6 +45,7 @@ const AgentFeature *const agent_features[] = {
         &keeper_feature,      /* moves/keeper.c: wakes the units that have stayed for it */
         &stop_cause_feature,  /* units/stop-cause.c: notes why it goes down */
         &excluded_feature,    /* order/excluded.c: reports the units that its start stops */
+        &return_feature,      /* order/return.c: starts it again once that conflict is over */
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */

@@ -40,6 +40,7 @@ agent = static_library('agent', [
     'order/conflicts.c',
     'order/excluded.c',
     'order/hold.c',
+    'order/return.c',
     'order/together.c',
     'order/awaited.c',
     'order/wait-for.c',

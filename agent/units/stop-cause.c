@@ -90,6 +90,14 @@ static bool is_any_service_being_stopped(const Agent *agent) {
         return false;
 }
 
+/* BindsTo= of a unit that is not fleet's may have passed that on. */
+static bool has_just_ended(const AgentUnit *unit) {
+        const uint64_t now_s = env_wall_us(loop_env(unit->agent->loop)) / US_PER_S;
+
+        return has_ended(unit) && unit->job_kind == AGENT_JOB_NONE &&
+               now_s <= (uint64_t)agent_host_unit(unit)->since_s + BLAME_S;
+}
+
 static bool stops_when_unneeded(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -106,7 +114,8 @@ static StopCause find_cause(const AgentUnit *unit, const HostUnit *host_unit) {
         if (is_bound_to_ended(unit) || agent_find_needed(unit, stops_others))
                 return STOP_CAUSE_NEED;
         if (is_being_stopped(unit) || agent_needs_barred(unit, false) ||
-            is_any_service_being_stopped(unit->agent) || stops_when_unneeded(unit))
+            agent_find_needed(unit, has_just_ended) || is_any_service_being_stopped(unit->agent) ||
+            stops_when_unneeded(unit))
                 return STOP_CAUSE_UNKNOWN;
         return STOP_CAUSE_OUTSIDE;
 }

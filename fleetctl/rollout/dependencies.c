@@ -175,8 +175,10 @@ static const UnitFile *find_job(const Rollout *rollout, const char *name) {
         const Step *step = rollout_find_step(rollout, name);
         const Page *units = rollout->changes->units;
         const Unit *unit = units ? page_find_unit(units, name) : NULL;
-        const UnitFile *file = step ? step->change->file : unit ? unit->options : NULL;
+        const UnitFile *file = unit ? unit->options : NULL;
 
+        if (step)
+                file = step->change->file;
         return file && unit_runs_once(file) ? file : NULL;
 }
 

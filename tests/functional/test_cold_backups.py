@@ -404,8 +404,23 @@ class OfAJobByOtherWays(BackupTest):
 
         self.assertIn(f"app.service {WAS_STOPPED}", self.apply({"migrate.service": job(1), "web.service": server(3, unit=conflict, fleet=QUICK)}))
         self.assert_alive([("web", 3)])
+        self.desk.exec("systemctl", "restart", "fleet").ok()
         self.fleetctl("rollback", "web")
         self.assert_alive([("app", 0), ("web", 1)])
+
+    def test_the_app_returns_when_the_last_service_with_the_conflict_has_failed_or_gone(self):
+        conflict = ["Conflicts=app.service", "After=app.service"]
+        self.apply_others(app=server(0, unit=NO_LIMIT, fleet=QUICK))
+        self.apply({"one.service": server(1, EXITS_1_SOON, unit=conflict, fleet=["HealthyFor=2s"])}, code=1)
+        self.assert_alive([("app", 0)], timeout_s=10)
+
+        self.apply({"one.service": server(2, unit=conflict, fleet=QUICK), "two.service": server(2, unit=conflict)})
+        runs = self.runs_of("app")
+        self.fleetctl("destroy", "one")
+        self.fleetctl("restart", "two")
+        self.assertEqual(runs, self.runs_of("app"))
+        self.fleetctl("destroy", "two")
+        self.assert_alive([("app", 0)], timeout_s=10)
 
     def test_a_database_that_a_script_stops_meanwhile_is_not_pulled_in(self):
         self.apply_others(app=server(0, unit=beside("db", "helper"), fleet=QUICK), db=server(0, fleet=["HealthyFor=0"]),
@@ -416,6 +431,24 @@ class OfAJobByOtherWays(BackupTest):
         for name in "app", "db":
             self.assertIn(f"{name}.service {WAS_STOPPED}", said)
         self.assert_alive([])
+        self.desk.exec("systemctl", "start", "db").ok()
+        self.assert_alive([("app", 0), ("db", 0), ("helper", 0)], timeout_s=10)
+
+    def test_nor_is_one_that_a_backup_stops_during_a_job_that_a_service_pulls_in(self):
+        self.put_on_machine("backup.service", job(1, f"until test -e {SCRATCH}/saved; do sleep 0.1; done",
+                                                  unit=["Conflicts=db.service", "OnSuccess=db.service"]))
+        self.put_on_machine("migrate.service", job(2, if_marked("slow", BACKS_UP.split("; touch")[0]), unit=["Conflicts=app.service", "After=app.service"]))
+        self.apply({"fleet.set": DEPLOYABLE, "web.service": versioned(server(0, unit=beside("migrate"), fleet=QUICK))}, "--var=V=1")
+        self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), db=server(0, fleet=["HealthyFor=0"]))
+        self.mark("slow")
+        update = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: self.runs_of("migrate") == [2, 2])
+        self.begin_backup("db")
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assert_alive([("web", 2)])
+        self.mark("saved")
+        self.assert_alive([("app", 0), ("db", 0), ("web", 2)], timeout_s=10)
 
     def test_an_unclean_stop_is_no_crash_loop(self):
         self.apply_others(app=server(0, if_marked("migrated", EXITS_1_SOON), unit=NO_LIMIT, service=["ExecStop=/bin/false"]))
@@ -529,6 +562,16 @@ class OfADependentThatHasPassed(BackupTest):
         later = self.begin("apply", "--var=V=2", FOLDER)
         self.assertEqual(1, deployment.wait(), deployment.said())
         self.assert_left_down(later)
+
+
+class OfNoBackup(BackupTest):
+    def test_a_crash_that_stops_the_app_through_a_unit_of_the_machine_is_the_updates_fault(self):
+        self.put_on_machine("pool.service", server(0, unit=["BindsTo=db.service", "After=db.service"]))
+        db = server(0, "test $$VERSION != 2 || { sleep 1; exit 1; }", unit=NO_LIMIT, fleet=["HealthyFor=2s"])
+        self.apply({"fleet.set": DEPLOYABLE, "db.service": versioned(db)}, "--var=V=1")
+        self.apply_others(app=server(0, unit=beside("pool", "db"), fleet=["HealthyFor=0"]))
+        self.deploy_site("V=2", code=1)
+        self.assert_alive([("app", 0), ("db", 1), ("pool", 0)])
 
 
 class OfItsOwnGlobalJob(MigrationTest):

@@ -158,9 +158,8 @@ static bool report(const Run *run, const Page *states) {
 }
 
 /* In a large cluster, use a selection: a list with more than a few prefixes scans all states. */
-static int read_states(const Run *run, const StrList *prefixes, Page *ret_states, Diag *diag) {
+int run_read_states(const Run *run, Selection selection, Page *ret_states, Diag *diag) {
         _cleanup_(page_done) Page units = { 0 };
-        Selection selection = { .prefixes = prefixes };
         int r = SELECTION_E_WHOLE;
 
         FOREACH_STEP (step, &run->rollout)
@@ -169,13 +168,13 @@ static int read_states(const Run *run, const StrList *prefixes, Page *ret_states
                                             !step->change->current->current_state);
         FOREACH_IN_MAP (const UserUnit, unit, &run->rollout.users.units, node)
                 selection.wants_globals |= unit->is_global;
-        if (run->snapshot->is_part)
+        if (run->snapshot && run->snapshot->is_part)
                 r = client_select(run->cli->client, selection, &units, ret_states, diag);
         if (r <= 0)
                 return r;
         page_done(ret_states);
-        return client_list(run->cli->client, LIST_STATES, (ListScope){ .units = prefixes },
-                           ret_states, diag);
+        return client_list(run->cli->client, LIST_STATES,
+                           (ListScope){ .units = selection.prefixes }, ret_states, diag);
 }
 
 /* Returns 1 if the rollout must act, 0, or a negative errno with a message. `progress` may be NULL. */
@@ -192,7 +191,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                 client_want_facts(run->cli->client);
         rollout_list_observed(&run->rollout, reports, &prefixes);
         if (prefixes.n_items > 0)
-                r = read_states(run, &prefixes, &states, diag);
+                r = run_read_states(run, (Selection){ &prefixes }, &states, diag);
         end_us = env_system_us();
         run->next_poll_us = end_us + MAX((end_us - begin_us) * POLL_SHARE, POLL_US);
         if (r < 0 || prefixes.n_items == 0)

@@ -8,8 +8,8 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run/private.h"
+#include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/text.h"
 #include "lib/model/entity/service.h"
 
 /* The services whose states may name such copies. */
@@ -25,6 +25,26 @@ static void list_started(Run *run, StrList *ret_names) {
                 if (state->name && state->excluded && *state->excluded &&
                     changes_search(run->rollout.changes, state->name))
                         xstrlist_add(ret_names, service_name(state->name).text);
+}
+
+static int read_started(const Run *run, StrList *names, Page *ret_states, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const Deadline deadline = deadline_begin(RUN_READ_RETRY_MS);
+        const Changes *changes = run->rollout.changes ?: &(Changes){ 0 };
+        Selection selection = { &prefixes };
+        int r;
+
+        strlist_sort(names);
+        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items)
+                name_add_family(*name, &prefixes);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                selection.wants_globals |= change->is_global &&
+                                           strlist_has(names, service_name(change->name).text);
+        do {
+                page_done(ret_states);
+                r = run_read_states(run, selection, ret_states, diag);
+        } while (deadline_retries(&deadline, r));
+        return r;
 }
 
 static bool has_list(const UnitState *state, const StrList *started) {
@@ -87,8 +107,7 @@ int run_find_excluded(Run *run, Diag *diag) {
                 list_started(run, &started);
         if (started.n_items == 0)
                 return 0;
-        strlist_sort(&started);
-        r = run_read_services(run, LIST_STATES, &started, &states, diag);
+        r = read_started(run, &started, &states, diag);
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
                 if (has_list(state, &started))
                         add_words(state->excluded, &names);

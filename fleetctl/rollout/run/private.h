@@ -69,6 +69,9 @@ int run_await(Run *run, Diag *diag);
 /* Note a unit whose journal will be shown: one per template, since instances tend to fail alike. */
 void run_note_failure(Run *run, const char *unit, const char *machine_id);
 
+/* Read the states of the units with these prefixes, once. Returns as run_send(). */
+int run_read_states(const Run *run, Selection selection, Page *ret_states, Diag *diag);
+
 /* Read the states that matter to the rollout. Returns as run_send(). */
 int run_observe(Run *run, Diag *diag);
 

@@ -243,8 +243,7 @@ static void leave_alone(Recovery *recovery, const Dependent *copy, Obstacle obst
         UpdateProgress *progress = run_progress(recovery->run);
 
         if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped) {
-                if (is_left_stopped(copy))
-                        run_warn_of_stop(copy->state);
+                run_warn_of_stop(copy->state);
                 dependent_forget(progress, copy->entry);
         } else if ((obstacle == OBSTACLE_STOPPED || has_other_content(copy)) &&
                    !strlist_has(&progress->awaited, copy->entry))

@@ -63,6 +63,18 @@ START_TEST(test_the_unit_returns_when_the_job_leaves_even_after_a_crash) {
 }
 END_TEST
 
+START_TEST(test_a_stop_by_fleetctl_ends_the_cause) {
+        Sim sim;
+
+        set_up_migrated(&sim, by_update);
+        set_row(&sim, "app.service", conflicting, JOB_STATE_LOADED, 2);
+        expect_no_state(&sim, "app.service", "stopCause");
+        remove_migration(&sim);
+        ck_assert(!is_active(&sim, "app.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_a_plain_start_of_the_job_is_like_systemctl) {
         Sim sim;
 
@@ -105,6 +117,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_a_unit_is_listed_until_it_has_run_and_the_job_has_a_new_request,
                 test_the_unit_returns_when_the_job_leaves_even_after_a_crash,
+                test_a_stop_by_fleetctl_ends_the_cause,
                 test_a_plain_start_of_the_job_is_like_systemctl,
                 test_units_beyond_the_list_are_logged,
         };
