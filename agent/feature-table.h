@@ -23,6 +23,9 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
 
+/* The step is about to stop another unit. In an update, list those that stop with it (excluded.c). */
+void agent_excluded_watch_stop(AgentOp *op);
+
 /* Is the unit's start part of the batch that order/together.c is gathering or sending? */
 bool agent_is_gathered(const AgentUnit *unit);
 

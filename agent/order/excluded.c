@@ -8,6 +8,8 @@
  *   a job lists them       the update's fleetctl starts them, since they may get another content first
  *   a service lists them   return.c starts them once its request has ended
  *
+ * A socket lists the units that stop with its service in the same way (units/socket.c).
+ *
  * A unit stays in the list until the listing unit's next request, so that it is awaited even if it runs
  * again. The list also has units with STOP_CAUSE_OUTSIDE, of which fleetctl only warns: those whose
  * conflict lasts, and those that anything else stops during a job's run. */
@@ -58,7 +60,8 @@ AgentUnit *excluded_find_lister(Agent *agent, uint32_t by) {
 bool excluded_is_by_update(const AgentUnit *unit) {
         const ScheduleRecord *assignment = agent_assignment(unit);
 
-        return assignment && (assignment->update > 0 || assignment->awaits_runs);
+        return assignment && (assignment->update > 0 || assignment->awaits_runs ||
+                              listed_of(unit)->n_returns > 0);
 }
 
 static void excluded_free(AgentUnit *unit) {
@@ -112,6 +115,16 @@ void excluded_set(AgentUnit *unit, uint32_t by, StopCause cause, Return next) {
         agent_mark(unit);
 }
 
+/* Can no other content of `other` be on its way? So it is if a job runs again after a boot, or on a
+ * machine that has joined, where no fleetctl would start it. */
+static bool is_current(const AgentUnit *other, const AgentUnit *job) {
+        const Agent *agent = job->agent;
+
+        return job->job_kind == AGENT_JOB_GLOBAL &&
+               (other->assignment_revision >= job->assignment_revision || agent->recall ||
+                (agent->earlier_lease == 0 && job->assignment_revision <= agent->first_revision));
+}
+
 static void on_conflict(HostRequest *request, const StrList *stopped) {
         AgentUnit *unit = container_of(request, AgentOp, request)->unit;
         const unsigned n_returns = listed_of(unit)->n_returns;
@@ -121,7 +134,8 @@ static void on_conflict(HostRequest *request, const StrList *stopped) {
 
                 if (!other || !agent_unit_is_to_run(other))
                         continue;
-                excluded_set(other, excluded_mark(unit), STOP_CAUSE_CONFLICT, RETURN_NONE);
+                excluded_set(other, excluded_mark(unit), STOP_CAUSE_CONFLICT,
+                             is_current(other, unit) ? RETURN_DUE : RETURN_NONE);
                 listed_of(other)->n_returns = n_returns + (n_returns <= RETURNS_MAX);
         }
         excluded_renew_list(unit);
@@ -131,6 +145,11 @@ static int excluded_begin(AgentOp *op) {
         if (excluded_is_by_update(op->unit))
                 op->request.on_conflict = on_conflict;
         return 0;
+}
+
+void agent_excluded_watch_stop(AgentOp *op) {
+        op->request.reports_stop = true;
+        (void)excluded_begin(op);
 }
 
 static AgentUnit *find_run_of_update(const Agent *agent) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The agent: starts a unit again that an update has stopped by Conflicts= (excluded.c), where fleetctl
- * does not: if a service has stopped it, if the job that has stopped it leaves the machine, and if a
- * unit that it needs has been stopped meanwhile, as for a backup.
+ * does not: if a service has stopped it, if the job that has stopped it leaves the machine or runs
+ * again after a boot, and if a unit that it needs has been stopped meanwhile, as for a backup.
  *
  *   TO_ASK --its start would stop a service--> BLOCKED --that one is updated, fails or leaves--.
  *     ^  \--it can start now--> started                                                        |
@@ -42,7 +42,7 @@ static bool is_kept_down(const AgentUnit *unit) {
 }
 
 static bool can_start(const AgentUnit *unit) {
-        return !agent_unit_is_running(unit) && !agent_find_needed(unit, is_kept_down);
+        return !agent_unit_is_running(unit) && !unit->op && !agent_find_needed(unit, is_kept_down);
 }
 
 static void set_next(AgentUnit *unit, Return next) {
@@ -124,8 +124,10 @@ static void wake_stopped(Agent *agent) {
                 return;
         *has_stopped_of(agent) = false;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                if (unit->stop_cause == STOP_CAUSE_CONFLICT)
+                if (unit->stop_cause == STOP_CAUSE_CONFLICT) {
+                        *has_stopped_of(agent) = true;
                         agent_mark_work(unit);
+                }
 }
 
 static void return_request_done(AgentUnit *unit) {
@@ -174,11 +176,32 @@ static bool return_update(AgentUnit *unit) {
         return true;
 }
 
+static bool is_excluded_socket(const AgentUnit *unit) {
+        return unit->stop_cause == STOP_CAUSE_CONFLICT && agent_unit_has_type(unit, ".socket") &&
+               agent_unit_is_done(unit) && !unit->why && excluded_get(unit).next != RETURN_DUE;
+}
+
+/* A service cannot work without its socket, and need not pull it in. */
+static AgentStep return_filter(AgentUnit *unit, AgentStep step) {
+        AgentUnit *socket;
+
+        if (!*has_stopped_of(unit->agent) || !agent_step_starts(step) ||
+            !excluded_is_by_update(unit))
+                return step;
+        socket = agent_needs_find_trigger(unit, is_excluded_socket);
+        if (!socket || agent_socket_service(socket) != unit)
+                return step;
+        ask(socket);
+        agent_retry_later(unit);
+        return AGENT_STEP_DEFER;
+}
+
 const AgentFeature return_feature = {
         .agent_bytes = sizeof(bool),
         .object_uses = AGENT_USES_OBJECT,
         .on_host_unit = return_on_host_unit,
         .update = return_update,
+        .filter = return_filter,
         .request_done = return_request_done,
         .close = asking_free,
         .free = asking_free,

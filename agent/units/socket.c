@@ -135,6 +135,9 @@ static int socket_begin(AgentOp *op) {
         r = find_service(unit, &service);
         if (r < 0 || !service)
                 return r < 0 ? r : -ENOENT;
+        /* dependencies.c returns the units that need it only if it is started again. */
+        if (!agent_assignment(service) || !agent_assignment_starts(&service->assignment))
+                agent_excluded_watch_stop(op);
         r = host_unit_stop(unit->agent->host, &op->request, service->name, agent_op_on_host);
         if (r < 0)
                 return r;

@@ -377,6 +377,7 @@ static bool stop_note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcom
 }
 
 static void stop_note_report(const AgentUnit *unit, StateRecord *state) {
+        state->relations.needs = state->relations.needs ?: note_of(unit)->needs;
         if (!state->waits && waiter_of(unit) && !agent_unit_is_done(unit))
                 state->waits = "waits for a unit that it needs to start again";
 }

@@ -398,6 +398,7 @@ static int host_submit(Host *host, HostRequest *request, HostVerb verb, const ch
         op->queue = queue;
         *request = (HostRequest){ .done = done,
                                   .on_conflict = request->on_conflict,
+                                  .reports_stop = request->reports_stop,
                                   .host = host,
                                   .op = op,
                                   .completion.fn = host_on_completion };

@@ -55,7 +55,8 @@ struct HostRequest {
          * host by Conflicts=, also indirectly, this is called before their stops are reported. It must
          * not cancel the request. */
         void (*on_conflict)(HostRequest *request, const StrList *stopped);
-        Host *host;              /* borrowed; NULL while idle */
+        bool reports_stop; /* likewise: call that for the units that a plain stop takes along, too */
+        Host *host;        /* borrowed; NULL while idle */
         struct HostOp *op;       /* owned; NULL while idle */
         LoopDeferred completion; /* calls `done` */
 };

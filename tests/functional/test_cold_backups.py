@@ -425,11 +425,15 @@ class OfAJobByOtherWays(BackupTest):
     def test_a_database_that_a_script_stops_meanwhile_is_not_pulled_in(self):
         self.apply_others(app=server(0, unit=beside("db", "helper"), fleet=QUICK), db=server(0, fleet=["HealthyFor=0"]),
                           helper=server(0, unit=["StopWhenUnneeded=yes"], fleet=["HealthyFor=0"]))
-        self.apply_migration("Conflicts=app.service", "After=app.service", command="test $$VERSION = 1 || systemctl stop db")
+        self.apply_migration("Conflicts=app.service", "After=app.service")
         self.assert_alive([("app", 0), ("db", 0), ("helper", 0)])
-        said = self.deploy_site("V=2")
-        for name in "app", "db":
-            self.assertIn(f"{name}.service {WAS_STOPPED}", said)
+        update = self.begin_migration("deploy", "--set=site", "V=2")
+        self.desk.exec("systemctl", "stop", "db").ok()
+        self.await_down("db")
+        self.desk.exec("systemctl", "restart", "fleet").ok()
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assertIn(f"app.service {WAS_STOPPED}", update.said())
         self.assert_alive([])
         self.desk.exec("systemctl", "start", "db").ok()
         self.assert_alive([("app", 0), ("db", 0), ("helper", 0)], timeout_s=10)
@@ -564,6 +568,39 @@ class OfADependentThatHasPassed(BackupTest):
         self.assert_left_down(later)
 
 
+class OfASocketsService(BackupTest):
+    """The app needs the descriptor of its socket, and does not pull that in. The front end requires the app."""
+
+    app = server(0, 'test -n "$$LISTEN_FDS" -a $$VERSION != 3 || exit 1', unit=NO_LIMIT, fleet=QUICK)
+    conflict = [*NO_LIMIT, "Conflicts=app.service app.socket", "After=app.service app.socket"]
+
+    def apply_site(self, path="app", **files):
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(self.app), "app.socket": f"[Socket]\nListenStream=/run/{path}.sock\n",
+                    **{f"{name}.service": text for name, text in files.items()}}, "--var=V=1")
+
+    def test_the_front_end_returns_after_a_change_of_the_socket(self):
+        self.apply_site()
+        self.apply_others(front=server(0, unit=beside("app"), fleet=QUICK))
+        self.apply_site("other")
+        self.assert_alive([("app", 1), ("front", 0)])
+
+    def test_the_new_version_of_one_that_ran_before_the_migration_is_tried(self):
+        self.apply_site(migrate=versioned(job(0, unit=self.conflict)))
+        self.desk.exec("systemctl", "start", "app").ok()
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "active")
+        for version, code in (2, 0), (3, 1):
+            self.deploy_site(f"V={version}", code=code)
+            self.assert_alive([("app", 2)])
+            self.assertEqual("active", self.desk.show("app.socket", "ActiveState"))
+
+    def test_all_return_after_a_job_that_a_service_pulls_in(self):
+        self.apply_site()
+        self.apply_others(front=server(0, unit=[*NO_LIMIT, *beside("app")], fleet=QUICK))
+        self.put_on_machine("migrate.service", job(1, "sleep 0.3", unit=self.conflict))
+        self.apply({"fleet.set": "web\n", "web.service": server(1, unit=beside("migrate"), fleet=QUICK)})
+        self.assert_alive([("app", 1), ("front", 0), ("web", 1)])
+
+
 class OfNoBackup(BackupTest):
     def test_a_crash_that_stops_the_app_through_a_unit_of_the_machine_is_the_updates_fault(self):
         self.put_on_machine("pool.service", server(0, unit=["BindsTo=db.service", "After=db.service"]))
@@ -581,3 +618,12 @@ class OfItsOwnGlobalJob(MigrationTest):
     def test_all_copies_return(self):
         self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement])), "Conflicts=app.service", "Before=app.service")
         self.check_commands(lambda version: version)
+
+    def test_they_return_after_the_run_that_follows_a_boot(self):
+        self.apply_site(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement]), "Conflicts=app.service", "After=app.service")
+        machine = self.machines[1]
+        machine.exec("rm", f"{SCRATCH}/starts").ok()
+        machine.power_off()
+        machine.power_on()
+        wait_for(lambda: "migrate" in machine.exec("cat", f"{SCRATCH}/starts").out, 20, "the job has run again")
+        self.assert_alive([("app", 0), ("front", 0)] * 2, timeout_s=10)
