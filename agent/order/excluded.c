@@ -57,11 +57,19 @@ AgentUnit *excluded_find_lister(Agent *agent, uint32_t by) {
         return NULL;
 }
 
+/* Did the unit get its request before the machine booted? Then no command waits for it. */
+static bool is_from_boot(const AgentUnit *unit) {
+        const Agent *agent = unit->agent;
+
+        return agent->recall ||
+               (agent->earlier_lease == 0 && unit->assignment_revision <= agent->first_revision);
+}
+
 bool excluded_is_by_update(const AgentUnit *unit) {
         const ScheduleRecord *assignment = agent_assignment(unit);
 
         return assignment && (assignment->update > 0 || assignment->awaits_runs ||
-                              listed_of(unit)->n_returns > 0);
+                              listed_of(unit)->n_returns > 0 || is_from_boot(unit));
 }
 
 static void excluded_free(AgentUnit *unit) {
@@ -118,11 +126,8 @@ void excluded_set(AgentUnit *unit, uint32_t by, StopCause cause, Return next) {
 /* Can no other content of `other` be on its way? So it is if a job runs again after a boot, or on a
  * machine that has joined, where no fleetctl would start it. */
 static bool is_current(const AgentUnit *other, const AgentUnit *job) {
-        const Agent *agent = job->agent;
-
         return job->job_kind == AGENT_JOB_GLOBAL &&
-               (other->assignment_revision >= job->assignment_revision || agent->recall ||
-                (agent->earlier_lease == 0 && job->assignment_revision <= agent->first_revision));
+               (other->assignment_revision >= job->assignment_revision || is_from_boot(job));
 }
 
 static void on_conflict(HostRequest *request, const StrList *stopped) {
@@ -132,6 +137,10 @@ static void on_conflict(HostRequest *request, const StrList *stopped) {
         FOREACH_IN_ARRAY (char *, name, stopped->items, stopped->n_items) {
                 AgentUnit *other = agent_find_meant(unit->agent, *name);
 
+                /* A socket's service does not return, but its next content must be tried. */
+                if (other && !agent_unit_is_to_run(other) && !other->op &&
+                    agent_unit_is_running(other))
+                        excluded_set(other, 0, STOP_CAUSE_CONFLICT, RETURN_NONE);
                 if (!other || !agent_unit_is_to_run(other))
                         continue;
                 excluded_set(other, excluded_mark(unit), STOP_CAUSE_CONFLICT,
@@ -142,8 +151,16 @@ static void on_conflict(HostRequest *request, const StrList *stopped) {
 }
 
 static int excluded_begin(AgentOp *op) {
-        if (excluded_is_by_update(op->unit))
-                op->request.on_conflict = on_conflict;
+        const AgentUnit *unit = op->unit;
+
+        if (!excluded_is_by_update(unit))
+                return 0;
+        op->request.on_conflict = on_conflict;
+        /* As when it gets a socket. No start follows that would bring the other units back. */
+        op->request.reports_stop |= op->step == AGENT_STEP_STOP && unit->assignment.update > 0 &&
+                                    !agent_assignment_starts(&unit->assignment) &&
+                                    unit->bar == AGENT_BAR_NONE &&
+                                    agent_progress(agent_unit_active(unit)) == 2;
         return 0;
 }
 

@@ -37,7 +37,7 @@ bool excluded_has_list(const AgentUnit *unit);
 /* Call this after a change of the list's members. Takes NULL. */
 void excluded_renew_list(AgentUnit *unit);
 
-/* Is the unit's request that of an update, or has an update stopped it since? */
+/* Is its request that of an update or from before the boot, or has an update stopped it since? */
 bool excluded_is_by_update(const AgentUnit *unit);
 
 /* Loop over the units that this one lists. */

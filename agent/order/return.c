@@ -32,13 +32,18 @@ static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile 
         return agent_unit_read(unit, &file) == 0 && is_of_kind(file);
 }
 
+static bool is_listening(const AgentUnit *unit) {
+        return agent_unit_has_type(unit, ".socket") && streq(agent_unit_active(unit), "active");
+}
+
 /* Has somebody stopped it, by fleetctl or otherwise? */
 static bool is_kept_down(const AgentUnit *unit) {
         if (agent_progress(agent_unit_active(unit)) > 0)
                 return false;
         if (agent_unit_is_to_run(unit))
                 return unit->stop_cause == STOP_CAUSE_OUTSIDE;
-        return unit->was_stopped && !is_oneshot(unit, unit_runs_once);
+        return unit->was_stopped && !is_oneshot(unit, unit_runs_once) &&
+               !agent_needs_find_trigger(unit, is_listening);
 }
 
 static bool can_start(const AgentUnit *unit) {
@@ -135,6 +140,9 @@ static void return_request_done(AgentUnit *unit) {
         if (!excluded_has_list(unit) || !excluded_is_by_update(unit) ||
             is_oneshot(unit, unit_runs_once))
                 return;
+        /* They would pull in its service, which must wait for the revert. */
+        if (unit->why && agent_unit_has_type(unit, ".socket"))
+                return;
         FOREACH_LISTED (other, unit)
                 if (other->stop_cause == STOP_CAUSE_CONFLICT ||
                     excluded_get(other).next == RETURN_BLOCKED)
@@ -176,22 +184,37 @@ static bool return_update(AgentUnit *unit) {
         return true;
 }
 
+/* Not one that is getting a new content: that may wait for its service. */
 static bool is_excluded_socket(const AgentUnit *unit) {
         return unit->stop_cause == STOP_CAUSE_CONFLICT && agent_unit_has_type(unit, ".socket") &&
-               agent_unit_is_done(unit) && !unit->why && excluded_get(unit).next != RETURN_DUE;
+               agent_unit_is_to_run(unit) && agent_unit_has_content(unit) && !unit->why &&
+               excluded_get(unit).next != RETURN_DUE;
 }
 
-/* A service cannot work without its socket, and need not pull it in. */
+static AgentUnit *find_excluded_socket(const AgentUnit *service) {
+        AgentUnit *socket = agent_needs_find_trigger(service, is_excluded_socket);
+
+        return socket && agent_socket_service(socket) == service ? socket : NULL;
+}
+
+static bool lacks_socket(const AgentUnit *service) {
+        return find_excluded_socket(service);
+}
+
+/* A service cannot work without its socket, and need not pull it in. So the socket returns first. */
 static AgentStep return_filter(AgentUnit *unit, AgentStep step) {
+        const AgentUnit *service;
         AgentUnit *socket;
 
         if (!*has_stopped_of(unit->agent) || !agent_step_starts(step) ||
-            !excluded_is_by_update(unit))
+            agent_unit_has_type(unit, ".socket") || !excluded_is_by_update(unit))
                 return step;
-        socket = agent_needs_find_trigger(unit, is_excluded_socket);
-        if (!socket || agent_socket_service(socket) != unit)
+        service = lacks_socket(unit) ? unit : agent_find_needed(unit, lacks_socket);
+        socket = service ? find_excluded_socket(service) : NULL;
+        if (!socket)
                 return step;
-        ask(socket);
+        if (agent_unit_is_done(socket))
+                ask(socket);
         agent_retry_later(unit);
         return AGENT_STEP_DEFER;
 }

@@ -57,6 +57,13 @@ void graph_make(const Page *states, Graph *ret_graph) {
                         add_state(ret_graph, state);
 }
 
+void graph_add_need(Graph *graph, const UnitState *copy, const char *needed) {
+        Node *own = node_get(graph, copy->machine_id, copy->name, strlen(copy->name));
+        Node *other = node_get(graph, copy->machine_id, needed, strlen(needed));
+
+        *XARRAY_APPEND(own->edges, own->n_edges) = (Edge){ other, .is_needed = true };
+}
+
 void graph_done(Graph *graph) {
         FOREACH_IN_MAP (Node, node, &graph->nodes, node)
                 free(node->edges);

@@ -22,6 +22,9 @@ typedef enum GraphEdges {
 /* Make the graph of these states. It borrows nothing from them. */
 void graph_make(const Page *states, Graph *ret_graph);
 
+/* Add a dependency that systemd does not know: the copy needs this unit of its machine. */
+void graph_add_need(Graph *graph, const UnitState *copy, const char *needed);
+
 /* Free everything. */
 void graph_done(Graph *graph);
 

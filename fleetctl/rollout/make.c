@@ -50,7 +50,10 @@ static Service *find_service(Rollout *rollout, const char *unit) {
 }
 
 static Step step_make(const Change *change, const RolloutPolicy *policy) {
-        Step step = { .change = change, .health = change->health, .has_state = change->has_state };
+        Step step = { .change = change,
+                      .health = change->health,
+                      .has_state = change->has_state,
+                      .is_excluded = change->is_excluded };
 
         if (policy->runs != RUNS_MAY_END || change->workload == WORKLOAD_ON_DEMAND)
                 step.keeps_running = change_keeps_running(change, policy->runs == RUNS_GATE);

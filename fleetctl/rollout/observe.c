@@ -145,6 +145,7 @@ static void observe_step(Observer *observer, Step *step) {
                 else if (step->has_state)
                         step->health = HEALTH_WAITING;
                 step->has_state = state;
+                step->is_excluded = state && state->stop_cause == STOP_CAUSE_CONFLICT;
         }
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (is_watched(step, &step->copies.items[i]))

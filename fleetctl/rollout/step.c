@@ -9,7 +9,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/users/users.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {
@@ -96,14 +95,6 @@ void step_note_accepted(Step *step) {
         step->request = step_is_requested(step) ? STEP_REQUEST_ACCEPTED : STEP_REQUEST_OTHER;
 }
 
-/* The job may have stopped it by Conflicts=, so that it only seems idle. */
-static bool ran_before_job(const Step *step) {
-        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
-                if (dependency->step->change->workload == WORKLOAD_JOB)
-                        return health_is_up(step->change->health);
-        return false;
-}
-
 /* Must an on-demand service be started again? Yes if it was activated, but not if it is idle. */
 static bool starts_once(const Step *step, Health health) {
         const Change *change = step->change;
@@ -111,7 +102,7 @@ static bool starts_once(const Step *step, Health health) {
         return change->workload == WORKLOAD_ON_DEMAND &&
                change->former_workload == WORKLOAD_ON_DEMAND && !step->keeps_running &&
                (change->is_tried || health_is_up(health) || health_is_failing(health) ||
-                health == HEALTH_STARTING || ran_before_job(step));
+                health == HEALTH_STARTING || step->is_excluded);
 }
 
 /* The leader plans without states, so each further request must say that there is a copy to keep. */

@@ -198,6 +198,7 @@ struct Step {
         uint32_t healthy_ms;
         uint64_t timeout_ms; /* 0 = none */
         size_t n_parallel;
+        bool is_excluded;   /* as in Change, when `health` was last read */
         bool has_state;     /* a machine reported the unit when `health` was last read */
         bool is_down;       /* it was down when the states were last read, with whatever content */
         bool is_unsteady;   /* it has RANK_UNSTEADY if it is at stake */

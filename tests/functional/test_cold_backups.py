@@ -584,6 +584,26 @@ class OfASocketsService(BackupTest):
         self.apply_site("other")
         self.assert_alive([("app", 1), ("front", 0)])
 
+    def test_and_when_the_app_gets_its_socket(self):
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(server(0, fleet=QUICK))}, "--var=V=0")
+        self.apply_others(front=server(0, unit=beside("app"), fleet=QUICK))
+        self.apply_site()
+        self.assert_alive([("app", 1), ("front", 0)])
+
+    def test_one_that_an_admin_stops_during_a_migration_stays_idle(self):
+        self.app = self.app.replace("[Unit]\n", "[Unit]\nAfter=migrate.service\n")
+        self.apply_site(migrate=versioned(job(0, if_marked("slow", BACKS_UP))))
+        self.desk.exec("systemctl", "start", "app").ok()
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "active")
+        self.mark("slow")
+        update = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: ("migrate", 2) in self.starts())
+        self.desk.exec("systemctl", "stop", "app").ok()
+        self.await_down("app")
+        self.mark("go")
+        self.assertEqual(0, update.wait(), update.said())
+        self.assertEqual([1], self.runs_of("app"))
+
     def test_the_new_version_of_one_that_ran_before_the_migration_is_tried(self):
         self.apply_site(migrate=versioned(job(0, unit=self.conflict)))
         self.desk.exec("systemctl", "start", "app").ok()
@@ -627,3 +647,17 @@ class OfItsOwnGlobalJob(MigrationTest):
         machine.power_on()
         wait_for(lambda: "migrate" in machine.exec("cat", f"{SCRATCH}/starts").out, 20, "the job has run again")
         self.assert_alive([("app", 0), ("front", 0)] * 2, timeout_s=10)
+
+    def test_a_socket_that_breaks_the_front_end_is_reverted_on_the_first_machine(self):
+        def apply_socket(path, code=0):
+            socket = f"[Socket]\nListenStream={SCRATCH}/{path}\n[X-Fleet]\nGlobal=true\n"
+            self.apply({"app.service": server(1, unit=NO_LIMIT, fleet=[*QUICK, *self.placement]), "app.socket": socket + "HealthyFor=1s\n"}, code=code)
+
+        apply_socket("first")
+        front = server(0, f"! systemctl show -p Listen app.socket | grep -q broken || {{ {EXITS_1}; }}", unit=[*NO_LIMIT, *beside("app")],
+                       fleet=[*QUICK, *self.placement])
+        self.apply_others(front=front)
+        apply_socket("second")
+        before = self.assert_alive([("app", 1), ("front", 0)] * 2)
+        apply_socket("broken", code=1)
+        self.assertEqual(2, len(set(before) & set(self.assert_alive([("app", 1), ("front", 0)] * 2))))

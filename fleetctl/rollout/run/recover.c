@@ -163,7 +163,8 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
 /* Besides one that is kept down, this is a oneshot that has nothing to undo when it stops. */
 static bool is_left_stopped(const Dependent *copy) {
         return copy_is_kept_down(copy->unit, copy->state) ||
-               (copy->state && copy->state->stop_cause == STOP_CAUSE_CONFLICT);
+               (copy->state && copy->state->is_stopped &&
+                copy->state->stop_cause == STOP_CAUSE_CONFLICT);
 }
 
 /* Has another copy of its service lasted, or passed in this rollout? */

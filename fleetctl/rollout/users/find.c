@@ -10,6 +10,7 @@
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/activation.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -70,8 +71,27 @@ static void search_done(Search *search) {
         hash_map_free_all(&search->restarts);
 }
 
+/* The agent stops a service for the change of its socket, and systemd then stops its users. */
+static void add_socket(Graph *graph, const Change *change, const Page *states) {
+        _cleanup_(freep) char *service = NULL;
+        const UnitState *copies;
+        size_t n_copies;
+
+        if (!change->file || !streq_optional(strrchr(change->name, '.'), ".socket"))
+                return;
+        must(unit_activates(change->file, change->name, &service));
+        if (!service)
+                return;
+        copies = states_of_unit(states, service, &n_copies);
+        FOREACH_IN_ARRAY (const UnitState, copy, copies, n_copies)
+                if (copy->machine_id)
+                        graph_add_need(graph, copy, change->name);
+}
+
 static void search_init(Search *search, const Page *states) {
         graph_make(states, &search->graph);
+        FOREACH_STEP (step, search->rollout)
+                add_socket(&search->graph, step->change, states);
         FOREACH_STEP (step, search->rollout) {
                 _cleanup_(freep) char *key = xformat("%s/%s", step->change->machine ?: "",
                                                      step->change->name);
