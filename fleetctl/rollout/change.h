@@ -101,8 +101,7 @@ typedef struct Changes {
         Change *items; /* owned array */
         size_t n_items;
         const Page *states; /* borrowed, or NULL; the dependencies that systemd reports */
-        const Page
-                *units; /* borrowed, or NULL; the cluster's units, also those that do not change */
+        const Page *units;  /* borrowed, or NULL; also those that do not change */
         bool are_named; /* the user has named the units that are to be started, loaded or restarted */
 } Changes;
 

@@ -133,6 +133,12 @@ static bool is_stopped(Run *run, const Dependent *copy) {
                  strlist_has(&run_progress(run)->awaited, copy->entry));
 }
 
+/* A stop in progress may be the first half of a restart, as for a health check that fails. */
+static bool is_kept_down(const Dependent *copy) {
+        return copy_is_kept_down(copy->unit, copy->state) &&
+               user_health(copy->state) != HEALTH_STOPPING;
+}
+
 /* Does it stay up for its healthy period? Its age is no proof, since clocks may differ. */
 static bool stays_up(const Recovery *recovery, const Round *round, const UnitState *state,
                      uint32_t healthy_ms) {
@@ -149,8 +155,7 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
                 return true;
         if (!copy->state)
                 return found_is_global(copy->unit) && recovery->scope == RECOVER_MISSING;
-        if (is_stopped(recovery->run, copy) || is_idle(recovery, copy) ||
-            copy_is_kept_down(copy->unit, copy->state))
+        if (is_stopped(recovery->run, copy) || is_idle(recovery, copy) || is_kept_down(copy))
                 return true;
         if (copy->state->stop_cause == STOP_CAUSE_CONFLICT)
                 return false;
@@ -162,9 +167,8 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
 
 /* Besides one that is kept down, this is a oneshot that has nothing to undo when it stops. */
 static bool is_left_stopped(const Dependent *copy) {
-        return copy_is_kept_down(copy->unit, copy->state) ||
-               (copy->state && copy->state->is_stopped &&
-                copy->state->stop_cause == STOP_CAUSE_CONFLICT);
+        return is_kept_down(copy) || (copy->state && copy->state->is_stopped &&
+                                      copy->state->stop_cause == STOP_CAUSE_CONFLICT);
 }
 
 /* Has another copy of its service lasted, or passed in this rollout? */
