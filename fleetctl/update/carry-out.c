@@ -23,6 +23,19 @@ static bool prunes(const Update *update, const Intent *intent, const RolloutPoli
                (options->prune || options->exact || intent->gone.n_items > 0);
 }
 
+/* Has a job of a former owner, or of the update that this one replaces, stopped other units? */
+static bool has_excluded(const Update *update, const Intent *intent) {
+        const Page *states = &intent->cluster.states;
+
+        if (update->record.services.n_items == 0 && !update->has_stopped_other)
+                return false;
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && state->excluded && *state->excluded &&
+                    changes_search(&intent->changes, state->name))
+                        return true;
+        return false;
+}
+
 static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
                     ReleaseLog *release) {
         _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
@@ -36,8 +49,8 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
         update_watch(update, advice);
         if (takes_rest_back)
                 code = secret_note_inherited(update, &intent->changes);
-        if (code == EXIT_OK &&
-            (!changes_are_none(&intent->changes) || update_awaits_dependents(update)))
+        if (code == EXIT_OK && (!changes_are_none(&intent->changes) ||
+                                update_awaits_dependents(update) || has_excluded(update, intent)))
                 code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
                                    &update->result);
         if (code == EXIT_OK && prunes(update, intent, policy)) {

@@ -524,6 +524,13 @@ class OfAJobByOtherWays(BackupTest):
         self.assertEqual(0, later.wait(), later.said())
         self.assert_alive([("app", 0), ("web", 3)])
 
+    def test_the_job_ends_while_the_update_has_no_owner(self):
+        self.begin_with_app("apply", "--var=V=2", FOLDER).end(signal.SIGKILL)
+        self.mark("go")
+        self.await_down("migrate")
+        self.fleetctl("apply", "--var=V=2", FOLDER)
+        self.assert_alive([("app", 0)])
+
     def test_a_paused_apply_leaves_nothing_down(self):
         self.begin_with_app("apply", "--var=V=2", FOLDER, has_terminal=True).end(signal.SIGINT)
         self.mark("go")
