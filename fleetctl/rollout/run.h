@@ -48,6 +48,9 @@ enum { RECOVERY_E_DOWN = 1 }; /* a copy has not come back */
  * or was stopped leaves the list. Returns 0; or RECOVERY_E_DOWN or a negative errno, with a message. */
 int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag);
 
+/* Add the services among `changes` whose states name units that they have stopped by Conflicts=. */
+void rollout_list_excluding(const Changes *changes, const Page *states, StrList *services);
+
 /* The parts of an entry of that list. */
 typedef struct DependentName {
         char unit[UNIT_NAME_MAX_BYTES + 1];

@@ -25,15 +25,11 @@ static bool prunes(const Update *update, const Intent *intent, const RolloutPoli
 
 /* Has a job of a former owner, or of the update that this one replaces, stopped other units? */
 static bool has_excluded(const Update *update, const Intent *intent) {
-        const Page *states = &intent->cluster.states;
+        _cleanup_(strlist_done) StrList services = { 0 };
 
-        if (update->record.services.n_items == 0 && !update->has_stopped_other)
-                return false;
-        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
-                if (state->name && state->excluded && *state->excluded &&
-                    changes_search(&intent->changes, state->name))
-                        return true;
-        return false;
+        if (update->record.services.n_items > 0 || update->has_stopped_other)
+                rollout_list_excluding(&intent->changes, &intent->cluster.states, &services);
+        return services.n_items > 0;
 }
 
 static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,

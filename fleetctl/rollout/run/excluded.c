@@ -12,19 +12,23 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 
+void rollout_list_excluding(const Changes *changes, const Page *states, StrList *services) {
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && state->excluded && *state->excluded &&
+                    changes_search(changes, state->name))
+                        xstrlist_add(services, service_name(state->name).text);
+}
+
 /* The services whose states may name such copies. */
 static void list_started(Run *run, StrList *ret_names) {
         const UpdateRecord *update = run->rollout.policy->update;
-        const Page *states = run->snapshot ? &run->snapshot->states : &(Page){ 0 };
 
         if (update)
                 must(strlist_copy(&update->services, ret_names));
         FOREACH_STEP (step, &run->rollout)
                 xstrlist_add(ret_names, step->service->name);
-        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
-                if (state->name && state->excluded && *state->excluded &&
-                    changes_search(run->rollout.changes, state->name))
-                        xstrlist_add(ret_names, service_name(state->name).text);
+        if (run->snapshot)
+                rollout_list_excluding(run->rollout.changes, &run->snapshot->states, ret_names);
 }
 
 static int read_started(const Run *run, StrList *names, Page *ret_states, Diag *diag) {
@@ -83,8 +87,19 @@ static void take_copy(Run *run, const UnitState *copy, bool is_own, StrList *war
         }
 }
 
+/* Has this update started the unit? A job that has ended under a former owner has no step. */
+static bool has_started(const Run *run, const char *name) {
+        const RolloutPolicy *policy = run->rollout.policy;
+        const Change *change = run->snapshot ? changes_search(run->rollout.changes, name) : NULL;
+        const Step *step = run->snapshot ? rollout_find_step(&run->rollout, name) : NULL;
+
+        if (step)
+                return step_is_accepted(step) || step->change->is_begun;
+        return change && change->current && policy->update && !policy->is_take_back &&
+               change->current->update == policy->update->number;
+}
+
 static void take_list(Run *run, const UnitState *state, const Page *copies, StrList *warned) {
-        const Step *step = run->snapshot ? rollout_find_step(&run->rollout, state->name) : NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
 
         add_words(state->excluded, &names);
@@ -92,9 +107,7 @@ static void take_list(Run *run, const UnitState *state, const Page *copies, StrL
                 const UnitState *copy = states_find(copies, *name, state->machine_id);
 
                 if (copy)
-                        take_copy(run, copy,
-                                  step && (step_is_accepted(step) || step->change->is_begun),
-                                  warned);
+                        take_copy(run, copy, has_started(run, state->name), warned);
         }
 }
 
