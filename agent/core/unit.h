@@ -146,6 +146,8 @@ struct AgentUnit {
         bool may_start : 1;   /* we gave up waiting for a start that may still happen */
         bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
         bool may_run_old : 1; /* a socket may have started it just before its file changed */
+        bool was_up : 1;      /* for `stop_cause`: it was starting or up when last seen */
+        bool repeats_run : 1; /* the job's run repeats one that failed, or that began elsewhere */
 
         /* About its endpoint */
         bool is_announced : 1;    /* the store may have the endpoint */

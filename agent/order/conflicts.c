@@ -13,8 +13,8 @@
  *     \--a conflict--> WAITING, and asks again every second: the end of a run may not be reported */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/order/assigned.h"
+#include "agent/order/excluded.h"
 #include "lib/base/log.h"
 #include "lib/model/readiness.h"
 
@@ -126,6 +126,14 @@ static void on_again(LoopTimer *timer) {
                 agent_mark_work(check->unit);
 }
 
+/* A job in the present batch does not count: it wins the conflict (HostRequest.goes_last). */
+static bool has_run(const Agent *agent) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                if (excluded_is_run(unit) && !agent_is_gathered(unit))
+                        return true;
+        return false;
+}
+
 /* A stop is part of a start only the first time that a request is carried out. */
 static bool must_check(const AgentUnit *unit, AgentStep step) {
         const ScheduleRecord *assignment = agent_assignment(unit);
@@ -134,8 +142,10 @@ static bool must_check(const AgentUnit *unit, AgentStep step) {
                 return false;
         if (*was_done_of(unit))
                 return agent_step_starts(step);
-        return (agent_step_starts(step) || step == AGENT_STEP_STOP) &&
-               (assignment->update > 0 || assignment->awaits_runs);
+        if (assignment->update > 0 || assignment->awaits_runs)
+                return agent_step_starts(step) || step == AGENT_STEP_STOP;
+        /* A boot has many oneshots and many starts, so only the jobs of fleet count then. */
+        return agent_step_starts(step) && excluded_is_by_update(unit) && has_run(unit->agent);
 }
 
 /* A run may have begun, and stopped the unit, while another feature deferred the step. */

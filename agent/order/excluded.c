@@ -68,8 +68,9 @@ static bool is_from_boot(const AgentUnit *unit) {
 bool excluded_is_by_update(const AgentUnit *unit) {
         const ScheduleRecord *assignment = agent_assignment(unit);
 
-        return assignment && (assignment->update > 0 || assignment->awaits_runs ||
-                              listed_of(unit)->n_returns > 0 || is_from_boot(unit));
+        return assignment &&
+               (assignment->update > 0 || assignment->awaits_runs ||
+                listed_of(unit)->n_returns > 0 || is_from_boot(unit) || unit->repeats_run);
 }
 
 static void excluded_free(AgentUnit *unit) {
@@ -123,11 +124,14 @@ void excluded_set(AgentUnit *unit, uint32_t by, StopCause cause, Return next) {
         agent_mark(unit);
 }
 
-/* Can no other content of `other` be on its way? So it is if a job runs again after a boot, or on a
- * machine that has joined, where no fleetctl would start it. */
-static bool is_current(const AgentUnit *other, const AgentUnit *job) {
-        return job->job_kind == AGENT_JOB_GLOBAL &&
-               (other->assignment_revision >= job->assignment_revision || is_from_boot(job));
+/* Must the agent start `other` again, since no fleetctl may be waiting for the job? So it is if that
+ * runs again after a boot or a failover, or on a machine that has joined. */
+static bool is_left_to_agent(const AgentUnit *other, const AgentUnit *job) {
+        if (job->job_kind == AGENT_JOB_NONE)
+                return false;
+        return is_from_boot(job) || job->repeats_run ||
+               (job->job_kind == AGENT_JOB_GLOBAL &&
+                other->assignment_revision >= job->assignment_revision);
 }
 
 static void on_conflict(HostRequest *request, const StrList *stopped) {
@@ -137,14 +141,17 @@ static void on_conflict(HostRequest *request, const StrList *stopped) {
         FOREACH_IN_ARRAY (char *, name, stopped->items, stopped->n_items) {
                 AgentUnit *other = agent_find_meant(unit->agent, *name);
 
+                if (!other)
+                        continue;
+                /* The host may have yet to report its start, which would pass for its return. */
+                other->was_up = agent_progress(agent_unit_active(other)) > 0;
                 /* A socket's service does not return, but its next content must be tried. */
-                if (other && !agent_unit_is_to_run(other) && !other->op &&
-                    agent_unit_is_running(other))
+                if (!agent_unit_is_to_run(other) && !other->op && agent_unit_is_running(other))
                         excluded_set(other, 0, STOP_CAUSE_CONFLICT, RETURN_NONE);
-                if (!other || !agent_unit_is_to_run(other))
+                if (!agent_unit_is_to_run(other))
                         continue;
                 excluded_set(other, excluded_mark(unit), STOP_CAUSE_CONFLICT,
-                             is_current(other, unit) ? RETURN_DUE : RETURN_NONE);
+                             is_left_to_agent(other, unit) ? RETURN_DUE : RETURN_NONE);
                 listed_of(other)->n_returns = n_returns + (n_returns <= RETURNS_MAX);
         }
         excluded_renew_list(unit);
@@ -156,6 +163,7 @@ static int excluded_begin(AgentOp *op) {
         if (!excluded_is_by_update(unit))
                 return 0;
         op->request.on_conflict = on_conflict;
+        op->request.goes_last = unit->job_kind != AGENT_JOB_NONE && agent_step_starts(op->step);
         /* As when it gets a socket. No start follows that would bring the other units back. */
         op->request.reports_stop |= op->step == AGENT_STEP_STOP && unit->assignment.update > 0 &&
                                     !agent_assignment_starts(&unit->assignment) &&
@@ -169,10 +177,14 @@ void agent_excluded_watch_stop(AgentOp *op) {
         (void)excluded_begin(op);
 }
 
-static AgentUnit *find_run_of_update(const Agent *agent) {
-        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                if (unit->job_kind != AGENT_JOB_NONE && unit->op && unit->op->request.on_conflict &&
-                    agent_step_starts(unit->op->step))
+bool excluded_is_run(const AgentUnit *unit) {
+        return unit->job_kind != AGENT_JOB_NONE && unit->op && unit->op->request.on_conflict &&
+               agent_step_starts(unit->op->step);
+}
+
+static const AgentUnit *find_run(const Agent *agent) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                if (excluded_is_run(unit))
                         return unit;
         return NULL;
 }
@@ -187,7 +199,7 @@ static void excluded_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         (void)host_unit;
         if (cause == former.cause)
                 return;
-        job = cause == STOP_CAUSE_OUTSIDE ? find_run_of_update(unit->agent) : NULL;
+        job = cause == STOP_CAUSE_OUTSIDE ? find_run(unit->agent) : NULL;
         if (job || former.cause == STOP_CAUSE_OUTSIDE)
                 by = job ? excluded_mark(job) : 0;
         excluded_set(unit, by, cause, RETURN_NONE);
@@ -259,11 +271,13 @@ static bool excluded_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome
         return false;
 }
 
-/* Until the host has answered, fleetctl could not tell which of the units to await. */
 static void excluded_report(const AgentUnit *unit, StateRecord *state) {
+        if (state->stop_cause == STOP_CAUSE_PENDING && listed_of(unit)->next == RETURN_BLOCKED)
+                state->stop_cause = STOP_CAUSE_OUTSIDE;
         if (!excluded_of(unit))
                 return;
         state->excluded = excluded_of(unit)->names;
+        /* Until the host has answered, fleetctl could not tell which of the units to await. */
         FOREACH_LISTED (other, unit)
                 if (listed_of(other)->next == RETURN_TO_ASK)
                         state->generation = 0;

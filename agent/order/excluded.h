@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The lists of excluded.c, for return.c. */
+/* The lists of excluded.c, for return.c and conflicts.c. */
 
 #include "agent/feature-table.h"
 
@@ -37,8 +37,11 @@ bool excluded_has_list(const AgentUnit *unit);
 /* Call this after a change of the list's members. Takes NULL. */
 void excluded_renew_list(AgentUnit *unit);
 
-/* Is its request that of an update or from before the boot, or has an update stopped it since? */
+/* Is its request that of an update, or one that the machine carries out again by itself? */
 bool excluded_is_by_update(const AgentUnit *unit);
+
+/* Is it a job that is being started, or runs, for such a request? */
+bool excluded_is_run(const AgentUnit *unit);
 
 /* Loop over the units that this one lists. */
 #define FOREACH_LISTED(other, unit)                                    \

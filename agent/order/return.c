@@ -2,7 +2,7 @@
 
 /* The agent: starts a unit again that an update has stopped by Conflicts= (excluded.c), where fleetctl
  * does not: if a service has stopped it, if the job that has stopped it leaves the machine or runs
- * again after a boot, and if a unit that it needs has been stopped meanwhile, as for a backup.
+ * again after a boot or a failover, and if a unit that it needs has been stopped, as for a backup.
  *
  *   TO_ASK --its start would stop a service--> BLOCKED --that one is updated, fails or leaves--.
  *     ^  \--it can start now--> started                                                        |
@@ -46,8 +46,17 @@ static bool is_kept_down(const AgentUnit *unit) {
                !agent_needs_find_trigger(unit, is_listening);
 }
 
+/* Until the job begins, the unit may still have its stop job, and conflicts.c would take that for a
+ * start that has already been queued. */
+static bool is_job_queued(const AgentUnit *unit) {
+        const AgentUnit *job = excluded_find_lister(unit->agent, excluded_get(unit).by);
+
+        return job && excluded_is_run(job) && !agent_unit_is_running(job);
+}
+
 static bool can_start(const AgentUnit *unit) {
-        return !agent_unit_is_running(unit) && !unit->op && !agent_find_needed(unit, is_kept_down);
+        return !agent_unit_is_running(unit) && !unit->op && !is_job_queued(unit) &&
+               !agent_find_needed(unit, is_kept_down);
 }
 
 static void set_next(AgentUnit *unit, Return next) {

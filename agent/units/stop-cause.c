@@ -8,6 +8,8 @@
  *   CONFLICT   the update that has stopped it starts it (order/excluded.c sets this cause)
  *   OUTSIDE    an update that has restarted it earlier leaves it alone (fleetctl/rollout/run/recover.c)
  *
+ * OUTSIDE is reported as PENDING while the unit has a job, since that may be a restart.
+ *
  * systemd does not say why it has stopped a unit, so this is judged at the moment when the unit goes
  * down. If that is missed, as while no daemon runs, the cause is unknown. */
 
@@ -18,13 +20,8 @@
 /* A failure this soon after the start of a needed unit is blamed on that. */
 enum { BLAME_S = 60 };
 
-/* The unit as the host has last reported it. */
-typedef struct Seen {
-        bool is_up : 1;
-        bool lacked_need : 1;
-} Seen;
-
-DEFINE_UNIT_STATE(seen_of, Seen, stop_cause_feature)
+/* HostUnit.lacked_need as last reported. */
+DEFINE_UNIT_STATE(lacked_need_of, bool, stop_cause_feature)
 
 static bool is_up(const AgentUnit *unit) {
         return agent_progress(agent_unit_active(unit)) > 0;
@@ -121,29 +118,32 @@ static StopCause find_cause(const AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void stop_cause_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        const Seen former = *seen_of(unit);
-        const Seen seen = { agent_progress(host_unit->active) > 0, host_unit->lacked_need };
+        const bool was_up = unit->was_up, is_up_now = agent_progress(host_unit->active) > 0;
+        const bool lacked_need = *lacked_need_of(unit);
 
-        *seen_of(unit) = seen;
+        unit->was_up = is_up_now;
+        *lacked_need_of(unit) = host_unit->lacked_need;
         /* That cause is set before the stop, and lasts until the next start. */
-        if (unit->stop_cause == STOP_CAUSE_CONFLICT && (former.is_up || !seen.is_up))
+        if (unit->stop_cause == STOP_CAUSE_CONFLICT && (was_up || !is_up_now))
                 return;
-        if (seen.is_up)
+        if (is_up_now)
                 unit->stop_cause = STOP_CAUSE_UNKNOWN;
         /* Somebody wants it up again, as a backup that has finished. */
-        else if (seen.lacked_need && !former.lacked_need && agent_find_needed(unit, is_missing))
+        else if (host_unit->lacked_need && !lacked_need && agent_find_needed(unit, is_missing))
                 unit->stop_cause = STOP_CAUSE_NEED;
-        else if (former.is_up)
+        else if (was_up)
                 unit->stop_cause = find_cause(unit, host_unit);
 }
 
 static void stop_cause_report(const AgentUnit *unit, StateRecord *state) {
         if (state->is_stopped || unit->stop_cause == STOP_CAUSE_CONFLICT)
                 state->stop_cause = unit->stop_cause;
+        if (state->stop_cause == STOP_CAUSE_OUTSIDE && agent_host_unit(unit)->has_job)
+                state->stop_cause = STOP_CAUSE_PENDING;
 }
 
 const AgentFeature stop_cause_feature = {
-        .unit_bytes = sizeof(Seen),
+        .unit_bytes = sizeof(bool),
         .on_host_unit = stop_cause_on_host_unit,
         .report = stop_cause_report,
 };

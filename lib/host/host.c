@@ -399,6 +399,7 @@ static int host_submit(Host *host, HostRequest *request, HostVerb verb, const ch
         *request = (HostRequest){ .done = done,
                                   .on_conflict = request->on_conflict,
                                   .reports_stop = request->reports_stop,
+                                  .goes_last = request->goes_last,
                                   .host = host,
                                   .op = op,
                                   .completion.fn = host_on_completion };

@@ -56,7 +56,9 @@ struct HostRequest {
          * not cancel the request. */
         void (*on_conflict)(HostRequest *request, const StrList *stopped);
         bool reports_stop; /* likewise: call that for the units that a plain stop takes along, too */
-        Host *host;        /* borrowed; NULL while idle */
+        /* Likewise: queue it after this turn's other starts, so that it wins any conflict. */
+        bool goes_last;
+        Host *host;              /* borrowed; NULL while idle */
         struct HostOp *op;       /* owned; NULL while idle */
         LoopDeferred completion; /* calls `done` */
 };

@@ -412,6 +412,10 @@ static int append_units(sd_bus_message *call, int r, const List *ops,
 }
 
 /* Stops of Exclusive units, which no barrier delays, go last, when the other jobs already exist. */
+static bool op_goes_last(const SystemdOp *op) {
+        return op->base.request->goes_last || (op_stops(op) && !op_stops_freely(op));
+}
+
 static void begin_ops(List *ops) {
         List first = { 0 }, last = { 0 };
         ListNode *node;
@@ -419,7 +423,7 @@ static void begin_ops(List *ops) {
         while ((node = list_pop(ops))) {
                 const SystemdOp *op = container_of(node, SystemdOp, node);
 
-                list_append(op_stops(op) && !op_stops_freely(op) ? &last : &first, node);
+                list_append(op_goes_last(op) ? &last : &first, node);
         }
         while ((node = list_pop(&first) ?: list_pop(&last))) {
                 SystemdOp *op = container_of(node, SystemdOp, node);

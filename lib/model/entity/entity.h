@@ -125,6 +125,7 @@ typedef enum StopCause {
         STOP_CAUSE_NEED,     /* a unit of fleet that it needs has taken it down */
         STOP_CAUSE_CONFLICT, /* a start by an update stops it by Conflicts=; it may still be up */
         STOP_CAUSE_OUTSIDE,  /* anything else has stopped it, such as systemctl or a backup */
+        STOP_CAUSE_PENDING,  /* likewise, but it still has a job, which may be a restart */
         _STOP_CAUSE_MAX,
 } StopCause;
 
