@@ -531,6 +531,41 @@ class OfAJobByOtherWays(BackupTest):
         self.fleetctl("apply", "--var=V=2", FOLDER)
         self.assert_alive([("app", 0)])
 
+    def test_an_app_that_the_job_has_started_for_a_former_owner_is_awaited(self):
+        self.apply_others(app=server(0, if_marked("go", EXITS_1_SOON), unit=NO_LIMIT))
+        self.apply_migration("Conflicts=app.service", "After=app.service", "OnSuccess=app.service")
+        self.begin_migration("apply", "--var=V=2", FOLDER).end(signal.SIGKILL)
+        self.mark("go")
+        wait_for(lambda: self.starts()[-1] == ("app", 0))
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/migrate.service").get("result") == "success")
+        self.await_down("migrate")
+        self.assertIn("app.service", self.fleetctl("apply", "--var=V=2", FOLDER, code=1))
+
+    def check_slow_stop_of_the_database(self, verb):
+        """The migration ends while systemctl is stopping the app's database. Returns what the deployment has said."""
+        slow_stop = f"ExecStop=/bin/sh -c '{if_marked('held', f'until test -e {SCRATCH}/free; do sleep 0.1; done')}'"
+        self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), db=server(0, service=[slow_stop], fleet=["HealthyFor=0"]))
+        self.apply_migration("Conflicts=app.service", "After=app.service")
+        update = self.begin_migration("deploy", "--set=site", "V=2")
+        self.mark("held")
+        self.addCleanup(self.mark, "free")
+        self.desk.exec("systemctl", verb, "--no-block", "db").ok()
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/db.service").get("stopCause") == "pending")
+        self.mark("go")
+        wait_for(lambda: "stop or restart db.service, which app.service needs" in update.said() or update.process.poll() is not None, 30)
+        self.assertIsNone(update.process.poll(), update.said())
+        self.mark("free")
+        self.assertEqual(0, update.wait(), update.said())
+        return update.said()
+
+    def test_a_restart_of_the_database_is_awaited(self):
+        self.assertNotIn(WAS_STOPPED, self.check_slow_stop_of_the_database("restart"))
+        self.assert_alive([("app", 0), ("db", 0)])
+
+    def test_a_slow_stop_of_the_database_is_not_cancelled(self):
+        self.assertIn(f"app.service {WAS_STOPPED}", self.check_slow_stop_of_the_database("stop"))
+        self.assert_alive([])
+
     def test_a_paused_apply_leaves_nothing_down(self):
         self.begin_with_app("apply", "--var=V=2", FOLDER, has_terminal=True).end(signal.SIGINT)
         self.mark("go")
@@ -646,14 +681,35 @@ class OfItsOwnGlobalJob(MigrationTest):
         self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement])), "Conflicts=app.service", "Before=app.service")
         self.check_commands(lambda version: version)
 
-    def test_they_return_after_the_run_that_follows_a_boot(self):
-        self.apply_site(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement]), "Conflicts=app.service", "After=app.service")
+    def boot_until_the_job_runs(self):
         machine = self.machines[1]
-        machine.exec("rm", f"{SCRATCH}/starts").ok()
+        (machine.root / SCRATCH[1:] / "starts").write_text("")
         machine.power_off()
         machine.power_on()
-        wait_for(lambda: "migrate" in machine.exec("cat", f"{SCRATCH}/starts").out, 20, "the job has run again")
-        self.assert_alive([("app", 0), ("front", 0)] * 2, timeout_s=10)
+        wait_for(lambda: ("migrate", 1) in self.starts([machine]), 20, "the job has run again")
+        return machine
+
+    def test_they_return_after_the_run_that_follows_a_boot(self):
+        for order in "After", "Before":
+            self.apply_site(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement]), "Conflicts=app.service", f"{order}=app.service")
+            self.boot_until_the_job_runs()
+            self.assert_alive([("app", 0), ("front", 0)] * 2, timeout_s=10)
+
+    def test_a_late_start_after_a_boot_lets_the_job_finish(self):
+        self.apply_others(gate=server(0, fleet=[*QUICK, f"MachineID={self.desk.id}"]))
+        self.site = {"migrate.service": job(1, if_marked("slow", BACKS_UP), unit=["Conflicts=app.service"], fleet=self.placement),
+                     "app.service": server(0, fleet=[*QUICK, *self.placement, "WaitFor=gate.service"])}
+        self.put_folder(self.site)
+        for name in self.site:
+            self.fleetctl("start", f"{FOLDER}/{name}")
+        self.fleetctl("stop", "gate")
+        self.mark("slow")
+        machine = self.boot_until_the_job_runs()
+        self.fleetctl("start", "gate")
+        wait_for(lambda: "migrate.service (Conflicts=)" in self.cluster.record(f"state/{machine.id}/app.service").get("waits", ""))
+        self.mark("go")
+        self.assert_alive([("app", 0), ("app", 0), ("gate", 0)], timeout_s=10)
+        self.assertTrue((machine.root / SCRATCH[1:] / "saved").exists())
 
     def test_a_socket_that_breaks_the_front_end_is_reverted_on_the_first_machine(self):
         def apply_socket(path, code=0):
@@ -668,3 +724,30 @@ class OfItsOwnGlobalJob(MigrationTest):
         before = self.assert_alive([("app", 1), ("front", 0)] * 2)
         apply_socket("broken", code=1)
         self.assertEqual(2, len(set(before) & set(self.assert_alive([("app", 1), ("front", 0)] * 2))))
+
+
+class OfAFailedJob(BackupTest):
+    """A new migration has failed, and its command has ended. A machine then runs it again by itself."""
+
+    n_machines = 3
+
+    def test_the_app_returns_after_a_boot_and_after_a_failover(self):
+        first, second = self.machines[1:]
+        self.fleetctl("drain", self.desk.id)
+        self.addCleanup(self.fleetctl, "undrain", self.desk.id)
+        self.apply_others(app=server(0, unit=NO_LIMIT, fleet=QUICK))
+        if not self.processes([first]):
+            first, second = second, first
+        self.apply({"migrate.service": job(1, "exit 1", unit=["Conflicts=app.service", "After=app.service"], fleet=["MachineOf=app.service"])}, code=1)
+        self.assert_alive([("app", 0)])
+
+        (first.root / SCRATCH[1:] / "starts").write_text("")
+        first.power_off()
+        first.power_on()
+        wait_for(lambda: ("migrate", 1) in self.starts([first]), 20, "the job has run again")
+        self.assert_alive([("app", 0)], [first], timeout_s=10)
+
+        first.power_off()
+        self.addCleanup(first.power_on)
+        wait_for(lambda: ("migrate", 1) in self.starts([second]), 60, "the job has moved")
+        self.assert_alive([("app", 0)], [second], timeout_s=10)

@@ -141,12 +141,15 @@ bool run_is_after_stop(const Run *run, const Unit *unit);
 /* A unit that the start of a copy would pull in, and must not. */
 typedef enum Obstacle {
         OBSTACLE_NONE,
+        OBSTACLE_PENDING, /* somebody is stopping or restarting it */
         OBSTACLE_UNSAFE,  /* its own request or its version has failed, or it is a stopped job */
         OBSTACLE_STOPPED, /* somebody has stopped it, so the copy is not meant to run */
 } Obstacle;
 
-/* Returns an Obstacle, or a negative errno with a message. `ret_beside` gets the states of the copy's
- * machine; the caller calls page_done(). */
+enum { RUN_POLL_MS = 250 }; /* between two reads of a state that is awaited */
+
+/* Returns an Obstacle, or a negative errno with a message. OBSTACLE_PENDING is first awaited for ten
+ * minutes. `ret_beside` gets the states of the copy's machine; the caller calls page_done(). */
 int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag);
 
 /* How the run of a watched copy has ended. */

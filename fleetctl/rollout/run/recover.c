@@ -133,10 +133,8 @@ static bool is_stopped(Run *run, const Dependent *copy) {
                  strlist_has(&run_progress(run)->awaited, copy->entry));
 }
 
-/* A stop in progress may be the first half of a restart, as for a health check that fails. */
 static bool is_kept_down(const Dependent *copy) {
-        return copy_is_kept_down(copy->unit, copy->state) &&
-               user_health(copy->state) != HEALTH_STOPPING;
+        return copy_is_kept_down(copy->unit, copy->state);
 }
 
 /* Does it stay up for its healthy period? Its age is no proof, since clocks may differ. */

@@ -166,6 +166,8 @@ static Obstacle obstacle_of(const Unit *unit, const UnitState *state, const Unit
 
         if (!unit || !state || health_is_up(health))
                 return OBSTACLE_NONE;
+        if (!is_job && state->stop_cause == STOP_CAUSE_PENDING)
+                return OBSTACLE_PENDING;
         if (!is_job && copy_is_kept_down(unit, state))
                 return OBSTACLE_STOPPED;
         if (copy_is_stopped(unit, state))
@@ -175,7 +177,9 @@ static Obstacle obstacle_of(const Unit *unit, const UnitState *state, const Unit
         return OBSTACLE_NONE;
 }
 
-int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag) {
+/* `awaited` has the units for which a wait has been announced. */
+static int find_obstacle(Client *client, const UnitState *state, Page *ret_beside, StrList *awaited,
+                         Diag *diag) {
         _cleanup_(strlist_done) StrList needed = { 0 };
         _cleanup_(graph_done) Graph graph = { 0 };
         _cleanup_(page_done) Page units = { 0 };
@@ -199,8 +203,29 @@ int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, 
                         states_find(ret_beside, *name, state->machine_id), state);
 
                 worst = MAX(worst, obstacle);
+                if (obstacle != OBSTACLE_PENDING || strlist_has(awaited, *name))
+                        continue;
+                xstrlist_add(awaited, *name);
+                (void)printf("Waiting for systemd to stop or restart %s, which %s needs\n", *name,
+                             state->name);
+                (void)fflush(stdout);
         }
         return (int)worst;
+}
+
+int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag) {
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        const Deadline deadline = deadline_begin((uint64_t)STOP_S * 1000);
+        int r;
+
+        while ((r = find_obstacle(client, state, ret_beside, &awaited, diag)) == OBSTACLE_PENDING &&
+               !deadline_has_passed(&deadline)) {
+                r = client_waits(client, diag);
+                if (r < 0)
+                        return r;
+                sleep_ms(RUN_POLL_MS);
+        }
+        return r;
 }
 
 /* A copy that is down has failed. Of one that is up, nothing is known. */

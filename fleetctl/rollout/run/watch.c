@@ -5,8 +5,6 @@
 
 #include "fleetctl/rollout/run/private.h"
 
-enum { WATCH_POLL_MS = 250 };
-
 static bool is_stopping(const UnitState *state) {
         return state && user_health(state) == HEALTH_STOPPING;
 }
@@ -43,6 +41,6 @@ int run_watch_copy(Client *client, const UnitState *state, Deadline until, Diag 
                 /* Whether it has crashed shows only after its stop, as after ExecStopPost=. */
                 if (is_last || r == RUN_END_CRASH || (r == RUN_END_OTHER && !is_stopping(seen)))
                         return r;
-                sleep_ms(WATCH_POLL_MS);
+                sleep_ms(RUN_POLL_MS);
         }
 }
