@@ -148,8 +148,9 @@ typedef enum Obstacle {
 
 enum { RUN_POLL_MS = 250 }; /* between two reads of a state that is awaited */
 
-/* Returns an Obstacle, or a negative errno with a message. OBSTACLE_PENDING is first awaited for ten
- * minutes. `ret_beside` gets the states of the copy's machine; the caller calls page_done(). */
+/* Returns an Obstacle, or a negative errno with a message. OBSTACLE_PENDING means that it has waited
+ * for one to clear, for up to ten minutes, so the caller must read the copy again. `ret_beside` gets
+ * the states of the copy's machine; the caller calls page_done(). */
 int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag);
 
 /* How the run of a watched copy has ended. */

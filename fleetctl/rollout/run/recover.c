@@ -35,8 +35,9 @@ typedef struct Recovery {
         Run *run;
         RecoveryScope scope;
         HashMap tried;
-        StrList down;   /* the entries in the scope that have not passed */
-        StrList passed; /* the services of which a copy has passed */
+        StrList down;     /* the entries in the scope that have not passed */
+        StrList passed;   /* the services of which a copy has passed */
+        bool is_outdated; /* the round has waited since its read, so the next one must decide */
 } Recovery;
 
 /* A listed copy in one round. The pointers borrow from the round. */
@@ -259,8 +260,9 @@ static int restart(Recovery *recovery, const Dependent *copy, Diag *diag) {
         Run *run = recovery->run;
         int r = run_find_obstacle(run->cli->client, copy->state, &beside, diag);
 
-        if (r < 0)
-                return r;
+        recovery->is_outdated = r == OBSTACLE_PENDING;
+        if (r < 0 || recovery->is_outdated)
+                return MIN(r, 0);
         if (r != OBSTACLE_NONE || !may_restart(recovery, copy)) {
                 leave_alone(recovery, copy, (Obstacle)r);
                 return 0;
@@ -301,7 +303,7 @@ static int prepare(Recovery *recovery, const Round *round, Dependent *copy, Diag
         if (copy->tried->attempt == ATTEMPT_GIVEN_UP)
                 return 0;
         r = copy->state && needs_restart(copy) ? restart(recovery, copy, diag) : 1;
-        if (r >= 0 && is_only_started(recovery, copy)) {
+        if (r >= 0 && !recovery->is_outdated && is_only_started(recovery, copy)) {
                 dependent_forget(run_progress(recovery->run), copy->entry);
                 return 0;
         }
@@ -393,6 +395,7 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         if (r < 0)
                 return r;
         strlist_done(&recovery->down);
+        recovery->is_outdated = false;
         /* First, since a restart may list them again. */
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
                 copy->is_over = is_over(recovery, &round, copy);
@@ -404,6 +407,8 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
                 r = r ?: client_waits(recovery->run->cli->client, diag);
                 r = r ?: prepare(recovery, &round, copy, diag);
+                if (recovery->is_outdated)
+                        return 1;
         }
         return r ?: await_some(recovery, &round, diag);
 }

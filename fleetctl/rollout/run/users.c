@@ -218,14 +218,15 @@ int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, 
         const Deadline deadline = deadline_begin((uint64_t)STOP_S * 1000);
         int r;
 
-        while ((r = find_obstacle(client, state, ret_beside, &awaited, diag)) == OBSTACLE_PENDING &&
-               !deadline_has_passed(&deadline)) {
+        while ((r = find_obstacle(client, state, ret_beside, &awaited, diag)) == OBSTACLE_PENDING) {
+                if (deadline_has_passed(&deadline))
+                        return OBSTACLE_UNSAFE;
                 r = client_waits(client, diag);
                 if (r < 0)
                         return r;
                 sleep_ms(RUN_POLL_MS);
         }
-        return r;
+        return r == OBSTACLE_NONE && awaited.n_items > 0 ? OBSTACLE_PENDING : r;
 }
 
 /* A copy that is down has failed. Of one that is up, nothing is known. */
@@ -260,9 +261,10 @@ static WaitEnd try_restart(const Run *run, const User *user, Unit request) {
                 return WAIT_END_UNPLACED;
         }
         /* If it was running, systemd's own restart has just pulled in all that it needs. */
-        if (state && (!user->by || !user->was_running || state->is_stopped) &&
-            run_find_obstacle(client, state, &beside, &diag) != OBSTACLE_NONE)
-                return WAIT_END_FAILED;
+        if (state && (!user->by || !user->was_running || state->is_stopped))
+                r = run_find_obstacle(client, state, &beside, &diag);
+        if (r != OBSTACLE_NONE)
+                return r == OBSTACLE_PENDING ? try_restart(run, user, request) : WAIT_END_FAILED;
 
         request.left_down = left_down_list_to_store(user->unit->left_down);
         request.replaces_generation = unit->generation;
