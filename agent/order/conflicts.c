@@ -31,7 +31,8 @@ typedef enum Stage {
 typedef struct Check {
         AgentUnit *unit;
         Stage stage;
-        bool was_up; /* when the check began */
+        bool was_up;   /* when the check began */
+        uint64_t runs; /* digest_runs() when it last asked */
         HostConflictQuery query;
         AssignedFile assigned;
         LoopTimer again;
@@ -105,11 +106,23 @@ static void on_answer(HostConflictQuery *query, const HostConflict *answer) {
                 timer_set_in(check->unit->agent->loop, &check->again, ASK_AGAIN_US);
 }
 
+/* Stands for the jobs that are running or queued; 0 if there are none. A job in the present batch does
+ * not count: it wins the conflict (HostRequest.goes_last). */
+static uint64_t digest_runs(const Agent *agent) {
+        uint64_t sum = 0;
+
+        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
+                if (excluded_is_run(unit) && !agent_is_gathered(unit))
+                        sum += excluded_mark(unit);
+        return sum;
+}
+
 /* Returns false if no answer follows, since there can be no conflict. */
 static bool ask(Check *check) {
         Agent *agent = check->unit->agent;
         int r;
 
+        check->runs = digest_runs(agent);
         check->query.file = check->assigned.file;
         r = host_find_conflict(agent->host, &check->query);
         if (r == 0)
@@ -126,14 +139,6 @@ static void on_again(LoopTimer *timer) {
                 agent_mark_work(check->unit);
 }
 
-/* A job in the present batch does not count: it wins the conflict (HostRequest.goes_last). */
-static bool has_run(const Agent *agent) {
-        FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
-                if (excluded_is_run(unit) && !agent_is_gathered(unit))
-                        return true;
-        return false;
-}
-
 /* A stop is part of a start only the first time that a request is carried out. */
 static bool must_check(const AgentUnit *unit, AgentStep step) {
         const ScheduleRecord *assignment = agent_assignment(unit);
@@ -145,13 +150,17 @@ static bool must_check(const AgentUnit *unit, AgentStep step) {
         if (assignment->update > 0 || assignment->awaits_runs)
                 return agent_step_starts(step) || step == AGENT_STEP_STOP;
         /* A boot has many oneshots and many starts, so only the jobs of fleet count then. */
-        return agent_step_starts(step) && excluded_is_by_update(unit) && has_run(unit->agent);
+        return agent_step_starts(step) && excluded_is_by_update(unit) &&
+               digest_runs(unit->agent) != 0;
 }
 
-/* A run may have begun, and stopped the unit, while another feature deferred the step. */
+/* A run may have begun while another feature deferred the step. One that is not fleet's shows only in
+ * that it has stopped the unit. */
 static bool is_outdated(const Check *check, bool is_up) {
-        return (check->stage == STAGE_CLEAR && check->was_up && !is_up) ||
-               check->assigned.error < 0;
+        if (check->assigned.error < 0)
+                return true;
+        return check->stage == STAGE_CLEAR &&
+               ((check->was_up && !is_up) || check->runs != digest_runs(check->unit->agent));
 }
 
 static AgentStep conflicts_filter(AgentUnit *unit, AgentStep step) {

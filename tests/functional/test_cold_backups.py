@@ -541,7 +541,7 @@ class OfAJobByOtherWays(BackupTest):
         self.await_down("migrate")
         self.assertIn("app.service", self.fleetctl("apply", "--var=V=2", FOLDER, code=1))
 
-    def check_slow_stop_of_the_database(self, verb):
+    def check_slow_stop_of_the_database(self, verb, *meanwhile):
         """The migration ends while systemctl is stopping the app's database. Returns what the deployment has said."""
         slow_stop = f"ExecStop=/bin/sh -c '{if_marked('held', f'until test -e {SCRATCH}/free; do sleep 0.1; done')}'"
         self.apply_others(app=server(0, unit=beside("db"), fleet=QUICK), db=server(0, service=[slow_stop], fleet=["HealthyFor=0"]))
@@ -554,6 +554,8 @@ class OfAJobByOtherWays(BackupTest):
         self.mark("go")
         wait_for(lambda: "stop or restart db.service, which app.service needs" in update.said() or update.process.poll() is not None, 30)
         self.assertIsNone(update.process.poll(), update.said())
+        if meanwhile:
+            self.fleetctl(*meanwhile)
         self.mark("free")
         self.assertEqual(0, update.wait(), update.said())
         return update.said()
@@ -561,6 +563,10 @@ class OfAJobByOtherWays(BackupTest):
     def test_a_restart_of_the_database_is_awaited(self):
         self.assertNotIn(WAS_STOPPED, self.check_slow_stop_of_the_database("restart"))
         self.assert_alive([("app", 0), ("db", 0)])
+
+    def test_a_stop_of_the_app_during_a_restart_of_the_database_stands(self):
+        self.check_slow_stop_of_the_database("restart", "stop", "app")
+        self.assert_alive([("db", 0)])
 
     def test_a_slow_stop_of_the_database_is_not_cancelled(self):
         self.assertIn(f"app.service {WAS_STOPPED}", self.check_slow_stop_of_the_database("stop"))
@@ -695,6 +701,20 @@ class OfItsOwnGlobalJob(MigrationTest):
             self.boot_until_the_job_runs()
             self.assert_alive([("app", 0), ("front", 0)] * 2, timeout_s=10)
 
+    def test_the_job_finishes_after_a_boot_if_all_wait_for_a_database(self):
+        db = server(0, service=["ExecStartPre=sleep 0.5"], fleet=["HealthyFor=0", *self.placement])
+        self.apply({"db.service": db, "app.service": server(0, unit=beside("db"), fleet=["HealthyFor=0", *self.placement]),
+                    "front.service": server(0, unit=beside("app"), fleet=["HealthyFor=0", *self.placement]),
+                    "migrate.service": job(1, f"sleep 0.5; touch {SCRATCH}/saved", unit=["Conflicts=app.service", "Before=app.service", *beside("db")],
+                                           fleet=self.placement)})
+        saved = self.machines[1].root / SCRATCH[1:] / "saved"
+        for _ in range(2):
+            saved.unlink()
+            machine = self.boot_until_the_job_runs()
+            self.assert_alive([("app", 0), ("db", 0), ("front", 0)], [machine], timeout_s=10)
+            saved = machine.root / SCRATCH[1:] / "saved"
+            self.assertTrue(saved.exists())
+
     def test_a_late_start_after_a_boot_lets_the_job_finish(self):
         self.apply_others(gate=server(0, fleet=[*QUICK, f"MachineID={self.desk.id}"]))
         self.site = {"migrate.service": job(1, if_marked("slow", BACKS_UP), unit=["Conflicts=app.service"], fleet=self.placement),
@@ -726,28 +746,52 @@ class OfItsOwnGlobalJob(MigrationTest):
         self.assertEqual(2, len(set(before) & set(self.assert_alive([("app", 1), ("front", 0)] * 2))))
 
 
-class OfAFailedJob(BackupTest):
-    """A new migration has failed, and its command has ended. A machine then runs it again by itself."""
+class OfARepeatedJob(BackupTest):
+    """A machine runs a migration again by itself."""
 
     n_machines = 3
+    beside_app = {"unit": ["Conflicts=app.service", "After=app.service"], "fleet": ["MachineOf=app.service"]}
 
-    def test_the_app_returns_after_a_boot_and_after_a_failover(self):
-        first, second = self.machines[1:]
+    def setUp(self):
+        super().setUp()
+        wait_for(lambda: len(self.desk.api("GET", "/fleet/v1/machines").body["machines"]) == self.n_machines)
         self.fleetctl("drain", self.desk.id)
         self.addCleanup(self.fleetctl, "undrain", self.desk.id)
+
+    def find_app(self, version):
+        """Returns its machine, and the spare one."""
+        self.assert_alive([("app", version)], self.machines[1:])
+        return sorted(self.machines[1:], key=lambda machine: not self.processes([machine]))
+
+    def test_after_a_failover_during_a_deployment_only_the_new_version_follows(self):
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": versioned(server(0, unit=NO_LIMIT, fleet=QUICK)),
+                    "migrate.service": versioned(job(0, if_marked("slow", BACKS_UP), **self.beside_app))}, "--var=V=1")
+        first, second = self.find_app(1)
+        self.mark("slow")
+        update = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: ("migrate", 2) in self.starts([first]))
+        first.power_off()
+        self.addCleanup(first.power_on)
+        wait_for(lambda: ("migrate", 2) in self.starts([second]), 60, "the job has moved")
+        self.mark("go", [second])
+        self.assertEqual(0, update.wait(), update.said())
+        self.assertEqual([("migrate", 2), ("app", 2)], self.starts([second])[-2:])
+
+    def test_the_app_returns_after_a_failed_one_at_a_boot_and_at_a_failover(self):
         self.apply_others(app=server(0, unit=NO_LIMIT, fleet=QUICK))
-        if not self.processes([first]):
-            first, second = second, first
-        self.apply({"migrate.service": job(1, "exit 1", unit=["Conflicts=app.service", "After=app.service"], fleet=["MachineOf=app.service"])}, code=1)
+        first, second = self.find_app(0)
+        self.apply({"setup.service": job(1, "exit 1", **self.beside_app)}, code=1)
         self.assert_alive([("app", 0)])
 
+        self.fleetctl("drain", second.id)  # or a slow boot would be a failover
         (first.root / SCRATCH[1:] / "starts").write_text("")
         first.power_off()
         first.power_on()
-        wait_for(lambda: ("migrate", 1) in self.starts([first]), 20, "the job has run again")
+        wait_for(lambda: ("setup", 1) in self.starts([first]), 20, "the job has run again")
         self.assert_alive([("app", 0)], [first], timeout_s=10)
 
+        self.fleetctl("undrain", second.id)
         first.power_off()
         self.addCleanup(first.power_on)
-        wait_for(lambda: ("migrate", 1) in self.starts([second]), 60, "the job has moved")
+        wait_for(lambda: ("setup", 1) in self.starts([second]), 60, "the job has moved")
         self.assert_alive([("app", 0)], [second], timeout_s=10)
