@@ -53,13 +53,6 @@ typedef enum AgentJobKind {
         AGENT_JOB_GLOBAL, /* on each machine */
 } AgentJobKind;
 
-/* Which earlier run for the same request does a job's run repeat? */
-typedef enum AgentRepeat {
-        AGENT_REPEATS_NONE,
-        AGENT_REPEATS_UNFINISHED, /* another machine has begun it */
-        AGENT_REPEATS_FAILED,
-} AgentRepeat;
-
 /* What AgentUnit.why is about. */
 typedef enum AgentFailure {
         AGENT_FAILURE_REQUEST, /* the request as a whole; also if nothing has failed */
@@ -133,7 +126,6 @@ struct AgentUnit {
         AgentFailure failure : 2;
         AgentOrigin origin : 2;
         StopCause stop_cause : 3;
-        AgentRepeat repeat : 2;
 
         /* About the assignment. Several can be true at once: an update may be prepared, then found to
          * need a restart, and then stop the unit. */
@@ -155,6 +147,7 @@ struct AgentUnit {
         bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
         bool may_run_old : 1; /* a socket may have started it just before its file changed */
         bool was_up : 1;      /* for `stop_cause`: it was starting or up when last seen */
+        bool repeats_run : 1; /* the job's run repeats one that failed, or that began elsewhere */
 
         /* About its endpoint */
         bool is_announced : 1;    /* the store may have the endpoint */

@@ -68,9 +68,9 @@ static bool is_from_boot(const AgentUnit *unit) {
 bool excluded_is_by_update(const AgentUnit *unit) {
         const ScheduleRecord *assignment = agent_assignment(unit);
 
-        return assignment && (assignment->update > 0 || assignment->awaits_runs ||
-                              listed_of(unit)->n_returns > 0 || is_from_boot(unit) ||
-                              unit->repeat != AGENT_REPEATS_NONE);
+        return assignment &&
+               (assignment->update > 0 || assignment->awaits_runs ||
+                listed_of(unit)->n_returns > 0 || is_from_boot(unit) || unit->repeats_run);
 }
 
 static void excluded_free(AgentUnit *unit) {
@@ -124,18 +124,14 @@ void excluded_set(AgentUnit *unit, uint32_t by, StopCause cause, Return next) {
         agent_mark(unit);
 }
 
-/* Must the agent start `other` again, since no fleetctl will? That can be if the job runs again after a
- * boot or a failover, or on a machine that has joined. */
+/* Must the agent start `other` again, since no fleetctl may be waiting for the job? So it is if that
+ * runs again after a boot or a failover, or on a machine that has joined. */
 static bool is_left_to_agent(const AgentUnit *other, const AgentUnit *job) {
-        if (job->job_kind == AGENT_JOB_GLOBAL)
-                return is_from_boot(job) || other->assignment_revision >= job->assignment_revision;
-        if (job->job_kind == AGENT_JOB_NONE ||
-            (job->repeat == AGENT_REPEATS_NONE && !is_from_boot(job)))
+        if (job->job_kind == AGENT_JOB_NONE)
                 return false;
-        /* An update waits for an unfinished run, and may have a new content for `other`. If it gives
-         * up, it makes a request for that unit. */
-        return job->repeat == AGENT_REPEATS_FAILED || job->assignment.update == 0 ||
-               other->assignment.generation > job->assignment.generation;
+        return is_from_boot(job) || job->repeats_run ||
+               (job->job_kind == AGENT_JOB_GLOBAL &&
+                other->assignment_revision >= job->assignment_revision);
 }
 
 static void on_conflict(HostRequest *request, const StrList *stopped) {

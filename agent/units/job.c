@@ -84,7 +84,7 @@ static void job_free(AgentUnit *unit) {
                 return;
         job_runs_done(&job_of(unit)->runs);
         free(job_detach(unit));
-        unit->repeat = AGENT_REPEATS_NONE;
+        unit->repeats_run = false;
         agent_mark_state(unit);
 }
 
@@ -377,9 +377,7 @@ static void job_on_record(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
         JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
 
-        if (past == PAST_FAILED || past == PAST_ELSEWHERE)
-                job->unit->repeat = past == PAST_FAILED ? AGENT_REPEATS_FAILED
-                                                        : AGENT_REPEATS_UNFINISHED;
+        job->unit->repeats_run |= past == PAST_FAILED || past == PAST_ELSEWHERE;
         if (job->phase == JOB_FINDING)
                 job_found(job);
         else if (job->is_later && job->phase != JOB_ENDING)
@@ -452,7 +450,7 @@ static void job_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 static void job_begin(AgentJob *job, uint64_t generation) {
         job->generation = generation;
         job->is_later = false;
-        job->unit->repeat = AGENT_REPEATS_NONE;
+        job->unit->repeats_run = false;
         job->phase = generation == 0 ? JOB_FINDING : JOB_ASKING;
         job_runs_ask(&job->runs);
 }
