@@ -13,6 +13,7 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/model/readiness.h"
 #include "lib/unit/options/secret.h"
 
 void take_back_mark(const Update *update, const Changes *changes) {
@@ -203,14 +204,25 @@ static int read_complete(Rest *rest, Diag *diag) {
         return complete ? contents_read(client, set, complete->number, &rest->complete, diag) : r;
 }
 
-static bool is_running(const Snapshot *cluster, const char *job) {
+/* Is the machine loading the job, or starting the units that come before it? */
+static bool is_about_to_run(const UnitState *state) {
+        if (!state->why)
+                return !state->hash || !*state->hash;
+        return begins_with(state->why, "waits ") && !wait_for_is_reason(state->why);
+}
+
+/* A machine that has just booted, or taken the job over, begins the run before it reports that. */
+static bool may_be_running(const Snapshot *cluster, const char *job) {
+        const Unit *unit = snapshot_unit(cluster, job);
         size_t n_states;
         const UnitState *states = states_of_unit(&cluster->states, job, &n_states);
 
         FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
-                if (unit_state_health(state, EXPECT_FINISH).health == HEALTH_STARTING)
+                if (unit_state_health(state, EXPECT_FINISH).health == HEALTH_STARTING ||
+                    is_about_to_run(state))
                         return true;
-        return false;
+        return n_states == 0 && unit && unit->machine_id &&
+               unit_desired(unit) == JOB_STATE_LAUNCHED;
 }
 
 /* Has its run succeeded after the deadline? Then the next apply must not repeat it. */
@@ -233,7 +245,7 @@ static int return_job(const Rest *rest, FolderUnit *job, Diag *diag) {
         const UnitFile *complete = contents_get_job(&rest->complete, job->name);
 
         if (!complete || secret_equals_unpinned(complete, job->file) ||
-            is_running(&rest->back.cluster, job->name) || has_finished(rest, job))
+            may_be_running(&rest->back.cluster, job->name) || has_finished(rest, job))
                 return 0;
         present = TAKE(job->file);
         job->desired = JOB_STATE_LAUNCHED;
