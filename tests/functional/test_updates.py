@@ -386,6 +386,23 @@ class AcrossMachines(UpdateTest):
         self.cluster.wait_for_machines(others)
         return lost[0], others
 
+    def test_a_global_service_that_crashes_everywhere_after_it_has_passed_is_reverted_everywhere(self):
+        def files(version, fault="true"):
+            gate = f"ExecStartPre=/bin/sh -c '{if_marked('slow', f'until test -e {SCRATCH}/go; do sleep 0.1; done')}'"
+            return {"web.service": server(version, fault, fleet=["Global=true", "HealthyFor=0"]),
+                    "last.service": server(version, unit=["After=web.service"], service=[gate], fleet=["HealthyFor=0", "WaitFor=web.service"])}
+
+        self.apply(files(1))
+        self.mark("slow")
+        self.put_folder(files(2, f"until test -e {SCRATCH}/crash; do sleep 0.02; done; exit 1"))
+        update = self.begin("apply", FOLDER)
+        wait_for(lambda: self.starts().count(("web", 2)) == 3 and "former" not in self.cluster.record("unit/web.service"))
+        self.mark("crash")
+        wait_for(lambda: "web.service failed" in update.said())
+        self.mark("go")
+        self.assertEqual(1, update.wait(), update.said())
+        self.assert_alive([("last", 2), *[("web", 1)] * 3])
+
     def test_several_services_all_start_first(self):
         """Each machine has an old copy; or, with one port, only one machine is free."""
         for names, lines in ("abc", []), ("de", ["Port=http:8080", "StopDelay=0"]):

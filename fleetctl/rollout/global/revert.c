@@ -90,9 +90,14 @@ static void revert_all(Step *step, const RolloutPolicy *policy, Requests *reques
             step->global.n_reached < step_count_machines(step))
                 return;
 
-        for (size_t i = 0; i < step_count_machines(step); i++)
-                step_copy(step, i)->was_deferred = step_copy(step, i)->stage == STAGE_FAILED ||
-                                                   step_copy(step, i)->stage == STAGE_EXCUSED;
+        /* A copy that has only just failed is awaited in its turn. It counts as left down until then,
+         * which limits the following turns. */
+        for (size_t i = 0; i < step_count_machines(step); i++) {
+                Copy *copy = step_copy(step, i);
+
+                copy->was_deferred = copy->stage == STAGE_EXCUSED ||
+                                     (copy->stage == STAGE_FAILED && !health_is_up(copy->health));
+        }
         step->state = STEP_REVERTING;
         step->former = change->current->options;
         memcpy(step->global.former, change->becomes, UNIT_HASH_BYTES);
