@@ -267,7 +267,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
         if (state->is_stopped)
                 host_adopt_stop(unit->agent->host, unit->name);
-        if (state->stop_cause == STOP_CAUSE_OUTSIDE || state->stop_cause == STOP_CAUSE_PENDING)
+        if (stop_cause_lasts(state->stop_cause) || state->stop_cause == STOP_CAUSE_PENDING)
                 unit->stop_cause = STOP_CAUSE_OUTSIDE;
         free(TAKE(unit->why));
         if (state->why && !state->is_data_missing &&

@@ -11,8 +11,8 @@
  * A socket lists the units that stop with its service in the same way (units/socket.c).
  *
  * A unit stays in the list until the listing unit's next request, so that it is awaited even if it runs
- * again. The list also has units with STOP_CAUSE_OUTSIDE, of which fleetctl only warns: those whose
- * conflict lasts, and those that anything else stops during a job's run. */
+ * again. The list also has units with STOP_CAUSE_OUTSIDE: those whose conflict lasts, which
+ * are reported as STOP_CAUSE_BLOCKED, and those that anything else stops during a job's run. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -272,8 +272,8 @@ static bool excluded_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome
 }
 
 static void excluded_report(const AgentUnit *unit, StateRecord *state) {
-        if (state->stop_cause == STOP_CAUSE_PENDING && listed_of(unit)->next == RETURN_BLOCKED)
-                state->stop_cause = STOP_CAUSE_OUTSIDE;
+        if (listed_of(unit)->next == RETURN_BLOCKED)
+                state->stop_cause = STOP_CAUSE_BLOCKED;
         if (!excluded_of(unit))
                 return;
         state->excluded = excluded_of(unit)->names;

@@ -129,6 +129,9 @@ void rollout_find_unsteady(Rollout *rollout, const Page *states, uint64_t now_s)
  * all that were up, since stopping a pruned unit may have stopped any of them. */
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
 
+/* Is the copy in the set of this deployment, and was it up in the snapshot? */
+bool rollout_ran_in_set(const Rollout *rollout, const Snapshot *snapshot, const UnitState *copy);
+
 /* A deployment has only the units that use its variables. Append the other running units of its set
  * that need one of its steps. */
 void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names);

@@ -74,6 +74,13 @@ static bool is_in_set(const Snapshot *snapshot, const char *name, const char *se
         return unit && streq_optional(unit->set, set);
 }
 
+bool rollout_ran_in_set(const Rollout *rollout, const Snapshot *snapshot, const UnitState *copy) {
+        const UnitState *before = states_find(&snapshot->states, copy->name, copy->machine_id);
+
+        return before && health_is_up(unit_state_health(before, EXPECT_START).health) &&
+               is_in_set(snapshot, copy->name, rollout->policy->update->set);
+}
+
 void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names) {
         _cleanup_(graph_done) Graph graph = { 0 };
         const RolloutPolicy *policy = rollout->policy;

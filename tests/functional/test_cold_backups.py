@@ -580,6 +580,61 @@ class OfAJobByOtherWays(BackupTest):
         self.assert_alive([("app", 0)], timeout_s=30)
 
 
+class OfAUnitOfTheSameFolder(BackupTest):
+    """The command's success says that the app runs, so it may not leave that down."""
+
+    app = server(0, unit=NO_LIMIT, fleet=["HealthyFor=0"])
+    conflict = [*NO_LIMIT, "Conflicts=app.service", "After=app.service"]
+    cause = "web.service failed on m1: it cannot run beside another started service"
+
+    def test_a_service_that_excludes_it_is_reverted(self):
+        self.apply({"app.service": self.app, "web.service": server(1, unit=NO_LIMIT, fleet=["HealthyFor=0"])})
+        for period in 0, 1:
+            said = self.apply({"app.service": self.app, "web.service": server(2, unit=self.conflict, fleet=[f"HealthyFor={period}"])}, code=1)
+            self.assertIn(self.cause, said)
+            self.assertNotIn(WAS_STOPPED, said)
+            self.assert_alive([("app", 0), ("web", 1)])
+
+    def test_a_new_one_stays_down_until_the_app_is_pruned(self):
+        web = server(1, unit=self.conflict, fleet=["HealthyFor=0"])
+        self.apply({"app.service": self.app})
+        for _ in range(2):
+            self.assertIn(self.cause, self.apply({"app.service": self.app, "web.service": web}, code=1))
+            self.assert_alive([("app", 0)])
+        self.apply({"web.service": web}, "--prune=all")
+        self.assert_alive([("web", 1)])
+
+    def test_it_returns_after_a_oneshot_that_remains(self):
+        migrate = job(1, unit=self.conflict, service=["Type=oneshot", "RemainAfterExit=yes"])
+        self.apply({"app.service": self.app})
+        for _ in range(2):
+            self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": migrate}))
+            self.assert_alive([("app", 0)])
+
+    def test_it_returns_after_a_stop_by_the_script_of_a_job(self):
+        self.apply({"app.service": self.app})
+        self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": job(1, "systemctl stop app")}))
+        self.assert_alive([("app", 0)])
+
+
+class OfAUnitOfTheSameSet(BackupTest):
+    n_machines = 2
+
+    def test_a_deployment_fails_if_it_excludes_one_that_a_drain_has_brought_to_its_machine(self):
+        web = server(0, unit=OfAUnitOfTheSameFolder.conflict, fleet=["HealthyFor=0", f"MachineID={self.desk.id}"])
+        self.fleetctl("drain", self.desk.id)
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": OfAUnitOfTheSameFolder.app})
+        self.fleetctl("undrain", self.desk.id)
+        self.apply({"fleet.set": DEPLOYABLE, "app.service": OfAUnitOfTheSameFolder.app, "web.service": versioned(web)}, "--var=V=1")
+        self.addCleanup(self.fleetctl, "undrain", self.machines[1].id)
+        self.fleetctl("drain", self.machines[1].id)
+        self.await_down("web")
+        said = self.deploy_site("V=2", code=1)
+        self.assertIn(OfAUnitOfTheSameFolder.cause, said)
+        self.assertIn(f"app.service {WAS_STOPPED}", said)
+        self.assert_alive([("web", 1)])
+
+
 class OfADependentThatHasPassed(BackupTest):
     """A deployment has restarted the app with its proxy, and goes on. A backup script then stops the app's database."""
 

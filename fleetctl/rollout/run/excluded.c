@@ -64,10 +64,28 @@ static void add_words(const char *words, StrList *to) {
         }
 }
 
-void run_warn_of_stop(const UnitState *state) {
-        cli_warn(
-                "%s has been stopped, and stays down; unless that is intended, run: fleetctl start %s",
-                state->name, state->name);
+/* Does the command's success claim that the copy runs? A deployment has only the units that use its
+ * variables, and respects a stop. But it must not itself take down another unit of its set. */
+static bool must_run(const Run *run, const UnitState *state) {
+        const RolloutPolicy *policy = run->rollout.policy;
+        const Change *change;
+
+        if (!run->snapshot || policy->is_take_back || !rollout_has_succeeded(&run->rollout, true))
+                return false;
+        if (policy->is_deployment)
+                return state->stop_cause == STOP_CAUSE_BLOCKED &&
+                       rollout_ran_in_set(&run->rollout, run->snapshot, state);
+        change = changes_search(run->rollout.changes, state->name);
+        return change && change->kind != CHANGE_PRUNE && change->desired == JOB_STATE_LAUNCHED;
+}
+
+void run_take_stop(Run *run, const UnitState *state) {
+        if (must_run(run, state))
+                xstrlist_add_once(&run->stopped, state->name);
+        else
+                cli_warn(
+                        "%s has been stopped, and stays down; unless that is intended, run: fleetctl start %s",
+                        state->name, state->name);
 }
 
 /* A copy that has run again since an earlier update has stopped it is no concern of this one. */
@@ -79,11 +97,11 @@ static void take_copy(Run *run, const UnitState *copy, bool is_own, StrList *war
         if (copy->stop_cause == STOP_CAUSE_CONFLICT && user_was_looping(copy))
                 run_add_dependent(run, copy);
         else if (copy->stop_cause == STOP_CAUSE_CONFLICT ||
-                 (is_own && copy->stop_cause != STOP_CAUSE_OUTSIDE))
+                 (is_own && !stop_cause_lasts(copy->stop_cause)))
                 run_await_copy(run, copy);
         else if (is_own && !run_is_awaited(run, copy) && !strlist_has(warned, copy->name)) {
                 xstrlist_add(warned, copy->name);
-                run_warn_of_stop(copy);
+                run_take_stop(run, copy);
         }
 }
 

@@ -34,7 +34,8 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        bool has_unsaved;        /* the progress must be stored before the next request */
+        StrList stopped;     /* its own units that have been stopped, and are started at the end */
+        bool has_unsaved;    /* the progress must be stored before the next request */
         bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
@@ -197,8 +198,8 @@ void run_forget_settled(Run *run);
 /* excluded.c: list the copies that the update has stopped by Conflicts=. Returns as run_send(). */
 int run_find_excluded(Run *run, Diag *diag);
 
-/* Say that the copy stays down. */
-void run_warn_of_stop(const UnitState *state);
+/* The copy has been stopped. Add it to `stopped` if it is the command's own, or else warn. */
+void run_take_stop(Run *run, const UnitState *state);
 
 /* recover.c: as rollout_recover(). */
 int run_recover(Run *run, RecoveryScope scope, Diag *diag);

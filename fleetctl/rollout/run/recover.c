@@ -247,7 +247,7 @@ static void leave_alone(Recovery *recovery, const Dependent *copy, Obstacle obst
         UpdateProgress *progress = run_progress(recovery->run);
 
         if (obstacle == OBSTACLE_STOPPED && copy->state->is_stopped) {
-                run_warn_of_stop(copy->state);
+                run_take_stop(recovery->run, copy->state);
                 dependent_forget(progress, copy->entry);
         } else if ((obstacle == OBSTACLE_STOPPED || has_other_content(copy)) &&
                    !strlist_has(&progress->awaited, copy->entry))
@@ -400,7 +400,7 @@ static int recover_once(Recovery *recovery, Diag *diag) {
         FOREACH_IN_ARRAY (Dependent, copy, round.copies, round.entries.n_items) {
                 copy->is_over = is_over(recovery, &round, copy);
                 if (copy->is_over && is_left_stopped(copy))
-                        run_warn_of_stop(copy->state);
+                        run_take_stop(recovery->run, copy->state);
                 if (copy->is_over)
                         dependent_forget(run_progress(recovery->run), copy->entry);
         }

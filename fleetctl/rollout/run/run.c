@@ -43,6 +43,7 @@ static void run_done(Run *run) {
         }
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
+        strlist_done(&run->stopped);
         rollout_done(&run->rollout);
 }
 
@@ -367,6 +368,8 @@ static bool bring_back(Run *first, bool has_pruned) {
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
         rollout_list_users(&first->rollout, first->snapshot, &names);
         leave_out_tried(first, &names);
+        FOREACH_IN_ARRAY (char *, name, first->stopped.items, first->stopped.n_items)
+                xstrlist_add_once(&names, *name);
         if (!has_pruned)
                 rollout_list_activators(&first->rollout, &activators);
         for (size_t i = 0; i < activators.n_items; i++)
@@ -390,6 +393,10 @@ static bool bring_back(Run *first, bool has_pruned) {
         FOREACH_STEP (step, &run.rollout)
                 if (step->state == STEP_FAILED)
                         note_not_back(first, step);
+        /* By Conflicts=, that may have stopped a copy which has passed. Its step then fails. */
+        if (first->stopped.n_items > 0 && run_observe(first, &diag) == 0)
+                roll_out(first);
+        strlist_done(&first->stopped);
         return rollout_has_succeeded(&run.rollout, false);
 }
 

@@ -145,7 +145,7 @@ bool copy_is_stopped(const Unit *unit, const UnitState *state) {
 bool copy_is_kept_down(const Unit *unit, const UnitState *state) {
         UpdateOptions options;
 
-        if (!unit || !unit->options || !state || state->stop_cause != STOP_CAUSE_OUTSIDE)
+        if (!unit || !unit->options || !state || !stop_cause_lasts(state->stop_cause))
                 return false;
         (void)update_options_read(unit->options, &options, NULL);
         return state->facts.run_ms == 0 || state->facts.run_ms >= options.healthy_ms;

@@ -126,8 +126,14 @@ typedef enum StopCause {
         STOP_CAUSE_CONFLICT, /* a start by an update stops it by Conflicts=; it may still be up */
         STOP_CAUSE_OUTSIDE,  /* anything else has stopped it, such as systemctl or a backup */
         STOP_CAUSE_PENDING,  /* likewise, but it still has a job, which may be a restart */
+        STOP_CAUSE_BLOCKED,  /* as after CONFLICT, but its return would stop a running service */
         _STOP_CAUSE_MAX,
 } StopCause;
+
+/* Is it known that the unit does not return by itself? */
+static inline bool stop_cause_lasts(StopCause cause) {
+        return cause == STOP_CAUSE_OUTSIDE || cause == STOP_CAUSE_BLOCKED;
+}
 
 /* The API's entity UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {

@@ -14,10 +14,9 @@
 #include "lib/model/json/fields.h"
 
 static const FieldWord stop_causes[_STOP_CAUSE_MAX] = {
-        [STOP_CAUSE_NEED] = "need",
-        [STOP_CAUSE_CONFLICT] = "conflict",
-        [STOP_CAUSE_OUTSIDE] = "outside",
-        [STOP_CAUSE_PENDING] = "pending",
+        [STOP_CAUSE_NEED] = "need",       [STOP_CAUSE_CONFLICT] = "conflict",
+        [STOP_CAUSE_OUTSIDE] = "outside", [STOP_CAUSE_PENDING] = "pending",
+        [STOP_CAUSE_BLOCKED] = "blocked",
 };
 const FieldWords stop_cause_words = { stop_causes, _STOP_CAUSE_MAX };
 
