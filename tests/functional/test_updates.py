@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An update never takes a service down: each command meets a bad version, and the processes on the machines are counted."""
 
+import signal
+
 import tiers
 from harness import service, wait_for
 from updates import (CUTS_ITS_MACHINE_OFF, EXITS_0, EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, replicas, server,
@@ -386,22 +388,39 @@ class AcrossMachines(UpdateTest):
         self.cluster.wait_for_machines(others)
         return lost[0], others
 
-    def test_a_global_service_that_crashes_everywhere_after_it_has_passed_is_reverted_everywhere(self):
+    def crash_after_passing(self, crashing, broken):
+        """Version 2 of a global service passes on all machines. It then crashes on some, and no version starts on others. Returns version 1."""
         def files(version, fault="true"):
             gate = f"ExecStartPre=/bin/sh -c '{if_marked('slow', f'until test -e {SCRATCH}/go; do sleep 0.1; done')}'"
-            return {"web.service": server(version, fault, fleet=["Global=true", "HealthyFor=0"]),
+            return {"web.service": server(version, f"{if_marked('broken', EXITS_1)}; {fault}", fleet=["Global=true", "HealthyFor=1s"]),
                     "last.service": server(version, unit=["After=web.service"], service=[gate], fleet=["HealthyFor=0", "WaitFor=web.service"])}
 
         self.apply(files(1))
         self.mark("slow")
         self.put_folder(files(2, f"until test -e {SCRATCH}/crash; do sleep 0.02; done; exit 1"))
         update = self.begin("apply", FOLDER)
-        wait_for(lambda: self.starts().count(("web", 2)) == 3 and "former" not in self.cluster.record("unit/web.service"))
-        self.mark("crash")
+        wait_for(lambda: self.starts().count(("web", 2)) == 3 and "former" not in self.cluster.record("unit/web.service"), 30)
+        wait_for(lambda: any(machine.show("last.service", "SubState") == "start-pre" for machine in self.machines))
+        self.mark("broken", broken)
+        update.send(signal.SIGSTOP)  # so that it sees all crashes at once
+        self.mark("crash", crashing)
+        wait_for(lambda: all(self.cluster.record(f"state/{machine.id}/web.service")["active"] == "failed" for machine in crashing))
+        update.send(signal.SIGCONT)
+        update.process.send_signal(signal.SIGCONT)  # nsenter stops with its child
         wait_for(lambda: "web.service failed" in update.said())
         self.mark("go")
         self.assertEqual(1, update.wait(), update.said())
-        self.assert_alive([("last", 2), *[("web", 1)] * 3])
+        return files(1)
+
+    def test_a_global_service_that_crashes_after_it_has_passed_is_reverted_past_a_broken_machine(self):
+        self.crash_after_passing(self.machines, [min(self.machines, key=lambda machine: machine.id)])
+        self.assert_alive([("last", 2), ("web", 1), ("web", 1)])
+
+    def test_the_apply_after_such_a_revert_has_failed_tries_the_former_version_again(self):
+        files = self.crash_after_passing([min(self.machines, key=lambda machine: machine.id)], self.machines)
+        self.unmark("broken")
+        self.apply(files)
+        self.assert_alive([("last", 1), *[("web", 1)] * 3])
 
     def test_several_services_all_start_first(self):
         """Each machine has an old copy; or, with one port, only one machine is free."""

@@ -122,12 +122,15 @@ static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *re
         for (size_t i = step->global.i_turn; i < step->global.n_reached; i++) {
                 const Copy *copy = step_copy(step, i);
                 const bool is_left = left_down_has(step, global_machine_id(step, i));
+                const bool has_ended = health_is_failing(copy->health) ||
+                                       copy->health == HEALTH_ENDED;
+                /* A revert that has failed leaves its content without a verdict. */
+                const bool is_from_earlier = is_left && !step->change->is_begun &&
+                                             (has_ended || !step->change->is_unconfirmed);
 
-                if ((step->change->is_marked ||
-                     (is_left && !step->change->is_begun && !step->change->is_unconfirmed)) &&
+                if ((step->change->is_marked || is_from_earlier) &&
                     copy->goal == JOB_STATE_LAUNCHED &&
-                    (health_is_failing(copy->health) || copy->health == HEALTH_ENDED ||
-                     (copy->health != HEALTH_UP && is_left)))
+                    (has_ended || (copy->health != HEALTH_UP && is_left)))
                         global_restart_copy(step, policy, i, requests);
         }
 }

@@ -90,13 +90,15 @@ static void revert_all(Step *step, const RolloutPolicy *policy, Requests *reques
             step->global.n_reached < step_count_machines(step))
                 return;
 
-        /* A copy that has only just failed is awaited in its turn. It counts as left down until then,
-         * which limits the following turns. */
         for (size_t i = 0; i < step_count_machines(step); i++) {
                 Copy *copy = step_copy(step, i);
 
-                copy->was_deferred = copy->stage == STAGE_EXCUSED ||
-                                     (copy->stage == STAGE_FAILED && !health_is_up(copy->health));
+                copy->was_deferred = copy->stage == STAGE_FAILED || copy->stage == STAGE_EXCUSED;
+                /* It had passed. Its revert risks nothing, and shows whether the old content starts. */
+                if (copy->stage == STAGE_FAILED && health_is_up(copy->health)) {
+                        copy->health = HEALTH_FAILED;
+                        left_down_set(step, global_machine_id(step, i), LEFT_UNTRIED);
+                }
         }
         step->state = STEP_REVERTING;
         step->former = change->current->options;
