@@ -104,7 +104,8 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
 
         is_blocked = state && state->stop_cause == STOP_CAUSE_BLOCKED;
         /* Such a oneshot has done its work, and its revert would run the former version. */
-        if (is_blocked && step->change->file && unit_is_remaining_oneshot(step->change->file))
+        if (is_blocked && !step->is_needed && step->change->file &&
+            unit_is_remaining_oneshot(step->change->file))
                 return;
         if (is_blocked)
                 verdict = (HealthVerdict){ HEALTH_FAILED, why_blocked };

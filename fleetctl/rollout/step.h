@@ -207,7 +207,8 @@ struct Step {
         bool is_beginning;  /* its change goes into the request that is being built */
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* running units of other steps need this unit */
-        bool went_along;        /* it began in one request with a step that it depends on */
+        bool is_needed;    /* at the beginning, a running unit needed it, with or without a step */
+        bool went_along;   /* it began in one request with a step that it depends on */
         bool is_early;     /* it begins before a step that it needs has ended (users/early.c) */
         bool awaits_job;   /* it is an unfinished job, or waits for one, even indirectly */
         bool is_visited;   /* scratch of a search */

@@ -611,6 +611,15 @@ class OfAUnitOfTheSameFolder(BackupTest):
             self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": migrate}))
             self.assert_alive([("app", 0)])
 
+    def test_such_a_oneshot_is_reverted_if_a_service_needs_it(self):
+        def files(version, *unit):
+            return {"app.service": self.app, "migrate.service": job(version, unit=unit or NO_LIMIT, service=["Type=oneshot", "RemainAfterExit=yes"]),
+                    "web.service": server(0, unit=[*NO_LIMIT, *beside("migrate")], fleet=["HealthyFor=0"])}
+
+        self.apply(files(1))
+        self.apply(files(2, *self.conflict), code=1)
+        self.assert_alive([("app", 0), ("web", 0)])
+
     def test_it_returns_after_a_stop_by_the_script_of_a_job(self):
         self.apply({"app.service": self.app})
         self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": job(1, "systemctl stop app")}))

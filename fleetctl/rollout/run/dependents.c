@@ -205,6 +205,18 @@ static int examine(Run *run, const Page *states, Diag *diag) {
         return 0;
 }
 
+static void mark_needed(Neighbours *neighbours, const UnitState *copy) {
+        _cleanup_(strlist_done) StrList needed = { 0 };
+
+        graph_list_earlier(&neighbours->graph, copy->machine_id, copy->name, GRAPH_NEEDS, &needed);
+        FOREACH_IN_ARRAY (char *, name, needed.items, needed.n_items) {
+                Step *step = rollout_find_step(neighbours->rollout, *name);
+
+                if (step)
+                        step->is_needed |= health_is_up(user_health(copy));
+        }
+}
+
 int run_find_down_dependents(Run *run, const Page *states, Diag *diag) {
         _cleanup_(neighbours_done) Neighbours neighbours = neighbours_make(run, states);
         _cleanup_(page_done) Page with_facts = { 0 };
@@ -213,6 +225,7 @@ int run_find_down_dependents(Run *run, const Page *states, Diag *diag) {
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
                 if (needs_step(&neighbours, state, NULL)) {
                         run->has_dependents = true;
+                        mark_needed(&neighbours, state);
                         needs_facts |= user_health(state) != HEALTH_UP;
                 }
         if (!needs_facts)

@@ -34,9 +34,10 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        StrList stopped;     /* its own units that have been stopped, and are started at the end */
-        bool has_unsaved;    /* the progress must be stored before the next request */
-        bool has_dependents; /* at the beginning, a copy needed a unit that is to be restarted */
+        StrList stopped; /* its own units that have been stopped, and are started at the end */
+        bool has_brought_back; /* it has requested the start of a unit that went down with others */
+        bool has_unsaved;      /* the progress must be stored before the next request */
+        bool has_dependents;   /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
 
 /* The progress of the run's update. */

@@ -393,11 +393,29 @@ static bool bring_back(Run *first, bool has_pruned) {
         FOREACH_STEP (step, &run.rollout)
                 if (step->state == STEP_FAILED)
                         note_not_back(first, step);
-        /* By Conflicts=, that may have stopped a copy which has passed. Its step then fails. */
-        if (first->stopped.n_items > 0 && run_observe(first, &diag) == 0)
-                roll_out(first);
-        strlist_done(&first->stopped);
+        first->has_brought_back = run.result.has_asked;
         return rollout_has_succeeded(&run.rollout, false);
+}
+
+static size_t count_done(const Rollout *rollout) {
+        size_t n = 0;
+
+        FOREACH_STEP (step, rollout)
+                n += step->state == STEP_DONE;
+        return n;
+}
+
+/* As bring_back(). By Conflicts=, its starts may stop a copy that has passed. That step then fails, and
+ * the units that went down with the copy return after its revert. */
+static bool bring_back_and_check(Run *run) {
+        const bool all_run = bring_back(run, false);
+        const size_t n_done = count_done(&run->rollout);
+
+        strlist_done(&run->stopped);
+        if (!run->has_brought_back || run_observe(run, &(Diag){ 0 }) < 0)
+                return all_run;
+        roll_out(run);
+        return count_done(&run->rollout) == n_done ? all_run : bring_back(run, false);
 }
 
 /* --- the end --- */
@@ -623,8 +641,8 @@ static bool lacks_own_dependent(Run *run) {
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
         const bool has_recovered = recover_dependents(run);
-        bool others_run = bring_back(run, false) && (has_recovered || !lacks_own_dependent(run)) &&
-                          check_users(run);
+        bool others_run = bring_back_and_check(run) &&
+                          (has_recovered || !lacks_own_dependent(run)) && check_users(run);
         const bool prunes = others_run && rollout_has_succeeded(rollout, true);
         const int code = prunes ? prune(run) : EXIT_OK;
         bool is_ok;
