@@ -410,10 +410,17 @@ static size_t count_done(const Rollout *rollout) {
 static bool bring_back_and_check(Run *run) {
         const bool all_run = bring_back(run, false);
         const size_t n_done = count_done(&run->rollout);
+        Diag diag = { 0 };
+        int r;
 
         strlist_done(&run->stopped);
-        if (!run->has_brought_back || run_observe(run, &(Diag){ 0 }) < 0)
+        if (!run->has_brought_back)
                 return all_run;
+        r = run_observe(run, &diag);
+        if (r < 0) {
+                (void)cli_fail_because("Cannot check that the other units still run", r, &diag);
+                return false;
+        }
         roll_out(run);
         return count_done(&run->rollout) == n_done ? all_run : bring_back(run, false);
 }
