@@ -89,6 +89,8 @@ static void translate_entry(Container *container, const char *section, Node *ent
                 return;
         } else {
                 secret = secrets_add(container, declaration, declaration->key, content, n_bytes);
+                if (!is_config && strlen(content) == n_bytes)
+                        passwords_note_content(project, declaration, content);
         }
         container_add(container, IN_CONTAINER, "Secret=%s,target=%s%s", secret, target, ownership);
 }

@@ -72,9 +72,15 @@ static void read_file(Container *container, Node *entry) {
         Document *document = container->document;
         const char *path = node_text(document, node_get(entry, "path") ?: entry);
         const bool is_required = node_boolean(document, node_get(entry, "required"), true);
+        const StrList *replacements = &document->request->options->var_files;
 
         if (!path)
                 return;
+        if (streq(paths_simplify(document, path), ".env") && replacements->n_items > 0) {
+                FOREACH_IN_ARRAY (char *, other, replacements->items, replacements->n_items)
+                        document_read_variables(document, entry, *other, container->environment);
+                return;
+        }
         path = document_path(document, path);
         if (is_required || document->request->system->kind(path) != PATH_ABSENT)
                 document_read_variables(document, entry, path, container->environment);
@@ -111,6 +117,7 @@ static const char *make_line(Container *container, const Node *variable) {
         Document *document = container->document;
         const char *secret = passwords_name_variable(container, variable);
 
+        container_scan(container, variable->text);
         if (!*variable->key || strpbrk(variable->key, "= \t\n"))
                 node_fault(document, variable,
                            "the name of a variable cannot be empty, or have blanks or \"=\"");

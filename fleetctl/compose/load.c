@@ -156,16 +156,19 @@ static void add_project_name(Document *document) {
 bool document_load(Document *document) {
         const StrList *paths = &document->request->paths;
         const char *first = find_project(document), *override;
-        bool is_complete;
+        bool is_usual, is_complete;
 
         if (!first)
                 return false;
         document->root = node_new(document, NODE_MAP, &(Node){ .path = first, .line = 1 });
         load_variables(document);
         add_project_name(document);
-        if (paths->n_items == 1 && document_variable(document, "COMPOSE_FILE", NULL))
-                node_note(document, NULL,
-                          "COMPOSE_FILE is not followed: name its files on the command line");
+        is_usual = paths->n_items == 1 && streq_any(basename(first), usual_names, N_NAMES);
+        if (is_usual && !STREQ_ANY(document_variable(document, "COMPOSE_FILE", NULL) ?: "", "",
+                                   basename(first)))
+                node_fault(
+                        document, NULL,
+                        "fleet does not follow COMPOSE_FILE: name its files on the command line, or do without them by --var=COMPOSE_FILE=");
 
         override = find_file(document, override_names);
         is_complete = load_file(document, first);
@@ -174,7 +177,7 @@ bool document_load(Document *document) {
                 if (override && streq(basename(override), basename(paths->items[i])))
                         override = NULL;
         }
-        if (override && paths->n_items == 1 && streq_any(basename(first), usual_names, N_NAMES)) {
+        if (override && is_usual) {
                 node_note(document, NULL, "%s is read, too", override);
                 is_complete &= load_file(document, override);
         } else if (override) {

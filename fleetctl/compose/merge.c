@@ -45,6 +45,32 @@ static void text_to_list(Document *document, Node *node) {
         node_append(node, item);
 }
 
+/* Turns ["A=1", "A:2"] and {A: 1} into {A: [1, 2]}, so that an override adds addresses to a name. */
+static void group_hosts(Document *document, Node *node) {
+        if (node->kind == NODE_MAP) {
+                FOREACH_CHILD (host, node)
+                        if (host->kind == NODE_TEXT)
+                                text_to_list(document, host);
+                return;
+        }
+        node->kind = NODE_MAP;
+        for (Node *item = take_children(node), *next; item; item = next) {
+                char *address = document_format(document, "%s", item->text ?: "");
+                const char *name = strsep(&address, "=:");
+                Node *host = node_find(node, name);
+
+                next = item->next;
+                if (!host) {
+                        host = node_new(document, NODE_LIST, item);
+                        host->key = name;
+                        node_append(node, host);
+                }
+                if (item->text)
+                        item->text = address ?: "";
+                node_append(host, item);
+        }
+}
+
 /* `object` is a service, a network or a volume. */
 static void normalize(Document *document, const Node *object) {
         FOREACH_CHILD (node, object) {
@@ -55,6 +81,9 @@ static void normalize(Document *document, const Node *object) {
                 if (node->kind == NODE_TEXT &&
                     STREQ_ANY(node->key, "dns", "dns_search", "env_file", "tmpfs"))
                         text_to_list(document, node);
+                if (streq(node->key, "extra_hosts") &&
+                    (node->kind == NODE_LIST || node->kind == NODE_MAP))
+                        group_hosts(document, node);
         }
 }
 

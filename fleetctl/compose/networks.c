@@ -30,6 +30,12 @@ static void add_addresses(Project *project, const Node *network, StrList *lines)
                 xstrlist_add(lines, "IPv6=true");
 }
 
+static bool is_default(Document *document, Node *option) {
+        return STREQ_ANY(option->key, "com.docker.network.bridge.enable_icc",
+                         "com.docker.network.bridge.enable_ip_masquerade") &&
+               node_boolean(document, option, true);
+}
+
 static void add_driver(Project *project, const Node *network, StrList *lines) {
         Document *document = project->document;
         const char *driver = node_text(document, node_get(network, "driver")) ?: "bridge";
@@ -51,13 +57,18 @@ static void add_driver(Project *project, const Node *network, StrList *lines) {
                         add_option(project, option, "Options=mode", lines);
                 else if (streq(option->key, "com.docker.network.driver.mtu"))
                         add_option(project, option, "Options=mtu", lines);
+                else if (is_default(document, option))
+                        node_ignore(document, option, NULL);
                 else
-                        node_ignore(document, option, "it is an option of Docker's own driver");
+                        node_refuse(
+                                document, option,
+                                "podman lacks this option of Docker's, which may keep others out: remove it; \"internal\" and an address in \"ports\" work");
         }
 }
 
 /* Adds the file of a network. Returns its name for Network=. */
-static const char *use_network(Project *project, const char *key, const Node *place) {
+static const char *use_network(Project *project, const char *key, const Node *place,
+                               bool is_implied) {
         Document *document = project->document;
         const char *file = document_format(document, "%s-%s.network", project->name, key),
                    *external;
@@ -66,7 +77,7 @@ static const char *use_network(Project *project, const char *key, const Node *pl
 
         if (compose_item_find(document->result->files, document->result->n_files, file))
                 return file;
-        if (!streq(key, "default") || node_find(node_find(document->root, "networks"), key)) {
+        if (!is_implied || node_find(node_find(document->root, "networks"), key)) {
                 network = project_use(project, "networks", key, place);
                 if (!network)
                         return file;
@@ -112,7 +123,8 @@ static void add_setting(Document *document, const Node *place, const char *key, 
 static void join_network(Container *container, const char *key, Node *entry) {
         Document *document = container->document;
         const Node *place = entry ?: container->node, *own = node_expect(document, entry, NODE_MAP);
-        const char *network = use_network(container->project, key, place);
+        const char *network = use_network(container->project, key, place,
+                                          !entry || streq(key, "default"));
         _cleanup_(strlist_done) StrList settings = { 0 };
         _cleanup_(freep) char *joined = NULL;
 
@@ -162,8 +174,10 @@ void networks_translate(Container *container) {
         else if (container->joined)
                 container_add(container, IN_CONTAINER, "Network=%s.container",
                               container->joined->name);
-        else if (STREQ_ANY(mode, "host", "none", "bridge"))
+        else if (STREQ_ANY(mode, "host", "none"))
                 container_add(container, IN_CONTAINER, "Network=%s", mode);
+        else if (streq(mode, "bridge")) /* podman's own would reach all ports of all projects */
+                join_network(container, mode, NULL);
         else if (*mode && !begins_with(mode, "service:"))
                 node_refuse(document, mode_node, "write host, none, bridge or service:NAME");
         else if (!node_first(networks))
@@ -172,6 +186,19 @@ void networks_translate(Container *container) {
                 join_network(container, entry->key, entry);
         if (!container->joined && !streq(mode, "host"))
                 allow_low_ports(container);
+}
+
+void networks_add_names(Container *container) {
+        const Project *project = container->project;
+        const Node *mode = node_find(container->node, "network_mode");
+
+        if (container->joined || node_find(container->node, "dns") ||
+            (mode && streq_optional(mode->text, "none")))
+                return;
+        /* One that joins this one's network has its name servers, too. */
+        FOREACH_IN_ARRAY (const Container, user, project->containers, project->n_containers)
+                if (user->uses_names && (user == container || user->joined == container))
+                        container_add(container, IN_FLEET, "Names=true");
 }
 
 /* Docker shows a link's alias only to the service with the link. podman shows it to the whole network,
@@ -198,19 +225,12 @@ static void check_link_alias(const Container *target, const Node *link, const ch
 
 void networks_check_links(const Container *container) {
         Document *document = container->document;
-        const Node *mode = node_find(container->node, "network_mode");
 
         FOREACH_CHILD (link, node_find(container->node, "links")) {
                 char *alias = document_format(document, "%s", link->text ?: "");
                 const Container *target = project_find(container->project, strsep(&alias, ":"));
 
-                if (!target)
-                        continue;
-                if (mode && streq_optional(mode->text, "bridge"))
-                        node_fault(
-                                document, link,
-                                "podman's default bridge resolves no names: remove network_mode from both services");
-                else if (alias && !streq(alias, target->node->key))
+                if (target && alias && !streq(alias, target->node->key))
                         check_link_alias(target, link, alias);
         }
 }

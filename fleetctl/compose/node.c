@@ -105,10 +105,10 @@ void node_report(Document *document, const Node *node) {
                 node_fault(document, node, "%s", node->error);
         for (const Substitution *use = node->substitutions; use; use = use->next)
                 if (use->is_unset)
-                        node_note(
+                        node_fault(
                                 document, NULL,
-                                "%s is not set, and counts as empty: set it in .env, or with --var",
-                                use->name);
+                                "%s is not set: set it in .env or with --var; if it is meant to be empty, use --var=%s=",
+                                use->name, use->name);
         FOREACH_CHILD (child, node)
                 node_report(document, child);
 }

@@ -3,6 +3,7 @@
 /* Collects the lines and files that the steps of the translation write. */
 
 #include "fleetctl/compose/project.h"
+#include "lib/unit/options/endpoint.h"
 
 static void items_free(ComposeItem *items, size_t n_items) {
         FOREACH_IN_ARRAY (ComposeItem, item, items, n_items) {
@@ -40,6 +41,10 @@ void container_add(Container *container, Section section, const char *format, ..
         va_end(args);
         if (document_grow(container->document, container->node, sizeof(Node) + strlen(line)))
                 xstrlist_add_once(&container->lines[section], line);
+}
+
+void container_scan(Container *container, const char *text) {
+        container->uses_names |= strstr(text, "." ENDPOINT_DOMAIN) != NULL;
 }
 
 Container *project_find(const Project *project, const char *service) {

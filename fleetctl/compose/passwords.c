@@ -8,10 +8,12 @@
 #include <ctype.h>
 
 #include "fleetctl/compose/project.h"
+#include "lib/base/system/file.h"
 
 enum { VALUE_START_BYTES = 32 }; /* enough to tell a password from a path or a boolean */
 enum { RANDOM_MIN_BYTES = 10, RANDOM_MIN_CHANGES = 4, REVIEW_MAX_LINES = 10 };
-enum { NUMBER_MAX_DIGITS = 5 }; /* of a setting, such as a port */
+enum { DISTINCTIVE_LETTERS = 12, DISTINCTIVE_MIXED = 8 }; /* the least lengths */
+enum { NUMBER_MAX_DIGITS = 5 };                           /* of a setting, such as a port */
 
 static bool ends_with(const char *text, const char *end) {
         return strlen(text) >= strlen(end) && streq(text + strlen(text) - strlen(end), end);
@@ -156,29 +158,101 @@ static bool is_in_compose_file(const Container *container, const Node *variable)
         return written && written->text;
 }
 
-/* A password such as "postgres" is also the name of a user and of a host, so it is not searched for. */
+/* --- the passwords of the project --- */
+
+/* A password such as "postgres" may also name a user or a host. Making those its secret would change
+ * them at its next rotation, so only a distinctive one is taken out wherever it appears. */
 static bool is_distinctive(const char *value) {
-        return strlen(value) >= 20 ||
-               (strlen(value) >= 8 && !text_consists_of(value, LOWER_CASE "-_./"));
+        return strlen(value) >= DISTINCTIVE_LETTERS ||
+               (strlen(value) >= DISTINCTIVE_MIXED && !text_consists_of(value, LOWER_CASE "-_./"));
+}
+
+/* Any other one counts only as a word of its own, or right after a flag, as in "mysql -pVALUE". */
+static bool occurs_in(const char *bytes, size_t n_bytes, const char *value) {
+        static const char word[] = ALPHANUMERIC "-_.";
+        const char *const end = bytes + n_bytes;
+        const size_t n_value = strlen(value);
+
+        for (const char *at = bytes; (at = memmem(at, (size_t)(end - at), value, n_value)); at++) {
+                const bool begins = at == bytes || !memchr(word, at[-1], strlen(word)) ||
+                                    (at - bytes >= 2 && at[-2] == '-' && isalpha(at[-1]) &&
+                                     (at - bytes == 2 || !isalnum(at[-3])));
+
+                if (is_distinctive(value) ||
+                    (begins && (at + n_value == end || !memchr(word, at[n_value], strlen(word)))))
+                        return true;
+        }
+        return false;
+}
+
+static Password *find_value(const Project *project, const char *value) {
+        FOREACH_IN_ARRAY (Password, password, project->passwords, project->n_passwords)
+                if (streq(password->value, value))
+                        return password;
+        return NULL;
+}
+
+/* A value keeps its first name, unless the cluster already knows it by another. */
+static void remember(Project *project, Password password) {
+        Password *known = find_value(project, password.value);
+
+        if (known) {
+                if (!secrets_is_former(project, known->name) &&
+                    secrets_is_former(project, password.name))
+                        known->name = password.name;
+                known->place = known->place ?: password.place;
+        } else if (project->n_passwords == PROJECT_MAX_SECRETS) {
+                node_fault(project->document, NULL,
+                           "more than %d passwords, the most that fleet imports",
+                           PROJECT_MAX_SECRETS);
+        } else {
+                *XARRAY_APPEND(project->passwords, project->n_passwords) = password;
+        }
+}
+
+/* A value that has become a secret only for want of a rule, such as a path or a list from .env, may
+ * well be written out elsewhere. */
+static bool is_worth_searching(const Project *project, const char *name, const char *value) {
+        return is_password(project, name, value) ||
+               (is_private(project, name, value) && is_distinctive(value) &&
+                !strpbrk(value, has_random_word(value) ? "." : " \n,./:"));
+}
+
+void passwords_note(Project *project, Password password) {
+        if (!password.label || !*password.label)
+                password.label = password.place->key ?: password.place->parent->key;
+        if (!password.is_doubtful && !strlist_has(&project->options->plain_names, password.label))
+                remember(project, password);
+}
+
+void passwords_note_content(Project *project, const Node *declaration, const char *content) {
+        Document *document = project->document;
+        const char *value = text_trim(document_format(document, "%s", content));
+        const char *name = declaration->key;
+
+        if (is_password(project, name, value) || has_random_word(value))
+                passwords_note(project,
+                               (Password){ streq(value, content)
+                                                   ? name
+                                                   : document_format(document, "%s.text", name),
+                                           value, name, declaration });
+}
+
+/* An earlier import's secrets stay apart, since the cluster may have other values for them by now. */
+const char *passwords_share_name(const Project *project, const char *own, const char *value) {
+        const Password *known = find_value(project, value);
+
+        return known && !secrets_is_former(project, own) ? known->name : own;
 }
 
 static void collect(Project *project, const char *name, const Node *variable) {
         const bool is_random = !strchr(variable->text, '.') && has_random_word(variable->text) &&
                                is_private(project, variable->key, variable->text);
 
-        if (!(is_random || is_password(project, variable->key, variable->text)) ||
-            !is_distinctive(variable->text))
-                return;
-        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
-                if (streq(password->value, variable->text))
-                        return;
-        if (project->n_passwords == PROJECT_MAX_SECRETS)
-                node_fault(project->document, NULL,
-                           "more than %d passwords, the most that fleet imports",
-                           PROJECT_MAX_SECRETS);
-        else
-                *XARRAY_APPEND(project->passwords,
-                               project->n_passwords) = (Password){ name, variable->text };
+        if (strlist_has(&project->options->plain_names, variable->key))
+                xstrlist_add_once(&project->public_values, variable->text);
+        else if (is_random || is_password(project, variable->key, variable->text))
+                remember(project, (Password){ name, variable->text, variable->key });
 }
 
 /* Services that take a password from one variable share its secret. */
@@ -190,7 +264,10 @@ static const char *name_secret(const Container *container, const Node *variable)
                         return use->name;
         if (shared && streq(shared->text, variable->text))
                 return variable->key;
-        return document_format(container->document, "%s.%s", container->node->key, variable->key);
+        return passwords_share_name(
+                container->project,
+                document_format(container->document, "%s.%s", container->node->key, variable->key),
+                variable->text);
 }
 
 void passwords_collect(Project *project) {
@@ -292,19 +369,24 @@ const char *passwords_find(Project *project, const Node *node, const char *previ
                       is_private(project, use->name, use->value))))
                         offer(&best,
                               (Match){ strstr(text, use->value), strlen(use->value), use->name });
-        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
-                offer(&best, (Match){ strstr(text, password->value), strlen(password->value),
-                                      password->name });
         offer(&best, find_in_url(text));
         offer(&best, find_after_name(project, text));
         if (previous && *previous == '-' && text_consists_of(previous, ALPHANUMERIC "-_.") &&
             is_argument_password(project, previous, text))
                 offer(&best, (Match){ text, strlen(text), .label = previous });
+        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
+                if (is_distinctive(password->value))
+                        offer(&best, (Match){ strstr(text, password->value),
+                                              strlen(password->value), password->name });
 
         if (!best.at || !document_grow(project->document, node, strlen(text)))
                 return NULL;
-        *ret_password = (Password){ best.name, document_keep(project->document,
-                                                             xstrndup(best.at, best.n_bytes)) };
+        *ret_password = (Password){
+                best.name, document_keep(project->document, xstrndup(best.at, best.n_bytes)),
+                best.name, node
+        };
+        ret_password->is_doubtful = best.name && !find_value(project, ret_password->value) &&
+                                    !is_worth_searching(project, best.name, ret_password->value);
         if (best.label) {
                 const char *label = best.label + strspn(best.label, "-");
 
@@ -314,8 +396,28 @@ const char *passwords_find(Project *project, const Node *node, const char *previ
         return best.at;
 }
 
+/* Notes the value of a variable that becomes the secret `name`, and the passwords within it. */
+static void note_variable(Project *project, const Node *variable, const char *name) {
+        Password part;
+
+        for (const char *at = variable->text;
+             (at = passwords_find(project, variable, NULL, at, PASSWORD_RECOGNISED, &part));
+             at += strlen(part.value)) {
+                if (streq(part.value, variable->text))
+                        break;
+                if (!part.name)
+                        part.name = document_format(project->document, "%s.%.30s", name,
+                                                    part.label);
+                passwords_note(project, part);
+        }
+        if (is_worth_searching(project, variable->key, variable->text))
+                passwords_note(project,
+                               (Password){ name, variable->text, variable->key, variable });
+}
+
 const char *passwords_name_variable(const Container *container, const Node *variable) {
         Project *project = container->project;
+        const char *name;
 
         if (strlist_has(&project->options->plain_names, variable->key))
                 return NULL;
@@ -325,8 +427,11 @@ const char *passwords_name_variable(const Container *container, const Node *vari
             (!is_in_compose_file(container, variable) &&
              is_private(project, variable->key, variable->text)) ||
             passwords_find(project, variable, NULL, variable->text, PASSWORD_POSSIBLE,
-                           &(Password){ 0 }))
-                return name_secret(container, variable);
+                           &(Password){ 0 })) {
+                name = name_secret(container, variable);
+                note_variable(project, variable, name);
+                return name;
+        }
         return NULL;
 }
 
@@ -348,12 +453,60 @@ bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_b
         static const char key[] = "PRIVATE KEY-----";
 
         FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
-                if (memmem(bytes, n_bytes, password->value, strlen(password->value)))
+                if ((password->place || is_distinctive(password->value)) &&
+                    occurs_in(bytes, n_bytes, password->value))
                         return true;
         return memmem(bytes, n_bytes, key, strlen(key));
 }
 
 /* --- what goes into the folder --- */
+
+/* The first option of a unit, or variable of the set, that has the value; or NULL. A secret's own line
+ * has only names. */
+static const char *find_option_with(Document *document, const ComposeItem *file, const char *value,
+                                    const char *escaped) {
+        for (const char *line = file->content.data, *end; *line; line = end + (*end != '\0')) {
+                const char *equals;
+
+                end = strchrnul(line, '\n');
+                equals = memchr(line, '=', (size_t)(end - line));
+                if (equals && !begins_with(line, "Secret=") &&
+                    (occurs_in(equals, (size_t)(end - equals), value) ||
+                     occurs_in(equals, (size_t)(end - equals), escaped)))
+                        return document_format(document, "%.*s", (int)(equals - line), line);
+        }
+        return NULL;
+}
+
+static void check_files(Project *project, const Password *password) {
+        Document *document = project->document;
+        const ComposeResult *result = document->result;
+        _cleanup_(buf_done) Buf escaped = xbuf_make();
+
+        quote_append(&escaped, password->value, strlen(password->value), QUOTE_WORD);
+        FOREACH_IN_ARRAY (const ComposeItem, file, result->files, result->n_files) {
+                const char *option;
+
+                /* passwords_are_in_file() has looked at the attached ones. */
+                if (strchr(file->name, '/') ||
+                    !document_grow(document, password->place, file->content.n_bytes / 1024))
+                        continue;
+                option = find_option_with(document, file, password->value, escaped.data);
+                if (!option)
+                        continue;
+                node_fault(
+                        document, password->place,
+                        "this password would also be in the folder, in %s= of %s: choose one that appears nowhere else, or write a variable wherever it is meant; --plain=%s allows it",
+                        option, file->name, password->label);
+                return;
+        }
+}
+
+void passwords_check_files(Project *project) {
+        FOREACH_IN_ARRAY (const Password, password, project->passwords, project->n_passwords)
+                if (password->place && !strlist_has(&project->public_values, password->value))
+                        check_files(project, password);
+}
 
 static void list_name(StrList *names, const char *name) {
         if (names->n_items < DOCUMENT_MAX_ENTRIES && !streq(name, "COMPOSE_PROJECT_NAME"))
@@ -381,11 +534,14 @@ void passwords_review_variable(const Container *container, const Node *variable)
 }
 
 void passwords_review_text(Project *project, const Node *node, const char *text) {
+        const char *key = node->key ?: node->parent->key;
+
         list_substituted(project, node, text);
-        if (has_random_word(text))
-                node_note(
+        if (has_random_word(text) && !strlist_has(&project->options->plain_names, key))
+                node_fault(
                         project->document, node,
-                        "this may have a password, and is in the folder: if so, make that a variable, and name it with --secret");
+                        "this has a random-looking word: if that is a password, make it a variable in .env; if not, use --plain=%s",
+                        key);
 }
 
 /* Appends " in line 2, 7" if it finds such lines. A binary file may be a key store. */

@@ -161,10 +161,6 @@ static void add_file(Container *container, const Mount *mount, const char *name,
 }
 
 static void mount_attached(Container *container, Mount mount, const char *name) {
-        if (!mount.is_read_only)
-                node_note(container->document, mount.node,
-                          "%s is attached read-only; if the service writes to it, use --data=%s",
-                          mount.source, mount.source);
         mount.is_read_only = true;
         paths_add_volume(container, &mount, document_format(container->document, "./%s", name));
         container_add(container, IN_FLEET, "File=%s", name);
@@ -177,6 +173,7 @@ void paths_attach_content(Container *container, const Mount *mount, const char *
         const char *finding = find_password(container->project, mount, mount->source, bytes,
                                             n_bytes);
 
+        container_scan(container, bytes);
         if (finding) {
                 node_note(
                         document, mount->node,
@@ -231,6 +228,7 @@ static void attach_folder(Container *container, const Mount *mount, const StrLis
                                 ATTACHED_MAX, mount->source);
                         return;
                 }
+                container_scan(container, bytes);
                 finding = find_password(container->project, mount, *file, bytes, n_bytes);
                 if (finding)
                         node_fault(
@@ -261,18 +259,19 @@ static void ask_for_choice(Container *container, const Mount *mount) {
                 mount->source, mount->source, mount->source);
 }
 
-static void attach_file(Container *container, const Mount *mount, bool may_be_data) {
+static void attach_file(Container *container, const Mount *mount) {
         Document *document = container->document;
         size_t n_bytes;
         const char *bytes = document_read(document, mount->node,
                                           document_path(document, mount->source), &n_bytes);
 
-        /* An empty or binary file, such as acme.json or db.sqlite, is there to be written. */
         if (!bytes)
                 node_fault(document, mount->node, "use --data=%s, and copy it to the machine",
                            mount->source);
-        else if (may_be_data && (n_bytes == 0 || strlen(bytes) < n_bytes))
-                ask_for_choice(container, mount);
+        else if (streq(mount->source, ".env") && document->request->options->var_files.n_items > 0)
+                node_fault(
+                        document, mount->node,
+                        "--var-file stands in for .env, but this would mount .env itself: mount the other file, in an override file");
         else
                 paths_attach_content(container, mount, bytes, n_bytes);
 }
@@ -306,10 +305,10 @@ static void translate_relative(Container *container, const Mount *mount) {
                         document, mount->node,
                         "%s does not exist: create it, or use --data=%s for a folder on the machine",
                         path, path);
-        } else if (kind != PATH_FOLDER) {
-                attach_file(container, mount, may_be_data);
         } else if (may_be_data) {
                 ask_for_choice(container, mount);
+        } else if (kind != PATH_FOLDER) {
+                attach_file(container, mount);
         } else {
                 attach_folder(container, mount, &files);
         }

@@ -132,6 +132,24 @@ static bool may_be_http(const Mapping *port) {
                !STREQ_ANY("443", port->published, port->target) && !streq(port->target, "22");
 }
 
+/* The entry would serve without them what Traefik serves only with a password, or to some addresses. */
+static void refuse_middlewares(const Container *container) {
+        const Node *const places[] = { container->node, node_find(container->node, "deploy") };
+
+        for (size_t i = 0; i < ELEMENTSOF(places); i++)
+                FOREACH_CHILD (label, node_find(places[i], "labels")) {
+                        const char *text = label->key ?: label->text;
+
+                        if (!text || !begins_with(text, "traefik.") ||
+                            !strstr(text, ".middlewares"))
+                                continue;
+                        node_fault(
+                                container->document, label,
+                                "the entry has none of Traefik's middlewares, which may guard this service: give the entry such rules (\"Your own settings\" in docs/guides/entry.md), then remove these labels");
+                        return;
+                }
+}
+
 void ports_translate(Container *container) {
         Document *document = container->document;
         _cleanup_(strlist_done) StrList chosen = { 0 }, possible = { 0 };
@@ -150,9 +168,9 @@ void ports_translate(Container *container) {
                                         : &possible,
                                 port.target);
                 if (streq(port.published, "53") && STREQ_ANY(port.address, "", "0.0.0.0"))
-                        node_note(
+                        node_fault(
                                 document, node,
-                                "podman's own DNS server has port 53: publish it on one address of the machine, or set dns_bind_port in containers.conf there");
+                                "podman's own DNS server needs port 53 of its bridges: publish it on one address of the machine, as in 192.0.2.1:53:53");
                 if (has_domain && STREQ_ANY(port.published, "80", "443"))
                         node_ignore(document, node,
                                     "the entry serves this port, because of --domain");
@@ -169,6 +187,7 @@ void ports_translate(Container *container) {
         if (!has_domain)
                 return;
 
+        refuse_middlewares(container);
         http = chosen.n_items > 0 ? &chosen : &possible;
         if (http->n_items == 1)
                 container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);

@@ -135,8 +135,8 @@ void process_translate_command(Container *container) {
 
 /* --- health --- */
 
-/* Returns the value of HealthCmd=, or NULL for the image's check. It is always an array without "CMD",
- * the only form that podman 5.4 takes unchanged. */
+/* Returns the value of HealthCmd=, or NULL for the image's check. Several words are an array without
+ * "CMD", the only form that podman 5.4 takes unchanged. */
 static const char *quote_test(Container *container, Node *test) {
         Document *document = container->document;
         _cleanup_(strlist_done) StrList words = { 0 };
@@ -161,6 +161,10 @@ static const char *quote_test(Container *container, Node *test) {
         else
                 xstrlist_add(&words, secrets_quote(container, test, NULL,
                                                    node_text(document, test) ?: "", QUOTE_JSON));
+        /* podman gives an array of one word to a shell, which the image may lack. */
+        if (words.n_items == 1 && text_consists_of(test->last->text ?: "", ALPHANUMERIC "-_./") &&
+            strstr(words.items[0], test->last->text))
+                return document_format(document, "CMD %s", test->last->text);
         return document_format(document, "[%s]", join(document, &words, QUOTE_JSON));
 }
 
@@ -207,11 +211,6 @@ static void translate_health(Container *container) {
         } else {
                 node_ignore(document, start_interval, "podman needs a test for it");
         }
-        if (test && !container->is_awaited && !container->is_job)
-                node_note(
-                        document, check,
-                        "as under Compose, nothing waits for this check. For updates and moves to wait, put Notify=healthy under [Container] in %s.container.d/health.conf",
-                        container->name);
         if (!container->is_awaited)
                 return;
 
@@ -219,11 +218,6 @@ static void translate_health(Container *container) {
                 node_fault(
                         document, container->node,
                         "one service waits for it to be healthy, and another for it to complete: give both one condition");
-        if (!test)
-                node_note(
-                        document, container->node,
-                        "another service waits for this one to be healthy, so its image must have a check%s",
-                        container->has_secret_variables ? " that needs no password" : "");
         start_s += (interval_s + timeout_s) * (n_retries ?: CHECK_DEFAULT_RETRIES);
         container_add(container, IN_CONTAINER, "Notify=healthy");
         container_add(container, IN_SERVICE, "TimeoutStartSec=%" PRIu64,

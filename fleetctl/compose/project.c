@@ -18,6 +18,7 @@ static void project_done(Project *project) {
         }
         free(project->containers);
         free(project->passwords);
+        strlist_done(&project->public_values);
         strlist_done(&project->variables);
         strlist_done(&project->written_paths);
         strlist_done(&project->used_paths);
@@ -183,25 +184,24 @@ static int compare_messages(const void *a, const void *b) {
         return strverscmp(*(char *const *)a, *(char *const *)b);
 }
 
-void compose_translate(const ComposeRequest *request, ComposeResult *ret_result) {
-        _cleanup_(document_done) Document document = { request, ret_result };
-        _cleanup_(project_done) Project project = { &document, request->options, request->project };
+static void translate(Project *project) {
+        Document *document = project->document;
 
-        if (!document_load(&document))
+        if (!document_load(document))
                 return;
-        read_top_level(&document);
-        choose_services(&project);
+        read_top_level(document);
+        choose_services(project);
 
         /* First what one service means for the others. */
-        order_translate(&project);
-        FOREACH_IN_ARRAY (Container, container, project.containers, project.n_containers) {
+        order_translate(project);
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
                 environment_read(container);
                 mounts_survey(container);
         }
-        passwords_collect(&project);
+        passwords_collect(project);
 
-        FOREACH_IN_ARRAY (Container, container, project.containers, project.n_containers) {
-                if (!document_grow(&document, NULL, 0))
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
+                if (!document_grow(document, NULL, 0))
                         return;
                 process_translate_image(container);
                 process_translate_command(container);
@@ -213,15 +213,34 @@ void compose_translate(const ComposeRequest *request, ComposeResult *ret_result)
                 settings_translate(container);
                 process_translate_supervision(container);
         }
-        FOREACH_IN_ARRAY (const Container, container, project.containers, project.n_containers)
+        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
                 networks_check_links(container);
-        order_tie(&project);
-        add_id(&project);
-        add_files(&project);
+                networks_add_names(container);
+        }
+        order_tie(project);
+        add_id(project);
+        add_files(project);
 
-        ports_check_domains(&project);
-        paths_check_flags(&project);
-        node_report(&document, document.root);
+        ports_check_domains(project);
+        paths_check_flags(project);
+        node_report(document, document->root);
+}
+
+void compose_translate(const ComposeRequest *request, ComposeResult *ret_result) {
+        _cleanup_(document_done) Document draft = { request, ret_result },
+                                          document = { request, ret_result };
+        _cleanup_(project_done) Project first = { &draft, request->options, request->project },
+                                        second = { &document, request->options, request->project };
+
+        /* A password may be recognised only after the places where it appears again. */
+        translate(&first);
+        if (first.n_passwords > 0 && document_grow(&draft, NULL, 0)) {
+                compose_result_done(ret_result);
+                second.passwords = TAKE(first.passwords);
+                second.n_passwords = first.n_passwords;
+                translate(&second);
+                passwords_check_files(&second);
+        }
         ARRAY_SORT(ret_result->faults.items, ret_result->faults.n_items, compare_messages);
         ARRAY_SORT(ret_result->notes.items, ret_result->notes.n_items, compare_messages);
 }

@@ -31,13 +31,16 @@ typedef struct Container {
         bool is_awaited;                    /* another one waits for it to be healthy */
         bool has_data;
         bool has_secret_variables;
+        bool uses_names; /* it mentions one of the cluster's names in DNS */
 } Container;
 
 /* A text that must not get into the folder. The document owns the strings. */
 typedef struct Password {
         const char *name; /* of its secret, without the project's */
         const char *value;
-        const char *label; /* of one without a name: its flag, key or user; or NULL */
+        const char *label; /* its variable, flag, key or user; or NULL */
+        const Node *place; /* where it has become a secret or a part of one; else NULL */
+        bool is_doubtful;  /* it may well be written out elsewhere, with another meaning */
 } Password;
 
 /* Owns its arrays and lists. */
@@ -47,8 +50,9 @@ struct Project {
         const char *name;
         Container *containers;
         size_t n_containers;
-        Password *passwords; /* those that can be recognised wherever they occur */
+        Password *passwords; /* each value once */
         size_t n_passwords;
+        StrList public_values; /* of the variables that --plain names */
         StrList variables;     /* "NAME=VALUE", for fleet.set */
         StrList written_paths; /* relative paths that some container mounts writable */
         StrList used_paths;    /* values of --attach and --data that have matched a mount */
@@ -59,6 +63,9 @@ struct Project {
 /* Add a line to a section, unless it is there. */
 void container_add(Container *container, Section section, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
+
+/* Note whether a text that the container gets mentions one of the cluster's names in DNS. */
+void container_scan(Container *container, const char *text);
 
 /* The imported service of this name, or NULL. */
 Container *project_find(const Project *project, const char *service);
@@ -112,8 +119,21 @@ typedef enum Certainty { PASSWORD_RECOGNISED, PASSWORD_POSSIBLE } Certainty;
 /* Note the passwords in .env and in the environments of all containers. */
 void passwords_collect(Project *project);
 
-/* If the value of this variable is or has a password, return the name for its secret; else NULL. */
+/* Note that a password has become a secret or a part of one, at its `place`. */
+void passwords_note(Project *project, Password password);
+
+/* The same for the content of an entry of the top-level "secrets", if that is a password. */
+void passwords_note_content(Project *project, const Node *declaration, const char *content);
+
+/* The name for the secret of `value`: the one that it has elsewhere in the project, or else `own`. */
+const char *passwords_share_name(const Project *project, const char *own, const char *value);
+
+/* If the value of this variable is or has a password, note that, and return the name for its secret;
+ * else NULL. */
 const char *passwords_name_variable(const Container *container, const Node *variable);
+
+/* Refuse each password that has become a secret, and is in a unit or in fleet.set all the same. */
+void passwords_check_files(Project *project);
 
 /* Find the first password in `text`, which is part of the node's. `previous` is the word before it in
  * a command, or NULL. Returns its place in the text, or NULL. Without a variable, it has no name. */
@@ -129,7 +149,7 @@ bool passwords_are_in_file(const Project *project, const char *bytes, size_t n_b
 /* List a variable that goes into the folder. */
 void passwords_review_variable(const Container *container, const Node *variable);
 
-/* Warn if `text`, the part of a command, check or label that goes into the folder, may have one. */
+/* Refuse `text`, the part of a command, check or label that is for the folder, if it may have one. */
 void passwords_review_text(Project *project, const Node *node, const char *text);
 
 /* If the mounted file `path` may have one, return a clause that says where; else NULL. */
@@ -137,6 +157,9 @@ const char *passwords_review_file(Project *project, const char *path, const char
                                   size_t n_bytes);
 
 /* --- secrets.c: keeps passwords out of the folder. */
+
+/* Does the earlier import have the secret of this name, which is without the project's? */
+bool secrets_is_former(const Project *project, const char *name);
 
 /* Add a secret whose value stands at `place`. Returns its name in the cluster. */
 const char *secrets_add(Container *container, const Node *place, const char *name,
@@ -197,6 +220,9 @@ void networks_translate(Container *container);
 
 /* Refuse the links that would not lead to their service. Call it after all are translated. */
 void networks_check_links(const Container *container);
+
+/* Write Names= if the container needs the cluster's resolver. Call it after all are translated. */
+void networks_add_names(Container *container);
 
 /* Refuse each --domain that is malformed, or names no imported service. */
 void ports_check_domains(Project *project);

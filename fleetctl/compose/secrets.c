@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Makes secrets of passwords. A name depends only on where its password stands, and never on the value.
- * It is "PROJECT.NAME", and a project's name has no dot, so two projects share no secret. */
+/* Makes secrets of passwords. A name comes from a place where the password stands, and never from the
+ * value. It is "PROJECT.NAME", and a project's name has no dot, so two projects share no secret. */
 
 #include <ctype.h>
 
@@ -9,25 +9,30 @@
 #include "fleetctl/compose/project.h"
 #include "lib/unit/options/secret.h"
 
-static const char *make_name(const Container *container, const char *name, unsigned attempt) {
-        Document *document = container->document;
+static const char *make_name(const Project *project, const char *name, unsigned attempt) {
+        Document *document = project->document;
         char *full;
 
         if (attempt == 1)
-                full = document_format(document, "%s.%.200s", container->project->name, name);
+                full = document_format(document, "%s.%.200s", project->name, name);
         else
-                full = document_format(document, "%s.%.200s-%u", container->project->name, name,
-                                       attempt);
+                full = document_format(document, "%s.%.200s-%u", project->name, name, attempt);
         for (char *c = full; *c; c++)
                 *c = strchr(ALPHANUMERIC ".", *c) ? (char)tolower(*c) : '-';
         return full;
+}
+
+bool secrets_is_former(const Project *project, const char *name) {
+        const StrList *former = &project->document->request->former.secrets;
+
+        return former->n_items > 0 && strlist_has(former, make_name(project, name, 1));
 }
 
 const char *secrets_add(Container *container, const Node *place, const char *name,
                         const char *bytes, size_t n_bytes) {
         Document *document = container->document;
         ComposeResult *result = document->result;
-        const char *full = make_name(container, name, 1);
+        const char *full = make_name(container->project, name, 1);
         const ComposeItem *other;
         Buf value = xbuf_make();
 
@@ -50,7 +55,7 @@ const char *secrets_add(Container *container, const Node *place, const char *nam
                         return full;
                 if (!document_grow(document, place, sizeof(Node)))
                         return full;
-                full = make_name(container, name, attempt);
+                full = make_name(container->project, name, attempt);
         }
         if (!secret_name_is_valid(full))
                 node_fault(
@@ -91,23 +96,30 @@ static const char *add_service_variable(Container *container, const Node *node, 
         return variable;
 }
 
+/* Names a password that only its place in a command, check or label has given away. */
+static const char *name_by_place(Container *container, const Node *node, const Password *password) {
+        Document *document = container->document;
+        const char *name = document_format(document, "%s.%s", container->node->key,
+                                           node->key ?: node->parent->key);
+
+        /* Numbers alone would swap the stored values when a command gains a password. */
+        if (password->label && *password->label)
+                name = document_format(document, "%s.%.30s", name, password->label);
+        return passwords_share_name(container->project, name, password->value);
+}
+
 const char *secrets_quote(Container *container, const Node *node, const char *previous,
                           const char *text, Quoting quoting) {
         _cleanup_(buf_done) Buf out = xbuf_make();
         Password password;
 
+        container_scan(container, text);
         for (const char *at; (at = passwords_find(container->project, node, TAKE(previous), text,
                                                   PASSWORD_POSSIBLE, &password));) {
                 quote_append(&out, text, (size_t)(at - text), quoting);
                 text = at + strlen(password.value);
-                if (!password.name)
-                        password.name = document_format(container->document, "%s.%s",
-                                                        container->node->key,
-                                                        node->key ?: node->parent->key);
-                /* Numbers alone would swap the stored values when a command gains a password. */
-                if (password.label && *password.label)
-                        password.name = document_format(container->document, "%s.%.30s",
-                                                        password.name, password.label);
+                password.name = password.name ?: name_by_place(container, node, &password);
+                passwords_note(container->project, password);
                 if (quoting == QUOTE_JSON)
                         password = escape_for_json(container->document, password);
                 xbuf_printf(&out, "${%s}", add_service_variable(container, node, password));

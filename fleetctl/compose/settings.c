@@ -22,10 +22,40 @@ static void add_list(Container *container, Node *node, const char *option) {
                 add_value(container, item, option);
 }
 
+/* The path in the container, of "TARGET[:OPTIONS]" or of the device "SOURCE[:TARGET[:PERMISSIONS]]". */
+static const char *target_of(Document *document, const Node *item) {
+        char *rest = document_format(document, "%s", item->text ?: "");
+        const char *first = strsep(&rest, ":");
+
+        return rest && *rest == '/' ? strsep(&rest, ":") : first;
+}
+
+/* Of several entries with one target, as from an override file, the last counts. */
+static void skip_replaced(Document *document, Node *list) {
+        _cleanup_(freep) const char **targets = xcalloc(list->n_children + 1, sizeof(*targets));
+        size_t n = 0, i = 0;
+
+        FOREACH_CHILD (item, list)
+                targets[n++] = target_of(document, item);
+        FOREACH_CHILD (item, list) {
+                i++;
+                item->is_skipped |= item->text && streq_any(targets[i - 1], targets + i, n - i);
+        }
+}
+
+static void add_devices(Container *container, Node *node, const char *option) {
+        skip_replaced(container->document, node);
+        FOREACH_CHILD (item, node_expect(container->document, node, NODE_LIST))
+                if (!item->is_skipped)
+                        add_value(container, item, option);
+}
+
 /* Docker's tmpfs begins empty, whereas podman would copy the image's files into it. */
 static void add_tmpfs(Container *container, Node *node, const char *option) {
+        skip_replaced(container->document, node);
         FOREACH_CHILD (item, node_expect(container->document, node, NODE_LIST)) {
-                const char *value = secrets_bare_text(container->project, item);
+                const char *value = item->is_skipped ? NULL
+                                                     : secrets_bare_text(container->project, item);
 
                 if (value && strstr(value, "tmpcopyup"))
                         container_add(container, IN_CONTAINER, "%s=%s", option, value);
@@ -82,24 +112,23 @@ static void add_namespace(Container *container, Node *node, const char *flag) {
                 add_value(container, node, flag);
 }
 
-/* Takes ["NAME:ADDRESS"], ["NAME=ADDRESS"] or {NAME: ADDRESS}. */
+/* merge.c has made it {NAME: [ADDRESS]}. */
 static void add_hosts(Container *container, Node *node, const char *option) {
         Document *document = container->document;
 
-        FOREACH_CHILD (entry, node->kind == NODE_LIST ? node : node_entries(document, node)) {
-                char *address = document_format(document, "%s",
-                                                secrets_bare_text(container->project, entry) ?: "");
-                const char *name = entry->key ? quote_bare(document, entry, entry->key)
-                                              : strsep(&address, "=:");
+        FOREACH_CHILD (host, node_entries(document, node))
+                FOREACH_CHILD (entry, node_expect(document, host, NODE_LIST)) {
+                        const char *address = secrets_bare_text(container->project, entry);
 
-                if (!address || !*address) {
-                        node_refuse(document, entry, "write NAME=ADDRESS");
-                        continue;
+                        if (!address) {
+                                node_refuse(document, entry, "write NAME=ADDRESS");
+                                continue;
+                        }
+                        address += *address == '[';
+                        container_add(container, IN_CONTAINER, "%s=%s:%.*s", option,
+                                      quote_bare(document, host, host->key),
+                                      (int)strcspn(address, "]"), address);
                 }
-                address += *address == '[';
-                container_add(container, IN_CONTAINER, "%s=%s:%.*s", option, name,
-                              (int)strcspn(address, "]"), address);
-        }
 }
 
 static void add_ulimits(Container *container, Node *node, const char *option) {
@@ -138,6 +167,16 @@ static void add_security(Container *container, Node *node, const char *flag) {
         }
 }
 
+/* Output that is kept out of Docker's logs stays out of the journal. */
+static void add_logging(Container *container, Node *node, const char *line) {
+        const Node *driver = node_find(node, "driver");
+        const bool is_off = driver && streq_optional(driver->text, "none");
+
+        if (is_off)
+                container_add(container, IN_CONTAINER, "%s", line);
+        node_ignore(container->document, node, is_off ? NULL : "output goes to the journal");
+}
+
 static void ignore(Container *container, Node *node, const char *reason) {
         node_ignore(container->document, node, reason);
 }
@@ -171,7 +210,7 @@ static const struct {
         { "shm_size", add_value, "ShmSize" },
         { "cap_add", add_list, "AddCapability" },
         { "cap_drop", add_list, "DropCapability" },
-        { "devices", add_list, "AddDevice" },
+        { "devices", add_devices, "AddDevice" },
         { "device_cgroup_rules", add_list, "--device-cgroup-rule" },
         { "privileged", add_if_true, "PodmanArgs=--privileged" },
         { "security_opt", add_security, "--security-opt" },
@@ -198,9 +237,9 @@ static const struct {
         { "pids_limit", add_value, "PidsLimit" },
         { "labels", add_pairs, "Label" },
         { "annotations", add_pairs, "Annotation" },
+        { "logging", add_logging, "LogDriver=none" },
 
         { "attach", ignore, "output goes to the journal" },
-        { "logging", ignore, "output goes to the journal" },
         { "develop", ignore, "only 'docker compose watch' uses it" },
         { "mem_swappiness", ignore, "cgroup v2 has no such setting" },
         { "oom_kill_disable", ignore, "cgroup v2 has no such setting" },

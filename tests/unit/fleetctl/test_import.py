@@ -75,10 +75,29 @@ class Reading(ImportTest):
         self.assertFalse(Path(self.directory, "app").exists())
         self.assertIn("bad is not imported", self.translate("depends_on: [bad]", rest=rest, flags="--without=bad"))
 
-    def test_a_check_that_nothing_waits_for_is_named(self):
-        check, user = "healthcheck: {test: 'true'}", "  user:\n    image: a\n    depends_on: {web: {condition: service_healthy}}\n"
-        self.assertRegex(self.translate(check), "nothing waits for this check.*Notify=healthy.*app-web.container.d/")
-        self.assertNotIn("nothing waits", self.translate(check, rest=user, flags="--force"))
+    def test_what_would_drop_a_protection_is_refused(self):
+        guard, network = "labels: [traefik.http.routers.a.middlewares=auth]", "networks: {default: {driver_opts: {com.docker.network.bridge.%s}}}\n"
+        for line, rest, flags, message in (("command: redis --requirepass=$PASS", "", "", "--var=PASS="), ("ports: ['53:53/udp']", "", "", "one address"),
+                                           (guard, "", "--domain=web:80=a.org", "middlewares"), ("", "", "--var=COMPOSE_FILE=a:b", "COMPOSE_FILE"),
+                                           ("", network % "host_binding_ipv4: 127.0.0.1", "", "keep others out"),
+                                           ("", network % "enable_icc: 'false'", "", "keep others out")):
+            self.assertIn(message, self.translate(line, rest=rest, flags=flags, code=1))
+        self.translate("command: redis --requirepass=$PASS", guard, "ports: ['192.0.2.1:53:53/udp']", "logging: {driver: none}",
+                       rest=network % "enable_icc: 'true'", flags="--var=PASS= --var=COMPOSE_FILE=compose.yaml")
+        self.assertEqual(self.values("LogDriver"), ["none"])
+
+    def test_an_override_replaces_by_target_and_adds_addresses(self):
+        self.file("compose.override.yaml", "services: {web: {tmpfs: '/a:size=2m', devices: ['/dev/b:/dev/x:r'], extra_hosts: {h: ['::1'], g: !reset null}}}")
+        self.translate("tmpfs: ['/a:size=1m', /b]", "devices: ['/dev/a:/dev/x', '/dev/c:rw']", "extra_hosts: ['h:192.0.2.1', 'g=192.0.2.2']")
+        self.assertEqual(self.values("(?:AddHost|Tmpfs|AddDevice)"),
+                         ["h:192.0.2.1", "h:::1", "/b:notmpcopyup", "/a:size=2m,notmpcopyup", "/dev/c:rw", "/dev/b:/dev/x:r"])
+
+    def test_a_file_of_variables_stands_in_for_env_everywhere(self):
+        self.file(".env", "PASSWORD=production\nTOKEN=only-there\n")
+        self.file("staging.env", "PASSWORD=staging\n")
+        self.assertIn("mount .env itself", self.translate("volumes: ['./.env:/e:ro']", flags="--var-file=staging.env", code=1))
+        self.translate("env_file: ./.env", flags="--var-file=staging.env --store-secrets")
+        self.assertEqual(self.secrets(), {"app.password": ["staging"]})
 
     def test_what_cannot_be_imported(self):
         for line, message in (("depends_on: [web]", "circle"), ("depends_on: [db]", "needs db"), ("volumes: ['v:/v']", "not declared"),
@@ -119,11 +138,27 @@ class Translating(ImportTest):
         self.assertEqual(self.values("Network", "app-db.container"), ["app-default.network:alias=db,alias=sql"])
 
     def test_links_that_cannot_work(self):
-        lines, rest = ("network_mode: bridge", "links: [db]"), "  db: {image: a, network_mode: bridge}\n"
-        self.assertIn("resolves no names", self.translate(*lines, rest=rest, code=1))
+        rest = "  db: {image: a}\n"
         for links in "db", "{a: db}", "[[db]]", "[null]", "[':']":
             self.translate("links: " + links, rest=rest, code=1)
-        self.translate(*lines, rest=rest, flags="--without=db")
+
+    def test_dockers_default_bridge_becomes_a_network_of_the_project(self):
+        self.translate("network_mode: bridge", "links: [db]", rest="  db: {image: a, network_mode: bridge}\n")
+        self.assertEqual(self.values("Network") + self.values("Options", "app-bridge.network"), ["app-bridge.network:alias=web", "isolate=true"])
+
+    def test_a_service_that_names_another_project_gets_the_resolver(self):
+        self.translate("environment: [URL=pg://u:one@other-db.fleet.internal]", rest="  db: {image: a}\n")
+        self.assertEqual([self.values("Names", f"app-{name}.container") for name in ("web", "db")], [["true"], []])
+
+    def test_a_check_of_one_word_needs_no_shell(self):
+        self.assertNotIn("WARNING", self.translate("healthcheck: {test: [CMD, /check]}").upper())
+        self.assertEqual(self.values("HealthCmd"), ["CMD /check"])
+
+    def test_a_writable_file_needs_a_choice(self):
+        self.file("a.json", "{}\n")
+        self.assertIn("--attach=a.json", self.translate("volumes: ['./a.json:/a']", code=1))
+        self.translate("volumes: ['./a.json:/a']", flags="--attach=a.json")
+        self.assertEqual(self.values("Volume"), ["./attached/a.json:/a:ro"])
 
     def test_the_order_reaches_past_a_job(self):
         self.translate("depends_on: {job: {condition: service_completed_successfully}}", flags="--profile=db",
@@ -169,11 +204,42 @@ class Translating(ImportTest):
         output = self.translate(
             "environment: [A=$DB_PASS, B=x $DB_PASS, C=amqp://u:hunter2b@mq, a.b.password=hunter2c, D=Pwd=hunter2d;x, E=hunter2e, PASS_FILE=/f, SORT_KEY=a]",
             "command: sh -c 'redis --requirepass hunter2f'", "healthcheck: {test: mysql -phunter2a}", "labels: {api.token: hunter2g}",
-            "volumes: [./app.conf:/app.conf]", flags="--secret=E --plain=SORT_KEY --store-secrets")
+            "volumes: ['./app.conf:/app.conf:ro']", flags="--secret=E --plain=SORT_KEY --store-secrets")
         self.assertNotIn("hunter2", output + str(self.written()))
         self.assertEqual(self.values("Environment"), ["PASS_FILE=/f", "SORT_KEY=a"])
         self.assertEqual([self.secrets()["app." + name] for name in ("db-pass", "web.c", "web.command.requirepass")],
                          [["hunter2a"], ["amqp://u:hunter2b@mq"], ["hunter2f"]])
+
+    def test_a_password_is_taken_out_wherever_it_appears_again(self):
+        self.file("key.txt", "Fr0m-a-file\n")
+        rest = ("  store:\n    image: a\n    environment: [ROOT_PASSWORD=plumvelvetox, 'URL=pg://u:In-a-url1@db']\n    command: run --requirepass By-a-flag1\n"
+                "    secrets: [key]\nsecrets: {key: {file: key.txt}}\n")
+        self.translate("entrypoint: [sh, -c, 'login plumvelvetox By-a-flag1 -pIn-a-url1 Fr0m-a-file']", rest=rest, flags="--store-secrets")
+        self.assertNotRegex(str(self.written()), "plumvelvetox|By-a|In-a|Fr0m")
+        self.assertEqual([self.secrets()[line.partition(",")[0]] for line in self.values("Secret")],
+                         [["plumvelvetox"], ["By-a-flag1"], ["In-a-url1"], ["Fr0m-a-file"]])
+
+    def test_a_password_that_cannot_be_taken_out_is_refused(self):
+        for value, line in (("plum", "command: login plum"), ("plum", "healthcheck: {test: mysql -pplum}"), ("nginx", ""), ("web", ""),
+                            ("plumvelvetox", "volumes: ['/srv/plumvelvetox1:/a']"), ("a%b", "command: login a%b")):
+            self.assertRegex(self.translate(f"environment: [PASSWORD={value}]", line, code=1), "compose.yaml:4: .*in the folder.*--plain=PASSWORD")
+        self.assertEqual(self.written(), {})
+        self.file("a.conf", "open plum\n")
+        self.translate("environment: [PASSWORD=plum]", "hostname: plum.example.org", "volumes: ['./a.conf:/a:ro']")
+        self.assertNotIn("attached/a.conf", self.written())
+        self.translate("environment: [PASSWORD=nginx, 'URL=pg://u:nginx@db']", flags="--plain=PASSWORD --keep-secrets")
+
+    def test_one_password_is_one_secret(self):
+        def translate(*names):
+            self.file("compose.yaml", "services:\n" + "".join(f"  {name}: {{image: a, environment: [PASS=plum], command: run --pw plum}}\n" for name in names))
+            self.say("import --force --keep-secrets compose.yaml app")
+            return [{line.partition(",")[0] for line in self.values("Secret", f"app-{name}.container")} for name in names]
+
+        self.assertEqual(translate("db", "web"), 2 * [{"app.db.pass"}])
+        self.assertEqual(translate("new", "db", "web"), 3 * [{"app.db.pass"}])
+        # The cluster may have different values for the secrets of an earlier import.
+        self.file("app/app-web.container", self.written()["app-web.container"].replace("db.pass,type=env,target=PASS", "web.pass,type=env,target=PASS"))
+        self.assertEqual(translate("db", "web"), [{"app.db.pass"}, {"app.db.pass", "app.web.pass"}])
 
     def test_what_may_be_a_password_stays_out_of_the_folder(self):
         files = {"a.conf": "requirepass swordfish", "d/b.xml": "<password>swordfish</password>", "d/c": "url: pg://u:swordfish@db"}
@@ -181,12 +247,12 @@ class Translating(ImportTest):
             self.file(name, f"# the password is below\n{text}\n")
         lines = ("environment: [A=x7Kq2mZ9pL4w, SMTP_AUTH=swordfish, TZ=Europe/Berlin]", "command: run -x 9f3a7c1e5b2d",
                  "volumes: ['./a.conf:/a:ro', './d:/d:ro']")
-        self.assertCountEqual(re.findall(r"--plain=(\S+)", self.translate(*lines, code=1)), ["d/b.xml", "d/c"])
-        output = self.translate(*lines, flags="--data=d")
-        for text in "a.conf may have a password in line 2,", "command: this may have a password", "from the Compose file: TZ\n":
+        self.assertCountEqual(re.findall(r"--plain=(\S+)", self.translate(*lines, code=1)), ["command", "d/b.xml", "d/c"])
+        output = self.translate(*lines, flags="--data=d --plain=command")
+        for text in "a.conf may have a password in line 2,", "from the Compose file: TZ\n":
             self.assertIn(text, output)
         self.assertNotRegex(output + str(self.written()), "swordfish|x7Kq")
-        self.assertIn("attached: a.conf d/b.xml d/c d/fine\n", self.say("import compose.yaml other --plain=d --plain=a.conf"))
+        self.assertIn("attached: a.conf d/b.xml d/c d/fine\n", self.say("import compose.yaml other --plain=d --plain=a.conf --plain=command"))
 
     def test_values_of_env_files_are_secrets_unless_they_are_settings(self):
         self.file(".env", "KENNWORT=swordfish\nLOSUNG=swordfish\nDB_HOST=db\n")
@@ -334,7 +400,7 @@ class Translating(ImportTest):
 
     def test_a_second_import_overwrites_nothing_unasked(self):
         self.file("a.conf", "a\n")
-        self.translate("volumes: [./a.conf:/a]", rest="  old: {image: a}\n")
+        self.translate("volumes: ['./a.conf:/a:ro']", rest="  old: {image: a}\n")
         own = {"app-web.container.d/own.conf": "[Service]\nNice=1\n", "own.volume": "[Volume]\n"}
         for name, text in own.items():
             self.file("app/" + name, text)
