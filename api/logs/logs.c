@@ -303,9 +303,9 @@ static int logs_start(ApiCall *call, LogsKind kind) {
         r = logs_query_parse(query, http_exchange_query(exchange), &diag);
         if (r == 0 && query->is_previous && (kind != LOGS_JOURNAL || api_local_is_asked(exchange)))
                 r = diag_set(&diag, -EINVAL, "previous=true is for journals, and needs the store");
-        if (r == 0 && kind == LOGS_JOURNAL && !logs->is_admin)
-                r = redact_request(&query->logs, &logs->redactor);
         query->logs.kind = kind;
+        if (r == 0 && !logs->is_admin)
+                r = redact_request(&query->logs, &logs->redactor);
         query->logs.any_boot_of = query->logs.follows ? here : NULL;
         query->logs.is_of_user = api->options.has_user_manager;
         if (r == -EINVAL)

@@ -5,18 +5,37 @@
  *   verbose   a line of four blanks and NAME=; the further lines of a value are indented more
  *   json...   an object for each entry, whose values are strings, null or arrays
  *   cat       the bare values of the fields that were asked for
+ *
+ * `systemctl status` draws a tree of processes. Each has one line: blanks, branches in UTF-8 or ASCII,
+ * the PID, and the command line. Its other lines show commands as the unit file has them, unexpanded.
  */
 
 #include "api/logs/redact.h"
+
+#include <ctype.h>
 
 #include "lib/base/macro.h"
 
 #define VERBOSE_INDENT  "    "
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-/* Must this field be hidden? All COREDUMP fields are, except those known to be harmless. */
+/* `list` has a blank before each word. */
+static bool is_listed(const char *list, const char *name, size_t n_bytes) {
+        for (const char *word = list; *word;) {
+                size_t n = strcspn(++word, " ");
+
+                if (n == n_bytes && memcmp(word, name, n) == 0)
+                        return true;
+                word += n;
+        }
+        return false;
+}
+
+/* Must this field be hidden? Those with a command line are, and all COREDUMP fields except those known
+ * to be harmless. */
 static bool is_omitted(const char *name, size_t n_bytes) {
         static const char prefix[] = "COREDUMP";
+        static const char hidden[] = " _CMDLINE OBJECT_CMDLINE PODMAN_CONTAINER_INSPECT_DATA";
         static const char shown[] =
                 " _CGROUP _COMM _CWD _EXE _FILENAME _GID _HOSTNAME _OWNER_UID"
                 " _PACKAGE_JSON _PACKAGE_NAME _PACKAGE_VERSION _PID _PROC_CGROUP"
@@ -25,15 +44,8 @@ static bool is_omitted(const char *name, size_t n_bytes) {
         const size_t n_prefix = sizeof(prefix) - 1;
 
         if (n_bytes < n_prefix || memcmp(name, prefix, n_prefix) != 0)
-                return false;
-        for (const char *word = shown; *word;) {
-                size_t n = strcspn(++word, " ");
-
-                if (n == n_bytes - n_prefix && memcmp(word, name + n_prefix, n) == 0)
-                        return false;
-                word += n;
-        }
-        return true;
+                return is_listed(hidden, name, n_bytes);
+        return !is_listed(shown, name + n_prefix, n_bytes - n_prefix);
 }
 
 /* Filters logs->fields. An empty list would mean journalctl's default, so it gets a dummy field. */
@@ -64,7 +76,9 @@ static int redact_fields(LogsRequest *logs) {
 
 int redact_request(LogsRequest *logs, Redactor *ret_redactor) {
         *ret_redactor = (Redactor){ 0 };
-        if (streq_optional(logs->output, "verbose"))
+        if (logs->kind == LOGS_STATUS)
+                ret_redactor->state = REDACT_STATUS_LINE;
+        else if (streq_optional(logs->output, "verbose"))
                 ret_redactor->state = REDACT_VERBOSE_NAME;
         else if (logs->output && begins_with(logs->output, "json"))
                 ret_redactor->state = REDACT_JSON_OUTSIDE;
@@ -138,6 +152,43 @@ static char *take_json_value(Redactor *redactor, char c, char *out) {
         return pass(redactor, c, out);
 }
 
+/* The state after one more byte of a line of the status. */
+static RedactState follow_status(RedactState state, unsigned char c) {
+        switch (state) {
+        case REDACT_STATUS_LINE:
+                return c == ' ' ? REDACT_STATUS_INDENT : REDACT_STATUS_REST;
+        case REDACT_STATUS_INDENT:
+                if (c == ' ')
+                        return state;
+                return isalnum(c) ? REDACT_STATUS_REST : REDACT_STATUS_BRANCH;
+        case REDACT_STATUS_BRANCH:
+                if (isdigit(c))
+                        return REDACT_STATUS_PID;
+                return isalpha(c) ? REDACT_STATUS_REST : state;
+        case REDACT_STATUS_PID:
+                if (c == ' ')
+                        return REDACT_STATUS_PROGRAM;
+                return isdigit(c) ? state : REDACT_STATUS_REST;
+        case REDACT_STATUS_PROGRAM:
+                return c == ' ' ? REDACT_STATUS_REST : state;
+        default:
+                return state;
+        }
+}
+
+/* A process that has set its title has it as one quoted word, which is cut like a command line. */
+static char *take_status(Redactor *redactor, char c, char *out) {
+        const bool is_program = redactor->state == REDACT_STATUS_PROGRAM;
+
+        if (c == '\n') {
+                *redactor = (Redactor){ .state = REDACT_STATUS_LINE };
+        } else {
+                redactor->is_omitted |= is_program && c == ' ';
+                redactor->state = follow_status(redactor->state, (unsigned char)c);
+        }
+        return is_program && c == '"' ? out : pass(redactor, c, out);
+}
+
 static char *take(Redactor *redactor, char c, char *out) {
         switch (redactor->state) {
         case REDACT_OFF:
@@ -165,6 +216,8 @@ static char *take(Redactor *redactor, char c, char *out) {
         case REDACT_JSON_ESCAPE:
                 redactor->state = REDACT_JSON_STRING;
                 break;
+        case REDACT_STATUS_LINE ... REDACT_STATUS_REST:
+                return take_status(redactor, c, out);
         }
         return pass(redactor, c, out);
 }

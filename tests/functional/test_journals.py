@@ -52,6 +52,18 @@ class Journals(LockedTest):
             self.assertIn("SIGSEGV", text, query)
             self.assertNotIn("swordfish", text, query)
 
+    def test_only_an_admin_reads_arguments(self):
+        def read(person, *command):
+            return self.fleetctl_as(person, *command, "worker", machine=self.machines[0]).ok()
+
+        script = "while echo working; do sleep 1; done"
+        self.cluster.start({"worker.service": f"[Service]\nEnvironment=WORD=swordfish\nExecStart=/bin/sh -c '{script}' ${{WORD}}\n[X-Fleet]\nMachineID={self.machines[0].id}\n"}).ok()
+        wait_for(lambda: "working" in read("anna", "journal"))
+        for command in ["status"], ["journal", "-o", "json"], ["journal", "-o", "verbose"]:
+            self.assertIn("swordfish", read("anna", *command), command)
+            self.assertRegex(text := read("otto", *command), r"\d /bin/sh\n|_COMM")
+            self.assertNotIn("swordfish", text, command)
+
     def test_a_viewer_follows_all_instances(self):
         def said():
             return [line for line in (self.desk.root / "root/seen").read_text().splitlines() if "| word" in line]

@@ -97,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         try_query(text);
         try_output((const char *)data, n_bytes);
         try_redact(REDACT_JSON_OUTSIDE, (const char *)data, n_bytes);
+        try_redact(REDACT_STATUS_LINE, (const char *)data, n_bytes);
         try_redact(REDACT_VERBOSE_NAME, (const char *)data, n_bytes);
         try_entry((const char *)data, n_bytes);
         (void)logs_piece_decode((const char *)data, n_bytes, &piece, NULL);
