@@ -11,6 +11,7 @@
 #include "fleetd/memory.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "machine/state/store-choice.h"
 #include "programs/secrets-key/secrets-key.h"
 #include "programs/store/command.h"
 
@@ -117,6 +118,7 @@ static int run(const Arguments *arguments) {
 
         log_target_start();
         r = load_config(&config, arguments->config_path, &diag);
+        r = r ?: store_check_choice(&config, &diag);
         r = r ?: identity_read(&identity, "", &diag);
         r = r ?: runtime_open(&runtime, getenv("RUNTIME_DIRECTORY"), &diag);
         if (r < 0) {

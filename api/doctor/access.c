@@ -69,16 +69,15 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer, const R
         check_expiry(findings, id, which, report->expires_s, now_s);
 }
 
-/* Only a note: a private network may be all the protection that the owner wants. */
-static void note_open_store(Findings *findings, const DoctorView *view, const char *address) {
+static void add_open_store(Findings *findings, const DoctorView *view, const char *address) {
         bool is_built_in = view->store_outcome == 0 && !*view->status.version;
 
         findings_add(
-                findings, address, NULL,
-                "the store is open to everyone who can reach it, and they are root on every machine, whatever the roles: %s",
+                findings, address,
                 is_built_in
                         ? "run 'fleetd init' on the machine that serves it"
-                        : "have etcd require TLS with client certificates (etcd_certfile in fleet.conf); with etcd, 'fleetd init' secures only the API");
+                        : "have etcd require TLS with client certificates (etcd_certfile in fleet.conf); with etcd, 'fleetd init' secures only the API",
+                "the store is open to everyone who can reach it, and they are root on every machine, whatever the roles");
 }
 
 void check_access(Findings *findings, const DoctorView *view) {
@@ -95,7 +94,7 @@ void check_access(Findings *findings, const DoctorView *view) {
                 check_answer(findings, answer, usual, now_s);
         }
         if (open_store)
-                note_open_store(findings, view, open_store);
+                add_open_store(findings, view, open_store);
         for (size_t i = 0; i < view->expiring.n_items; i++)
                 findings_add(findings, NULL,
                              "invite it again, replace its FLEETCTL_LOGIN, and revoke this key",

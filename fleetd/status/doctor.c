@@ -91,22 +91,16 @@ static const char *why_out(Daemon *daemon) {
                                            : "it has not joined the cluster yet";
 }
 
-/* The address at which this daemon serves or uses a store beyond the loopback, with neither a client
- * certificate nor a password; or NULL. A client cannot tell whether the store demands what it
- * presents. */
+/* The address at which this daemon serves or uses a store with neither a client certificate nor a
+ * password; or NULL. The loopback counts, since every user and service of the machine reaches it. A
+ * client cannot tell whether the store demands what it presents. */
 static const char *open_store(const Daemon *daemon) {
         const Config *config = daemon->config;
-        const char *host = strstr(daemon->connection.endpoint, "://");
-        bool needs_certificate = *config->store_cafile && !config->store_admit_plain;
-        ServeAddress address;
+        const bool needs_certificate = *config->store_cafile && !config->store_admit_plain;
 
-        for (size_t i = 0; !needs_certificate && i < config->store_listen.n_items; i++)
-                if (serve_address_parse(config->store_listen.items[i], &address, NULL) == 0 &&
-                    !address.is_loopback)
-                        return config->store_listen.items[i];
-
-        if (!host || begins_with(host, "://127.") || begins_with(host, "://[::1]:") ||
-            begins_with(host, "://localhost:") || *config->etcd_username)
+        if (config->store_listen.n_items > 0)
+                return needs_certificate ? NULL : config->store_listen.items[0];
+        if (!strstr(daemon->connection.endpoint, "://") || *config->etcd_username)
                 return NULL;
         return begins_with(daemon->connection.endpoint, "https:") && *config->etcd_certfile
                        ? NULL

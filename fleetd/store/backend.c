@@ -12,31 +12,6 @@
 
 /* ---- choosing the store */
 
-/* Does the built-in store have records that a user made? If it cannot be read, assume that it has,
- * so that the daemon does not abandon them by switching to etcd. */
-static bool has_records(void) {
-        const StatePath path = state_path(STATE_STORE);
-        const BuiltinOptions options = { .path = path.text };
-        bool has = true;
-        Diag diag = { 0 };
-
-        if (!state_has(STATE_STORE))
-                return false;
-        if (builtin_has_lasting(&options, "/" HISTORY_WORD, &has, &diag) < 0)
-                log_line(LOG_WARNING, "Cannot read the built-in store: %s", diag.message);
-        return has;
-}
-
-static StoreChoice choose_store(const Config *config, const char *remembered) {
-        StoreFacts facts = store_facts(config, remembered);
-
-        if (!store_is_configured(&facts)) {
-                facts.answering = store_find_local_etcd();
-                facts.has_records = facts.answering && remembered && has_records();
-        }
-        return store_choose(&facts);
-}
-
 static void remember_store(const StoreChoice *choice) {
         char *name = (char *)(choice->is_builtin ? STORE_BUILTIN_NAME : choice->server);
         Diag diag = { 0 };
@@ -151,7 +126,7 @@ const StrList *daemon_servers(const Daemon *daemon) {
         return servers_of(daemon, daemon->config, &daemon->backend.member_servers);
 }
 
-/* Sets the URLs to use if etcd_servers is empty: the local etcd that was found, or else etcd's
+/* Sets the URLs to use if etcd_servers is empty: the etcd that was used before, or else etcd's
  * usual local addresses. */
 static int find_servers(Daemon *daemon, const StoreChoice *choice) {
         if (choice->server && choice->is_remembered)
@@ -270,11 +245,11 @@ static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
 
 int daemon_make_store(Daemon *daemon) {
         _cleanup_(freep) char *remembered = store_recall();
-        StoreChoice choice;
+        const StoreFacts facts = store_facts(daemon->config, remembered);
+        const StoreChoice choice = store_choose(&facts);
         int r;
 
         load_cluster(daemon);
-        choice = choose_store(daemon->config, remembered);
         r = daemon_make_state(daemon, choice.is_builtin);
         if (r == 0)
                 r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);

@@ -316,9 +316,8 @@ static int config_value_metadata(const char *text, void *target, Diag *diag) {
 const ConfigKey config_keys[] = {
         { KEY("store", store, config_value_store), .needs_restart = true, .initial = "auto",
           .help = "Where the records of the cluster are: builtin, in a file on this machine, which is a\n"
-                  "cluster of its own; or etcd. With auto it is etcd if etcd_servers is set or if etcd\n"
-                  "answers on this machine when fleet is first started there, else builtin; that\n"
-                  "choice is remembered." },
+                  "cluster of its own; or etcd. With auto it is etcd if etcd_servers is set, else the\n"
+                  "store that this machine used before, else builtin." },
         { KEY("store_listen", store_listen, config_value_listen), .needs_restart = true,
           .initial = "",
           .help = "Where to serve the built-in store to other machines, which use it\n"

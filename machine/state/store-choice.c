@@ -51,40 +51,16 @@ static StoreChoice choose_by_configuration(const StoreFacts *facts) {
         };
 }
 
-static StoreChoice choose_builtin_again(const StoreFacts *facts) {
-        if (facts->answering && !facts->has_records)
-                return (StoreChoice){
-                        .server = facts->answering,
-                        .is_remembered = true,
-                        .why = "it answers, and no unit was ever put into the built-in store"
-                };
-        return (StoreChoice){
-                .is_builtin = true,
-                .is_remembered = true,
-                .why = "as before",
-                .warning =
-                        facts->answering
-                                ? "etcd answers on this machine, but its built-in store has records and stays in use; store=etcd in the configuration changes that, and leaves them behind"
-                                : NULL,
-        };
-}
-
 StoreChoice store_choose(const StoreFacts *facts) {
         if (store_is_configured(facts))
                 return choose_by_configuration(facts);
-        if (streq_optional(facts->remembered, STORE_BUILTIN_NAME))
-                return choose_builtin_again(facts);
-        if (facts->remembered)
+        if (facts->remembered && !streq(facts->remembered, STORE_BUILTIN_NAME))
                 return (StoreChoice){ .server = facts->remembered,
                                       .is_remembered = true,
                                       .why = "as before" };
-        if (facts->answering)
-                return (StoreChoice){ .server = facts->answering,
-                                      .is_remembered = true,
-                                      .why = "none is configured, and it answers" };
         return (StoreChoice){ .is_builtin = true,
                               .is_remembered = true,
-                              .why = "no etcd is configured, and none answers on this machine" };
+                              .why = facts->remembered ? "as before" : "no etcd is configured" };
 }
 
 /* ---- looking for a local etcd */
@@ -107,11 +83,20 @@ static bool answers(uint16_t port) {
         return error == 0;
 }
 
-const char *store_find_local_etcd(void) {
+int store_check_choice(const Config *config, Diag *diag) {
+        _cleanup_(freep) char *remembered = store_recall();
+        const StoreFacts facts = store_facts(config, remembered);
+
+        if (remembered || store_is_configured(&facts))
+                return 0;
         for (size_t i = 0; i < ELEMENTSOF(local_ports); i++)
                 if (answers(local_ports[i]))
-                        return local_urls[i];
-        return NULL;
+                        return diag_set(
+                                diag, -EINVAL,
+                                "no store is configured, and an etcd seems to run on this machine. To use it, add the line etcd_servers=%s to " CONFIG_DEFAULT_PATH
+                                ". For the built-in store, stop that etcd, or add the line store=builtin",
+                                local_urls[i]);
+        return 0;
 }
 
 char *store_recall(void) {

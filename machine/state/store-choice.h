@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Decides which store this machine uses: from its configuration, or, when fleet first starts there,
- * from what it finds. The machine remembers what it found, because the two stores have different
- * records: it must not switch stores if an etcd is installed later, or starts late after a boot. */
+/* Decides which store this machine uses: the one that its configuration names, else the one that it
+ * used before, else the built-in one. An etcd that merely answers is never used: it may be another
+ * program's, and open to every user. */
 
 #include "lib/etcd/client.h"
 #include "machine/config/config.h"
@@ -17,8 +17,6 @@ typedef struct StoreFacts {
         bool serves;            /* store_listen is configured */
         bool names_etcd;        /* servers or a user of etcd are configured */
         const char *remembered; /* the last store used: STORE_BUILTIN_NAME or a URL; NULL = none */
-        const char *answering;  /* the local URL at which something answers, or NULL */
-        bool has_records;       /* the built-in store has records that a user made */
 } StoreFacts;
 
 /* Names the built-in store in place of a URL of etcd. */
@@ -34,7 +32,7 @@ typedef struct StoreChoice {
         const char *warning; /* a warning about records that stay in the other store, or NULL */
 } StoreChoice;
 
-/* The facts that follow from the configuration. The caller sets `answering` and `has_records`. */
+/* The facts that follow from the configuration. */
 StoreFacts store_facts(const Config *config, const char *remembered);
 
 /* Does the configuration alone decide? */
@@ -43,9 +41,10 @@ bool store_is_configured(const StoreFacts *facts);
 /* Decide which store to use. */
 StoreChoice store_choose(const StoreFacts *facts);
 
-/* The first local URL that accepts a connection, or NULL. Waits up to 0.1 s for each, far longer
- * than the loopback needs. */
-const char *store_find_local_etcd(void);
+/* Refuse to choose a store if none is configured or remembered, and an etcd answers on this machine:
+ * only the admin knows whether it has the cluster's records. Returns 0, or -EINVAL with a message.
+ * Waits up to 0.1 s for each port, far longer than the loopback needs. */
+int store_check_choice(const Config *config, Diag *diag);
 
 /* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The
  * caller frees it. */

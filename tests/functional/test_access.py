@@ -4,6 +4,7 @@
 import json
 import os
 
+from doctor import OPEN_STORE
 from harness import options_of, service, wait_for
 from locked import CERTS, RULES, LockedTest, url
 
@@ -34,7 +35,7 @@ class Access(LockedTest):
         return [self.role_of(uid) for uid in (0, 4001, 4002, 4003, 4004)] + [self.role_of(0, "--endpoint=http://127.0.0.1:49153")]
 
     def findings(self, person="vera"):
-        return [row["what"] for row in json.loads(self.curl_as(person, "/fleet/v1/doctor").ok()).get("findings", []) if row["check"] == "access" and not row.get("note")]
+        return [row["what"] for row in json.loads(self.curl_as(person, "/fleet/v1/doctor").ok()).get("findings", []) if row["check"] == "access" and OPEN_STORE not in row["what"]]
 
     def test_users_and_groups_of_the_machine(self):
         self.assertEqual(self.roles(), ["admin", *(f"user:{name} has none" for name in ("ben", "anna", "carl", 4004)), "anonymous has none"])

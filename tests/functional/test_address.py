@@ -4,6 +4,7 @@
 import os
 import unittest
 
+from doctor import beside_open_store
 from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
 
 # The address and gateway that VirtualBox gives to every machine.
@@ -50,7 +51,7 @@ class Address(unittest.TestCase):
         self.on_all(NAT)
         self.start_all()
         self.await_addresses(*self.own())
-        self.assertIn("3 machines, 3 answers", self.cluster.fleetctl("doctor").ok())
+        self.assertIn("3 machines, 3 answers", beside_open_store(self.cluster.fleetctl("doctor")).ok())
 
     def test_behind_a_nat_with_a_store_that_listens_everywhere(self):
         """The machine learns its address from the others' connections, which come after it has joined."""

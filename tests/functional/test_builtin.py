@@ -76,7 +76,7 @@ class Builtin(unittest.TestCase):
         self.run_fleet()
         self.up()
         self.start_units()
-        self.said(f"Store: built-in, {STORE} (no etcd is configured, and none answers on this machine)")
+        self.said(f"Store: built-in, {STORE} (no etcd is configured)")
         self.assertEqual(len(self.cluster.machine_ids()), 1)
         self.assertIn("libsqlite3", self.maps())
         self.assertEqual(self.machine.exec("stat", "-c", "%a", "/var/lib/fleet", STORE).ok().split(), ["700", "600"])
@@ -233,16 +233,28 @@ class Builtin(unittest.TestCase):
         self.cluster.wait_active(*UNITS)
         self.assertEqual(self.pids(), pids)
 
-    def test_what_was_chosen_is_kept_to(self):
+    def test_a_store_that_is_open_on_the_loopback_is_a_problem(self):
+        self.machine.exec("sh", "-c", "mkdir -p /etc/fleet; echo store_listen=127.0.0.1:2379 >/etc/fleet/fleet.conf").ok()
+        self.run_fleet()
+        self.up()
+        told = self.machine.fleetctl("doctor")
+        self.assertEqual(told.rc, 1, told)
+        self.assertIn("! 127.0.0.1:2379: the store is open to everyone", told.out)
+
+    def test_an_etcd_is_used_only_if_it_was_chosen(self):
         self.machine.exec("systemd-run", "--unit=listener", "python3", "-c", LISTENER).ok()
         self.addCleanup(self.machine.exec, "systemctl", "stop", "listener.service")
         wait_for(lambda: "on" in self.machine.journal("listener.service").split(), 10, "something listens where etcd would")
+        for command in ["fleetd"], ["fleetd", "init"]:
+            refused = self.machine.exec(*command)
+            self.assertEqual(refused.rc, 1, refused)
+            self.assertRegex(refused.err, "etcd_servers=http://127.0.0.1:2379 .* store=builtin")
+        self.assertEqual(self.machine.exec("sh", "-c", f"ls {STORE} /var/lib/fleet/*.key /var/lib/fleet/authority").out, "")
+
+        self.machine.exec("sh", "-c", "mkdir -p /var/lib/fleet; echo http://127.0.0.1:2379 >/var/lib/fleet/store").ok()
         self.run_fleet()
-        self.said("Store: etcd, http://127.0.0.1:2379 (none is configured, and it answers)")
-        self.assertNotIn("libsqlite3", self.maps())
-        self.machine.exec("systemctl", "stop", "listener.service").ok()
-        self.rerun_fleet()
         self.said("Store: etcd, http://127.0.0.1:2379 (as before)")
+        self.assertNotIn("libsqlite3", self.maps())
 
     def test_records_are_not_left_for_an_etcd_that_appears(self):
         self.run_fleet()
@@ -252,6 +264,6 @@ class Builtin(unittest.TestCase):
         self.addCleanup(self.machine.exec, "systemctl", "stop", "listener.service")
         wait_for(lambda: "on" in self.machine.journal("listener.service").split(), 10, "something listens where etcd would")
         self.rerun_fleet()
-        self.said("etcd answers on this machine, but its built-in store has records and stays in use")
+        self.said(f"Store: built-in, {STORE} (as before)")
         self.up()
         self.cluster.wait_active(*UNITS)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Units whose content changes, and those that need them: what fleet stops and starts is what systemctl would."""
 
+from doctor import beside_open_store
 from harness import ClusterTest, service, wait_for
 
 
@@ -77,11 +78,11 @@ class Changes(ClusterTest):
         wait_for(lambda: all(states().get(job) == "activating" for job in jobs), what="the jobs run")
         self.cluster.fleetctl("stop", "java.service", *jobs).ok()
         self.assertEqual([states()[name] for name in ("java.service", *jobs)], ["inactive"] * 3)
-        self.cluster.fleetctl("doctor").ok()
+        beside_open_store(self.cluster.fleetctl("doctor")).ok()
 
         self.cluster.fleetctl("stop", *faulty)
         self.assertEqual([states()[name] for name in faulty], ["failed"] * 4)
-        self.assertEqual(self.cluster.fleetctl("doctor").rc, 1)
+        self.assertEqual(beside_open_store(self.cluster.fleetctl("doctor")).rc, 1)
 
     def test_nor_is_one_that_comes_while_fleetd_is_away(self):
         machine = self.machines[1]

@@ -2,6 +2,7 @@
 """The machine checks a unit's local data before each start, and fleetctl warns of data that a file does not declare."""
 
 import tiers
+from doctor import beside_open_store
 from harness import DOCTOR_PAUSE_S, ClusterTest, service, wait_for
 
 WAIT_S = 20
@@ -44,7 +45,7 @@ class DataCheck(ClusterTest):
         self.start("db.service", "/var/lib/db", "StateDirectory=db")
         self.shell("umount /var/lib/db; systemctl kill db.service")
         self.await_reason("db.service", "/var/lib/db is empty")
-        doctor = self.machine.fleetctl("doctor")
+        doctor = beside_open_store(self.machine.fleetctl("doctor"))
         self.assertEqual(doctor.rc, 1, doctor)
         self.assertIn("fleetctl data forget db.service", doctor.out)
         self.assertEqual(self.shell("ls -A /var/lib/db /disk"), "/disk:\nstarts\n\n/var/lib/db:\n")

@@ -5,6 +5,7 @@ import json
 import time
 
 import tiers
+from doctor import beside_open_store
 from harness import PREFIX, TTL_S, ClusterTest, service, wait_for
 
 CHECKS = ["store", "leader", "machines", "clocks", "versions", "access", "units", "records"]
@@ -19,8 +20,11 @@ class Doctor(ClusterTest):
         self.addCleanup(self.cluster.etcdctl, "del", PREFIX + key)
         self.cluster.etcdctl("put", PREFIX + key, "--", value)
 
+    def doctor(self, machine=None):
+        return beside_open_store(self.cluster.fleetctl("doctor", machine=machine))
+
     def assert_found(self, pattern, machine=None, rc=1):
-        told = self.cluster.fleetctl("doctor", machine=machine)
+        told = self.doctor(machine)
         self.assertEqual(told.rc, rc, str(told))
         self.assertRegex(told.out, pattern)
         return told.out
@@ -29,14 +33,15 @@ class Doctor(ClusterTest):
         self.cluster.start({"a.service": service(), "g.service": service(fleet_lines=["Global=true"])}).ok()
         wait_for(lambda: len([s for s in self.cluster.states() if s["systemdActiveState"] == "active"]) == 4, what="all run")
         before = self.cluster.revision()
-        out = wait_for(lambda: self.cluster.fleetctl("doctor").ok(), what="the cluster is well")
+        out = wait_for(lambda: self.doctor().ok(), what="the cluster is well")
         lines = [line for line in out.splitlines() if not line.startswith(" ")]
-        self.assertEqual([line.split()[:2] for line in lines], [[check, "ok"] for check in CHECKS], out)
+        self.assertEqual([line.split()[:2] for line in lines], [[check, "1" if check == "access" else "ok"] for check in CHECKS], out)
         self.assertIn("3 machines, 3 answers", out)
-        answer = json.loads(self.cluster.fleetctl("doctor", "-o", "json").ok())
+        told = self.cluster.fleetctl("doctor", "-o", "json")
+        answer = json.loads(told.out)
         self.assertEqual([check["name"] for check in answer["checks"]], CHECKS)
-        self.assertEqual([(row["check"], row.get("note")) for row in answer["findings"]], [("access", True)])
-        self.assertRegex(out, r"10\.77\.\S+:2379: the store is open to everyone .*'fleetd init'")
+        self.assertEqual((told.rc, [(row["check"], row.get("note")) for row in answer["findings"]]), (1, [("access", None)]))
+        self.assertRegex(out, r"! \S+:2379: the store is open to everyone .*\n +What to do: .*'fleetd init'")
         self.assertLessEqual(self.cluster.revision() - before, 4 * 10, "a checkup is a record, and one per machine")
         self.assertEqual(self.cluster.fleetctl("doctor", "x").rc, 2)
 
@@ -90,7 +95,7 @@ class Doctor(ClusterTest):
                     self.cluster.etcdctl(*damage)
                     wait_for(lambda key=key: self.cluster.record(key) == right[key], 10, f"{key} is as it was")
         self.assertEqual(where.main_pid("a.service"), pid)
-        wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 10, "all is well")
+        wait_for(lambda: self.doctor().rc == 0, 10, "all is well")
 
     def test_clocks_and_versions_that_differ(self):
         # All machines of the lab share one clock and one version, so a different daemon's answer is written by hand.
@@ -113,7 +118,7 @@ class Doctor(ClusterTest):
             self.assertIn("--request-timeout", victim.fleetctl("--request-timeout=0.5", "doctor", "--quick", timeout_s=20).err)
         finally:
             victim.exec("systemctl", "kill", "--signal=CONT", "fleet.service").ok()
-        wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 10, "all is well again")
+        wait_for(lambda: self.doctor().rc == 0, 10, "all is well again")
 
     def test_a_machine_without_its_store_and_its_units(self):
         victim = next(m for m in self.machines[1:] if m is not self.cluster.leader())

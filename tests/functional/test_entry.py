@@ -9,6 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import tiers
+from doctor import beside_open_store
 from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate, make_chain
 from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
 from joined import JoinedTest
@@ -138,7 +139,7 @@ class Faults(EntryTest):
     def test_doctor_names_what_keeps_a_domain_from_working(self):
         entry, (first, second) = self.begin(), self.machines
         self.await_certificates()
-        wait_for(lambda: entry.fleetctl("doctor").rc == 0, 20, "doctor finds nothing")
+        wait_for(lambda: beside_open_store(entry.fleetctl("doctor")).rc == 0, 20, "doctor finds nothing")
         self.check_bad_names()
         self.check_own_certificates()
         self.check_validity()

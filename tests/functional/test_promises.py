@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import tiers
+from doctor import beside_open_store
 from harness import BUSY, TOP, TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 from watch import Watch
 
@@ -370,7 +371,7 @@ class OldStore(PromiseTest):
         self.restart_all()
         put(1)
         wait_for(lambda: home.fleetctl("doctor").out.count("content differs") == 2 + 2 * n, what="doctor names each copy")
-        self.assertEqual(home.fleetctl("doctor").rc, 1)
+        self.assertEqual(beside_open_store(home.fleetctl("doctor")).rc, 1)
         listed = home.fleetctl("list-unit-files", "--fields=unit,why").ok()
         self.assertRegex(listed, rf"glob.service\s+on {n} of {n} machines, its running content differs")
         self.assertRegex(listed, r"web@2.service\s+its running content differs")

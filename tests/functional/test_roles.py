@@ -3,6 +3,7 @@
 
 import re
 
+from doctor import beside_open_store
 from harness import TOP, options_of, service, sha1
 from locked import LockedTest
 
@@ -252,7 +253,7 @@ class Roles(LockedTest):
             needed, command, printed = row
             for person, refusal in self.each_role(needed):
                 with self.subTest(person=person, command=command):
-                    done = self.run_as(person, command)
+                    done = beside_open_store(self.run_as(person, command))
                     self.assertEqual(done.rc == 0, not refusal and row in COMMANDS, str(done))
                     self.assertIn(refusal or printed, done.out + done.err)
 

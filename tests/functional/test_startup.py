@@ -4,6 +4,7 @@
 import unittest
 
 import tiers
+from doctor import beside_open_store
 from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, needs_etcd, service, wait_for
 
 
@@ -55,7 +56,7 @@ class SameMachineId(ClusterTest):
             self.assertIn("another machine has this machine's ID", second.exec("systemctl", "show", "-p", "StatusText", "fleet.service").ok())
             let_pass(TTL_S)
             # It waits only for answers of members.
-            told = wait_for(lambda: (told := third.fleetctl("doctor")).rc == 1 and told, 10, "doctor tells of the clone")
+            told = wait_for(lambda: (told := beside_open_store(third.fleetctl("doctor"))).rc == 1 and told, 10, "doctor tells of the clone")
             self.assertRegex(told.out, rf"! {first.name}: m2 \({second.address}\) is kept out of the cluster: another machine with its ID .* m1, address")
             machines = {entry["id"]: entry["primaryIP"] for entry in third.api("GET", "/fleet/v1/machines").body["machines"]}
             self.assertEqual(machines, {first.id: first.address, third.id: third.address})

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd has reached its quota: every unit keeps running, and everything works again once an admin has freed space."""
 
+from doctor import beside_open_store
 from harness import TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 
 
@@ -102,7 +103,7 @@ class StoreFull(ClusterTest):
         wait_for(lambda: self.cluster.fleetctl("start", "late.service").rc == 0, 20, "units start again")
         wait_for(lambda: any(s["name"] == "u0.service" and s["systemdActiveState"] == "inactive" for s in self.cluster.states()), 20, "the state is told")
         self.cluster.fleetctl("start", "u0.service").ok()
-        wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 20, "doctor finds nothing")
+        wait_for(lambda: beside_open_store(self.cluster.fleetctl("doctor")).rc == 0, 20, "doctor finds nothing")
         self.assertNotIn("is full", self.cluster.fleetctl("top").ok())
         self.assertIn("Nothing to do", desk.fleetctl("apply", "/root/site").ok())
         self.assertEqual([m.daemon_pid() for m in self.machines], daemons, "no daemon was restarted")

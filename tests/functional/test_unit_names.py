@@ -3,6 +3,7 @@
 
 import shutil
 
+from doctor import beside_open_store
 from harness import TOP, ClusterTest, service, wait_for
 
 DB = service(fleet_lines=["Port=5432"])
@@ -53,12 +54,12 @@ class UnitNames(ClusterTest):
 
         self.sh("systemctl restart fleet")
         wait_for(lambda: f"{machine.address}): the resolver" in machine.fleetctl("doctor").out, 30, "doctor reports the machine")
-        doctor = machine.fleetctl("doctor")
+        doctor = beside_open_store(machine.fleetctl("doctor"))
         self.assertEqual((doctor.rc, doctor.out.count(reason)), (1, 2), doctor)
 
         self.sh(f"systemctl stop {rival}")
         self.await_names("client.service")
-        wait_for(lambda: machine.fleetctl("doctor").ok(), 30, "the reason is gone")
+        wait_for(lambda: beside_open_store(machine.fleetctl("doctor")).ok(), 30, "the reason is gone")
         self.sh("systemctl stop fleet-dns.socket")
         self.await_names("client.service")
 

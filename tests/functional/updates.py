@@ -10,6 +10,7 @@ import tempfile
 from collections import namedtuple
 from pathlib import Path
 
+from doctor import beside_open_store
 from harness import MACHINE_ENV, ClusterTest, wait_for
 
 SCRATCH = "/var/tmp/updates"  # on each machine; it survives a reboot, and each test finds it empty
@@ -121,6 +122,7 @@ class UpdateTest(ClusterTest):
     def fleetctl(self, *arguments, code=0):
         """Check the exit code, and return all output."""
         done = self.desk.fleetctl(*arguments, timeout_s=120)
+        done = beside_open_store(done) if arguments[0] == "doctor" else done
         self.assertEqual(done.rc, code, str(done))
         return done.out + done.err
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """doctor reads megabytes over a slow network. Run: tests/functional/run --tests tests/soak test_distant_doctor"""
 
+from doctor import beside_open_store
 from harness import ClusterTest, service
 
 
@@ -16,7 +17,7 @@ class Distant(ClusterTest):
         self.addCleanup(self.cluster.fleetctl, "destroy", "a@*", timeout_s=300)
         self.addCleanup(self.cluster.lab.call, "delay", "etcd-1", 0)
         self.cluster.lab.call("delay", "etcd-1", 400).ok()
-        told = machine.fleetctl("doctor", timeout_s=300)
+        told = beside_open_store(machine.fleetctl("doctor", timeout_s=300))
         self.assertRegex(told.ok(), r"the store is slow(.|\n)*units +ok +1200\d units")
         self.assertRegex(told.err, r"Waiting: \d+ records read")
         self.assertNotIn("Lost etcd", machine.journal())

@@ -100,10 +100,8 @@ void configure_use_store(Setup *setup, const char *url) {
 
 bool configure_uses_builtin(const Setup *setup) {
         _cleanup_(freep) char *remembered = store_recall();
-        StoreFacts facts = store_facts(&setup->config, remembered);
+        const StoreFacts facts = store_facts(&setup->config, remembered);
 
-        if (!store_is_configured(&facts) && !remembered)
-                facts.answering = store_find_local_etcd();
         return store_choose(&facts).is_builtin;
 }
 

@@ -135,7 +135,7 @@ static int choose_store(Setup *setup, Init *init, Diag *diag) {
                                 "'fleetd init --replicated' has not finished here: run that again");
         if (configure_uses_builtin(setup)) {
                 init->store = judge_builtin(&setup->config);
-                return 0;
+                return store_check_choice(&setup->config, diag);
         }
         r = uses_store_of_another(setup) ? 1 : probe_etcd(setup, diag);
         if (r < 0)
