@@ -22,6 +22,9 @@
  * as long as that machine reports a state for the unit: that machine is leaving and lets the job
  * finish, or was cut off.
  *
+ * An update's run that is lost with its machine is not repeated, since a migration may be half done.
+ * The record stays as it is, so every later machine, and the lost one after its boot, decides the same.
+ *
  * After a failure, systemd may run the job again, for Restart= or for a unit that pulls it in. Such a
  * later run is claimed like the first, but goes from CLAIMING to RUNNING, and its success ends the
  * request's failure. One claim covers all retries, unless the job has to move between two of them.
@@ -252,6 +255,37 @@ static bool job_may_have_run(AgentJob *job) {
                (!job_runs_was_unstarted(&job->runs) || !streq(agent_unit_active(unit), "inactive"));
 }
 
+static void job_stay_failed(AgentJob *job, const char *why) {
+        AgentUnit *unit = job->unit;
+
+        if (!has_failed_here(unit, job->generation)) {
+                host_await_finish(unit->agent->host, unit->name);
+                note_failure(unit, job->generation);
+        }
+        job_free(unit);
+        unit->reached = JOB_STATE_LAUNCHED;
+        agent_set_done(unit, agent_request(&unit->assignment), why);
+        agent_mark_work(unit);
+}
+
+static bool job_is_of_update(const AgentJob *job) {
+        return job->unit->assignment.update > 0 && job->unit->job_kind == AGENT_JOB_SINGLE;
+}
+
+static void job_stay_lost(AgentJob *job) {
+        job_stay_failed(
+                job,
+                "its run for an update was lost with its machine, and may be half done, so it is not repeated; to run it, repeat the update");
+}
+
+/* For a run that is recorded as begun here: has the machine booted since, or lost the job's lock? */
+static bool job_was_cut_short(const AgentJob *job) {
+        const char *boot_id = job->runs.record.boot_id;
+
+        return (job->phase == JOB_ASKING && agent_exclusive_has_lapsed(job->unit)) ||
+               (boot_id && !streq_optional(boot_id, job->unit->agent->boot_id));
+}
+
 static void job_resume(AgentJob *job) {
         AgentUnit *unit = job->unit;
         const JobEnd end = unit_end(unit);
@@ -289,6 +323,8 @@ static void job_await(AgentJob *job) {
 
         if (away == JOB_AWAY_THERE)
                 job_set_phase(job, JOB_AWAITING);
+        else if (away == JOB_AWAY_GONE && !job->runs.is_bad && job_is_of_update(job))
+                job_stay_lost(job);
         else if (away == JOB_AWAY_GONE)
                 job_write(job, JOB_CLAIMING);
 }
@@ -320,19 +356,6 @@ static void job_found(AgentJob *job) {
 static bool job_has_other_content(const AgentJob *job) {
         return job->unit->assignment.keeps > 0 &&
                agent_request(&job->unit->assignment) == job->generation;
-}
-
-static void job_stay_failed(AgentJob *job, const char *why) {
-        AgentUnit *unit = job->unit;
-
-        if (!has_failed_here(unit, job->generation)) {
-                host_await_finish(unit->agent->host, unit->name);
-                note_failure(unit, job->generation);
-        }
-        job_free(unit);
-        unit->reached = JOB_STATE_LAUNCHED;
-        agent_set_done(unit, agent_request(&unit->assignment), why);
-        agent_mark_work(unit);
 }
 
 /* After a restore of the store: has this request from the backup already run here? For a global job,
@@ -400,6 +423,8 @@ static void job_on_record(JobRuns *runs) {
                 job_end(job, JOB_END_SUCCEEDED);
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
+        else if (past == PAST_HERE && job_is_of_update(job) && job_was_cut_short(job))
+                job_stay_lost(job);
         else if (past == PAST_HERE)
                 job_resume(job);
         else {

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Updates while an app is down for a backup: because the backup has Conflicts= on it, or because an admin has stopped what it needs."""
 
-import contextlib
 import signal
-import subprocess
 
 from harness import wait_for
 from test_dependents import NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
@@ -829,53 +827,32 @@ class OfARepeatedJob(BackupTest):
         self.assert_alive([("app", version)], self.machines[1:])
         return sorted(self.machines[1:], key=lambda machine: not self.processes([machine]))
 
-    def fail_over_during_the_run(self, command, *deadline):
-        """With a deadline, the command has ended by then. Returns the command."""
+    def lose_the_run(self, *command):
+        """Returns the command, the machine that has lost its power during the run, and the spare one."""
         migrate = job(0, if_marked("slow", BACKS_UP), **self.beside_app)
         site = {"fleet.set": DEPLOYABLE, "app.service": versioned(server(0, unit=NO_LIMIT, fleet=QUICK)), "migrate.service": versioned(migrate)}
         self.apply(site, "--var=V=1")
         first, second = self.find_app(1)
         self.mark("slow")
-        update = self.begin(*command, *deadline)
+        update = self.begin(*command)
         wait_for(lambda: ("migrate", 2) in self.starts([first]))
-        if deadline:
-            update.wait()
         first.power_off()
         self.addCleanup(first.power_on)
-        wait_for(lambda: ("migrate", 2) in self.starts([second]), 60, "the job has moved")
-        self.mark("go", [second])
-        wait_for((second.root / SCRATCH[1:] / "saved").exists, what="the job has finished")
-        return update
+        return update, first, second
 
-    def test_a_deployment_outlasts_a_failover(self):
-        update = self.fail_over_during_the_run(["deploy", "--set=site", "V=2"])
-        self.assertEqual(0, update.wait(), update.said())
-        self.assert_alive([("app", 2)])
-
-    def test_the_app_returns_if_the_apply_has_given_up_before_the_failover(self):
-        self.assertEqual(1, self.fail_over_during_the_run(["apply", "--var=V=2", FOLDER], "--block-attempts=3").wait())
-        self.assert_alive([("app", 1)], timeout_s=10)
-
-    def test_the_end_of_an_apply_that_has_timed_out_does_not_stop_the_run_after_a_boot(self):
-        self.apply_others(app=server(0, unit=NO_LIMIT, fleet=QUICK))
-        first, second = self.find_app(0)
-        self.fleetctl("drain", second.id)
-        self.addCleanup(self.fleetctl, "undrain", second.id)
-        migrate = versioned(job(0, if_marked("slow", BACKS_UP), **self.beside_app))
-        self.apply({"fleet.set": DEPLOYABLE, "migrate.service": migrate}, "--var=V=1")
-        self.put_folder({"fleet.set": DEPLOYABLE, "migrate.service": migrate + "UpdateTimeout=6s\n"})
-        self.mark("slow")
-        update = self.begin("apply", "--var=V=2", FOLDER)
-        wait_for(lambda: "waits for migrate.service" in update.said(), 30, "the command waits for the app")
-        first.power_off()
-        first.power_on()
-        wait_for(lambda: self.starts([first]).count(("migrate", 2)) == 2, 20, "the job has run again")
-        with contextlib.suppress(subprocess.TimeoutExpired):  # it ends only if it has seen the app stop again
-            update.process.wait(3)
-        self.mark("go", [first])
+    def test_a_failover_fails_the_deployment_and_the_app_returns(self):
+        update, _, second = self.lose_the_run("deploy", "--set=site", "V=2")
         self.assertEqual(1, update.wait(), update.said())
-        wait_for((first.root / SCRATCH[1:] / "saved").exists, what="the job has finished")
-        self.assert_alive([("app", 0)], timeout_s=10)
+        self.assertIn("was lost with its machine", update.said())
+        self.assert_alive([("app", 1)], [second], timeout_s=10)
+        self.assertNotIn(("migrate", 2), self.starts([second]))
+
+    def test_so_does_a_boot_fail_the_apply(self):
+        update, first, _ = self.lose_the_run("apply", "--var=V=2", FOLDER)
+        first.power_on()
+        self.assertEqual(1, update.wait(), update.said())
+        self.assert_alive([("app", 1)], timeout_s=10)
+        self.assertEqual(self.starts().count(("migrate", 2)), 1)
 
     def test_the_app_returns_after_a_failed_one_at_a_boot_and_at_a_failover(self):
         self.apply_others(app=server(0, unit=NO_LIMIT, fleet=QUICK))
