@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
 #include "lib/model/entity/secret.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/options/secret.h"
 
 /* A step that follows a job of the cipher. */
@@ -492,7 +493,7 @@ enum {
 typedef struct RemoveCall {
         ApiCall call;
         const char *user; /* owned: a unit that has one of `files`, or NULL */
-        StrList files;    /* hashes of the unit files that pin the secret */
+        StrList files;    /* hashes of the unit files that need the secret */
         bool has_more;    /* versions remain after the present transaction */
 } RemoveCall;
 
@@ -561,8 +562,10 @@ static int remove_take_file(ApiCall *call, const Record *record) {
         r = unit_file_parse(record->text, record->n_text_bytes, &file, NULL);
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
-        return secret_pinned(file, call->name) > 0 ? strlist_add(&self->files, record->key.unit)
-                                                   : 0;
+        if (secret_pinned(file, call->name) > 0 ||
+            (streq(call->name, TRANSFER_SECRET) && backup_calendar(file)))
+                return strlist_add(&self->files, record->key.unit);
+        return 0;
 }
 
 static int remove_read_units(ApiCall *call) {

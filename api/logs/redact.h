@@ -2,9 +2,9 @@
 #pragma once
 
 /* Keeps the arguments of processes, which may be secrets, and the environment and memory of one that
- * dumped core (systemd-coredump(8)) from readers who are not admins. journalctl cannot leave out fields,
- * only list those to show, and systemctl cannot leave out processes, so their output is filtered as it
- * passes. Pure. */
+ * dumped core (systemd-coredump(8)) from readers who are not admins. journalctl cannot leave out
+ * fields, only list those to show, and systemctl cannot leave out processes, so their output is
+ * filtered as it passes. Pure. */
 
 #include "lib/model/entity/logs.h"
 

@@ -10,10 +10,7 @@
 /* GET backup-secret */
 
 static int refuse_missing(ApiCall *call) {
-        return api_call_error(
-                call, 404,
-                "the cluster has no repository for backups; put RESTIC_REPOSITORY= and RESTIC_PASSWORD= into a file, and run: fleetctl secret set " TRANSFER_SECRET
-                " <FILE");
+        return api_call_error(call, 404, TRANSFER_SECRET_MISSING);
 }
 
 static int on_secret(ApiCall *call, const Record *record) {

@@ -4,6 +4,8 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
+#include "lib/model/record/data/transfer.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/options/secret.h"
 
 /* A server that does not know the route answers 404 without a message. */
@@ -186,4 +188,18 @@ int pins_check(const UnitFile *file, Diag *diag) {
         all = must_have(strlist_join(&names, ", nor "));
         return diag_set(diag, -EINVAL, "the cluster has no secret %s; run: fleetctl secret set %s",
                         all, names.items[0]);
+}
+
+int pins_check_repository(Pins *pins, const UnitFile *file, Diag *diag) {
+        int r;
+
+        if (!backup_calendar(file))
+                return 0;
+        r = pins->is_read ? 0 : secrets_list(pins->client, &pins->list, diag);
+        if (r < 0)
+                return diag_wrap(diag, r, "cannot look for the repository of Backup=");
+        pins->is_read = true;
+        return secret_list_find(&pins->list, TRANSFER_SECRET)
+                       ? 0
+                       : diag_set(diag, -EINVAL, "Backup=: " TRANSFER_SECRET_MISSING);
 }

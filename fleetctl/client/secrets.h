@@ -56,3 +56,7 @@ int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag);
 /* Does the file have a pin for each secret that it needs? Returns 0, -ENOMEM, or -EINVAL with a message
  * that names the missing secrets. */
 int pins_check(const UnitFile *file, Diag *diag);
+
+/* If the file has Backup=: does the cluster have the secret that names the repository? Returns 0, or a
+ * negative errno with a message. */
+int pins_check_repository(Pins *pins, const UnitFile *file, Diag *diag);

@@ -12,6 +12,13 @@
 #include "fleetctl/plan/data.h"
 #include "fleetctl/update/update.h"
 
+#define RESET_FLAG                                                                                  \
+        {                                                                                           \
+                .name = "reset-var", .metavar = "NAME",                                             \
+                .help = "Return a variable that was given a value to its default; may be repeated", \
+                FLAG_SETS(reset_vars)                                                               \
+        }
+
 /* --- plan --- */
 
 enum { EXIT_CHANGES = 3 }; /* with --exit-code: there is something to do */
@@ -21,6 +28,7 @@ static const Flag plan_rows[] = {
         SET_FLAG,
         TAKE_FROM_FLAG,
         VARIABLE_FLAGS,
+        RESET_FLAG,
         { .name = "show-values",
           .help = "Show the old and new values of what differs; they may be secret",
           FLAG_SETS(show_values) },
@@ -75,7 +83,7 @@ static int run_plan(Cli *cli) {
 const Command cmd_plan = {
         .name = "plan",
         .usage =
-                "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] FOLDER",
+                "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] [--reset-var=NAME] FOLDER",
         .summary = "Show what apply would change",
         .description = "Compares the unit files in FOLDER with the cluster. Shows a line for\n"
                        "each unit that is new (+), changes (~) or is destroyed (-), what the\n"
@@ -97,6 +105,7 @@ static const Flag apply_rows[] = {
         SET_FLAG,
         TAKE_FROM_FLAG,
         VARIABLE_FLAGS,
+        RESET_FLAG,
         { .name = "canary",
           .metavar = "N",
           .help = "Update only N instances, or machines, of each service, and prune nothing",
@@ -141,7 +150,7 @@ static int run_apply(Cli *cli) {
 const Command cmd_apply = {
         .name = "apply",
         .usage =
-                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] FOLDER|PLAN",
+                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] [--reset-var=NAME] FOLDER|PLAN",
         .summary = "Make the cluster match a folder of unit files",
         .description = "Creates, changes and starts what differs from the unit files in\n"
                        "FOLDER; 'fleetctl plan FOLDER' shows beforehand what that is. PLAN is\n"

@@ -64,6 +64,8 @@ static const Flag start_rows[] = {
 static void print_findings(const Plan *plan) {
         for (size_t i = 0; i < plan->spelling.n_items; i++)
                 log_line(LOG_WARNING, "%s", plan->spelling.items[i]);
+        for (size_t i = 0; i < plan->differing.n_items; i++)
+                (void)fprintf(stderr, "%s\n", plan->differing.items[i]);
         for (size_t i = 0; i < plan->warnings.n_items; i++)
                 (void)fprintf(stderr, "%s\n", plan->warnings.items[i]);
         for (size_t i = 0; i < plan->notes.n_items; i++)
@@ -214,6 +216,9 @@ static int bring_up_planned(Work *work, Diag *diag) {
                 code = cli_fail(
                         "Unit %s was not run: it has failed, and is skipped so that the units that need it can run. To run it and restart those: fleetctl restart %s",
                         *name, *name);
+        if (work->plan.differing.n_items > 0 && streq_optional(work->how->target, "launched"))
+                code = cli_fail(
+                        "The cluster's content was used, not that of your files. To run those, add --replace.");
         return code;
 }
 
@@ -291,7 +296,8 @@ const Command cmd_start = {
                 "Units that are not in the cluster yet are submitted first\n"
                 "('fleetctl help submit'). Then fleet finds a machine for each, and\n"
                 "systemd starts it there. A unit that has died or failed is started\n"
-                "again.\n"
+                "again. If a file differs from the unit in the cluster, that unit is\n"
+                "started as it is, and the exit code is 1; see --replace.\n"
                 "\n"
                 "Waits until each unit is active or has finished successfully, and\n"
                 "reports why if one fails. A unit that fits no machine is reported\n"

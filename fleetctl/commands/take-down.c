@@ -35,7 +35,7 @@ typedef struct TakeDown {
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         bool waits_by_copy; /* the API reports `target` of a global unit only for a named machine */
-        bool confirms_stop; /* lost machines get more than a warning: lost_confirm_stop() */
+        bool awaits_locks;  /* see LostWatch */
 } TakeDown;
 
 /* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
@@ -202,8 +202,9 @@ static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *h
         if (r == -EINPROGRESS)
                 return diag_set(diag, r, "%s", cause.message);
         if (is_transient(r))
-                cli_warn("cannot check whether other units have started them again: %s",
-                         diag_cause(&cause, r));
+                return diag_set(diag, r,
+                                "cannot check whether other units have started them again: %s",
+                                diag_cause(&cause, r));
         if (running.n_items == 0)
                 return 0;
 
@@ -228,7 +229,7 @@ static int stop_pulled_in(const Cli *cli, const Sorted *first, const TakeDown *h
 
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
         _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
-        _cleanup_(lost_watch_done) LostWatch watch = { .awaits_locks = how->confirms_stop };
+        _cleanup_(lost_watch_done) LostWatch watch = { .awaits_locks = how->awaits_locks };
         Diag diag = { 0 };
         int r;
 
@@ -236,8 +237,6 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
                 sort_one(&found->units[i], found->is_match[i], cli->options.no_block, how, &sorted);
         if (!cli->options.no_block)
                 lost_list_machines(cli->client, found, &watch);
-        if (!cli->options.no_block && how->confirms_stop)
-                lost_note_revision(cli->client, &watch);
         r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
                 return conclude(&sorted, how, r, &diag);
@@ -250,10 +249,7 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         r = wait_for_all(cli, found, &sorted, how, &watch, &diag);
         if (r == 0 && how->may_run_anyway)
                 r = stop_pulled_in(cli, &sorted, how, &watch, &diag);
-        if (r == 0 && how->confirms_stop)
-                r = lost_confirm_stop(cli->client, found, &watch, &diag);
-        else if (r == 0)
-                lost_warn(cli->client, found, &watch);
+        r = r ?: lost_confirm_stop(cli->client, found, &watch, &diag);
         return conclude(&sorted, how, r, &diag);
 }
 
@@ -310,7 +306,7 @@ static int run_stop(Cli *cli) {
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
                 .waits_by_copy = true,
-                .confirms_stop = true,
+                .awaits_locks = true,
         };
 
         return take_down(cli, &how);
@@ -324,12 +320,10 @@ const Command cmd_stop = {
                        "a later start is quick. Waits until they have ended. This also\n"
                        "stops a loaded unit that its timer or socket has started.\n"
                        "\n"
-                       "A machine that was lost before the command counts as dead: its\n"
-                       "copies get a warning, and the exit code is 0. If one is lost while\n"
-                       "the command waits, the exit code is 1. In both cases, an Exclusive\n"
-                       "unit is instead awaited until its copy is certainly down. Only the\n"
-                       "cluster's history tells the command of earlier losses.\n"
-                       "A damaged unit may be Exclusive, so any lost copy of it gives 1.\n",
+                       "The exit code is 1 while a copy may still run on a lost machine.\n"
+                       "The request stands, and that machine obeys it when it returns. If\n"
+                       "it is off for good, 'fleetctl remove' ends the doubt. An Exclusive\n"
+                       "unit is instead awaited until its copy is certainly down.\n",
         .examples = { { "Stop web.service until it is started again", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
@@ -354,7 +348,7 @@ const Command cmd_unload = {
                        "stay in the cluster. Waits until they have ended and their\n"
                        "ExecStop= commands have run.\n"
                        "\n"
-                       "A copy on a lost machine gets only a warning.\n",
+                       "The exit code is 1 while a copy may still run on a lost machine.\n",
         .examples = { { "Take web.service off its machine, but keep its unit file",
                         "web.service" } },
         .flags = &down_flags,
@@ -369,12 +363,10 @@ static int finish_destroy(const Cli *cli, const Found *found, LostWatch *watch) 
                 .block_attempts = { cli->options.block_attempts.value, true },
         };
         Diag diag = { 0 };
-        const int r = lost_await_old_copies(cli->client, found, &spec, watch, &diag);
+        const int r = lost_await_old_copies(cli->client, found, &spec, watch, &diag)
+                              ?: lost_confirm_stop(cli->client, found, watch, &diag);
 
-        if (r != 0)
-                return cli_fail("Error destroying units: %s", diag_cause(&diag, r));
-        lost_warn(cli->client, found, watch);
-        return EXIT_OK;
+        return r == 0 ? EXIT_OK : cli_fail("Error destroying units: %s", diag_cause(&diag, r));
 }
 
 static int run_destroy(Cli *cli) {
@@ -404,7 +396,7 @@ const Command cmd_destroy = {
                        "their ExecStop= commands have run. This cannot be undone;\n"
                        "'fleetctl cat UNIT' shows what would be lost.\n"
                        "\n"
-                       "A copy on a lost machine gets only a warning.\n",
+                       "The exit code is 1 while a copy may still run on a lost machine.\n",
         .examples = { { "Stop and delete web.service", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),

@@ -66,6 +66,7 @@ typedef struct Options {
         bool show_values;        /* show the values of directives, too */
         bool exit_code;          /* exit with 3 if there is something to do */
         StrList vars, var_files; /* owned; "NAME=VALUE", and files of such lines */
+        StrList reset_vars;      /* owned; names of variables that get their defaults */
         bool print;              /* print the login, and save nothing */
         bool rollback;           /* deploy: return to the previous values */
         bool exact;              /* rollback: also create, destroy, start and stop units */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Suggests names by edit distance (insert, delete, substitute: Levenshtein), computed with a single
- * row of memory. Names and typed words are short; anything longer than the row matches nothing. */
+ * row of memory, and regardless of case. Names and typed words are short; anything longer than the row
+ * matches nothing. */
 
 #include "fleetctl/options/suggest.h"
 
@@ -29,7 +30,8 @@ static size_t edit_distance(const char *a, size_t n_a, const char *b, size_t n_b
                 for (size_t j = 1; j <= n_b; j++) {
                         size_t above = row[j];
 
-                        row[j] = MIN(MIN(above, row[j - 1]) + 1, diagonal + (a[i - 1] != b[j - 1]));
+                        row[j] = MIN(MIN(above, row[j - 1]) + 1,
+                                     diagonal + (strncasecmp(a + i - 1, b + j - 1, 1) != 0));
                         diagonal = above;
                 }
         }
@@ -41,7 +43,7 @@ static bool is_near(const char *typed, size_t n_typed, const char *name) {
 
         if (n_typed == 0 || n_typed > WORD_MAX_BYTES || n_name > WORD_MAX_BYTES)
                 return false;
-        if (strncmp(typed, name, n_typed) == 0)
+        if (strncasecmp(typed, name, n_typed) == 0)
                 return true;
 
         /* If every letter would have to change, it is a different word, however short. */

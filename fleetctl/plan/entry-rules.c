@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The packaged folder of the entry has an empty local.cfg. Applying it over an entry with an admin's
- * rules would silently remove them, and with them perhaps a site's password. */
+/* The packaged folder of the entry has an empty local.cfg. Applying it over an admin's edited copy of
+ * the folder would remove their rules, and with them perhaps a site's password. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/plan/intent.h"
@@ -25,16 +25,22 @@ static bool has_rules(const char *text) {
         return *text != '\0';
 }
 
-void entry_rules_warn(Client *client, const Changes *changes) {
-        const Change *change = changes_get(changes, "entry.service");
+static bool is_local_forgotten(const Intent *intent) {
+        return variables_find(&intent->folder.variables.values, "LOCAL") &&
+               !variables_find(&intent->folder.given, "LOCAL") &&
+               !variables_find(&intent->resets, "LOCAL");
+}
+
+void entry_rules_check(Client *client, const Intent *intent, StrList *ret_faults) {
+        const Change *change = changes_get(&intent->changes, "entry.service");
         _cleanup_(buf_done) Buf former = { 0 };
         _cleanup_(freep) char *text = NULL;
         AttachedFile before, after;
         const UnitOption *option;
         Diag diag = { 0 };
-        bool is_known;
 
-        if (!change || !change->current || !find_local(change->current->options, &before))
+        if (!change || !change->current || intent->saved.n_units > 0 ||
+            !is_local_forgotten(intent) || !find_local(change->current->options, &before))
                 return;
         option = find_local(change->file, &after);
         if (!option || !option->source || streq(before.hash, after.hash) ||
@@ -42,9 +48,8 @@ void entry_rules_warn(Client *client, const Changes *changes) {
                 return;
 
         /* Not every role may read attached files. */
-        is_known = attached_fetch(client, before.hash, &former, &diag) == 0;
-        if (!is_known || has_rules(former.data ?: ""))
-                cli_warn(
-                        "this %s your rules in the entry's local.cfg, such as passwords, because %s has none. To keep them, add --var LOCAL=/FOLDER, with the folder that has your local.cfg",
-                        is_known ? "drops" : "may drop", option->source);
+        if (attached_fetch(client, before.hash, &former, &diag) < 0 || has_rules(former.data ?: ""))
+                faults_add(
+                        ret_faults, option->source,
+                        "it has no rules, and would replace yours, such as passwords. Add --var LOCAL=/FOLDER, with the folder that has your local.cfg, or --reset-var=LOCAL to drop them");
 }

@@ -33,6 +33,7 @@ void intent_done(Intent *intent) {
         data_list_done(&intent->data);
         folder_done(&intent->folder);
         page_done(&intent->saved);
+        strlist_done(&intent->resets);
         strlist_done(&intent->gone);
         strlist_done(&intent->lost);
         strlist_done(&intent->kept_by_units);
@@ -60,6 +61,8 @@ static int read_folder(Cli *cli, Intent *intent) {
 
         if (r == 0)
                 (void)lock_apply(intent->name, &intent->folder, &faults);
+        if (r == 0)
+                values_reset(intent, &cli->options.reset_vars, &faults);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
         if (r == 0 && intent->folder.n_units == 0 && !streq_optional(cli->options.prune, "all"))
@@ -69,32 +72,31 @@ static int read_folder(Cli *cli, Intent *intent) {
 }
 
 static int finish_variables(Intent *intent, const ReleasesRecord *releases) {
-        _cleanup_(strlist_done) StrList faults = { 0 }, warnings = { 0 };
+        _cleanup_(strlist_done) StrList faults = { 0 };
         const size_t n_printed = intent->folder.warnings.n_items;
 
         values_finish(intent, releases, &faults);
         for (size_t i = n_printed; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
-        values_find_reset(&intent->folder, releases, &warnings);
-        for (size_t i = 0; i < warnings.n_items; i++)
-                cli_warn("%s", warnings.items[i]);
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
-/* Warns of options that are accepted but have no effect, once for each file. */
-static void warn(const Changes *changes) {
-        _cleanup_(strlist_done) StrList findings = { 0 };
+/* Judges the new contents, once for each file. */
+static void check_contents(Client *client, const Changes *changes, StrList *ret_faults) {
+        _cleanup_(pins_done) Pins pins = { .client = client };
         const char *path = "";
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                _cleanup_(strlist_done) StrList refusals = { 0 }, warnings = { 0 };
+
                 if (!change_brings_content(change) || !change->file || streq(change->path, path))
                         continue;
                 path = change->path;
-                unit_check_spelling(change->name, change->file, &findings);
-                unit_check_warnings(change->name, change->file, &findings);
-                for (size_t k = 0; k < findings.n_items; k++)
-                        cli_warn("%s: %s", path, findings.items[k]);
-                strlist_done(&findings);
+                unit_check_submitted(&pins, change->name, change->file, &refusals, &warnings);
+                for (size_t i = 0; i < refusals.n_items; i++)
+                        faults_add(ret_faults, path, "%s", refusals.items[i]);
+                for (size_t i = 0; i < warnings.n_items; i++)
+                        cli_warn("%s: %s", path, warnings.items[i]);
         }
 }
 
@@ -174,11 +176,13 @@ static int compare(const Cli *cli, Intent *intent) {
                 check_domains(cli->client, intent, &faults);
         if (faults.n_items == 0 && contents_spare_jobs(cli->client, intent, &diag) < 0)
                 faults_add(&faults, "Error reading the cluster", "%s", diag.message);
+        if (faults.n_items == 0)
+                entry_rules_check(cli->client, intent, &faults);
+        if (faults.n_items == 0)
+                check_contents(cli->client, &intent->changes, &faults);
         if (faults.n_items > 0)
                 return report_faults(&faults);
-        warn(&intent->changes);
         warn_of_others(intent);
-        entry_rules_warn(cli->client, &intent->changes);
         entry_ports_warn(cli->client, intent);
         return 0;
 }
@@ -191,9 +195,10 @@ static int check_flags(const Options *options, bool is_saved) {
                 return cli_fail("--prune takes no value but all");
         if (options->set && options->set[0] && set_name_check(options->set, &diag) < 0)
                 return cli_fail("--set: %s", diag.message);
-        if (is_saved && options->vars.n_items + options->var_files.n_items > 0)
+        if (is_saved &&
+            options->vars.n_items + options->var_files.n_items + options->reset_vars.n_items > 0)
                 return cli_fail(
-                        "A saved plan already has its values: leave out --var and --var-file");
+                        "A saved plan already has its values: leave out --var, --var-file and --reset-var");
         if (is_saved && (options->prune || options->set || options->take_from))
                 return cli_fail(
                         "A saved plan already says what is pruned, and which set its units belong to: leave out --prune, --set and --take-from");

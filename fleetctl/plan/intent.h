@@ -13,6 +13,7 @@ typedef struct Intent {
         const char *set;    /* borrowed; NULL = units keep their sets, empty = none */
         const char *commit; /* owned; the folder's git commit, as in Release */
         Folder folder;
+        StrList resets;   /* the variables of --reset-var */
         Page saved;       /* the units of a saved plan */
         StrList gone;     /* names of the units to destroy */
         StrList lost;     /* rollback: units of the target release that the cluster no longer has */
@@ -109,8 +110,9 @@ int forecast_check_stops(const Changes *changes, Diag *diag);
  * staging, but which still uses a secret, a unit or a DNS name of another set. */
 void linked_find_shared(const Intent *intent, StrList *ret_warnings);
 
-/* Print a warning if the changes replace an admin's local.cfg of the entry by one without rules. */
-void entry_rules_warn(Client *client, const Changes *changes);
+/* Append a fault if the changes replace an admin's local.cfg of the entry by one without rules, and no
+ * flag names LOCAL (entry-rules.c). */
+void entry_rules_check(Client *client, const Intent *intent, StrList *ret_faults);
 
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
 

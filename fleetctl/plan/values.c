@@ -195,26 +195,48 @@ static bool was_given_another(const Release *release, const char *value) {
                !variables_find(&release->variables.defaulted, value);
 }
 
-void values_find_reset(const Folder *folder, const ReleasesRecord *releases,
-                       StrList *ret_warnings) {
+void values_reset(Intent *intent, const StrList *names, StrList *ret_faults) {
+        Folder *folder = &intent->folder;
+
+        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items) {
+                char **value = variables_find(&folder->variables.values, *name);
+
+                if (strlist_has(&intent->resets, *name))
+                        continue;
+                xstrlist_add(&intent->resets, *name);
+                if (!value || (*name)[variable_name_bytes(*name)] || !strchr(*value, '='))
+                        faults_add(ret_faults, "--reset-var", "fleet.set has no default for %s",
+                                   *name);
+                else if (variables_find(&folder->given, *name))
+                        faults_add(ret_faults, "--reset-var", "%s is also given a value", *name);
+                else if (variables_find(&folder->variables.deployable, *name))
+                        xstrlist_add(&folder->given, *value);
+        }
+}
+
+static void check_forgotten(const Intent *intent, const ReleasesRecord *releases,
+                            StrList *ret_faults) {
+        const Folder *folder = &intent->folder;
         const Variables *variables = &folder->variables;
 
         FOREACH_IN_ARRAY (char *, value, variables->values.items, variables->values.n_items) {
                 const Release *release = releases_present(releases);
+                const int n_name = (int)variable_name_bytes(*value);
 
                 if (!strchr(*value, '=') || variables_find(&folder->given, *value) ||
+                    variables_find(&intent->resets, *value) ||
                     variables_find(&variables->deployable, *value))
                         continue;
                 /* After an apply that has failed, some services may have its values. */
                 if (!was_given_another(release, *value))
                         release = releases_find(releases, releases->to);
                 if (was_given_another(release, *value))
-                        faults_add(ret_warnings, "fleet.set",
-                                   "%.*s returns to its default \"%s\", but release %" PRIu64
-                                   " has %s. To keep that, give it again with --var or --var-file",
-                                   (int)variable_name_bytes(*value), *value,
-                                   strchr(*value, '=') + 1, release->number,
-                                   value_in(release, *value));
+                        faults_add(
+                                ret_faults, "fleet.set",
+                                "%.*s would return to its default \"%s\", but release %" PRIu64
+                                " has %s. Give it again with --var or --var-file, or add --reset-var=%.*s",
+                                n_name, *value, strchr(*value, '=') + 1, release->number,
+                                value_in(release, *value), n_name, *value);
         }
 }
 
@@ -231,6 +253,7 @@ void values_finish(Intent *intent, const ReleasesRecord *releases, StrList *ret_
                 FOREACH_IN_ARRAY (FolderUnit, unit, folder->units, folder->n_units)
                         keep_own_values(intent, releases, unit);
         }
+        check_forgotten(intent, releases, ret_faults);
         note_defaulted(folder, present);
         variables_finish(folder, ret_faults);
 }

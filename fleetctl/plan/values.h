@@ -6,15 +6,16 @@
 
 #include "fleetctl/plan/intent.h"
 
+/* Note the variables of --reset-var. Appends a fault for one that has no default, or is also given. */
+void values_reset(Intent *intent, const StrList *names, StrList *ret_faults);
+
 /* Give the deployable variables that no flag has set their deployed values, and call
- * variables_finish(). The intent must have its cluster. Sets `kept_from` and `kept_by_units`. */
+ * variables_finish(). The intent must have its cluster. Sets `kept_from` and `kept_by_units`.
+ * Another variable that was given a value, and would return to its default unasked, is a fault. */
 void values_finish(Intent *intent, const ReleasesRecord *releases, StrList *ret_faults);
 
 /* The same for the instances that scaled_adopt() has added since. */
 void values_finish_scaled(Intent *intent, const ReleasesRecord *releases);
-
-/* Append a warning for each variable that the last release was given, and that now has its default. */
-void values_find_reset(const Folder *folder, const ReleasesRecord *releases, StrList *ret_warnings);
 
 /* Append "NAME=VALUE" for each deployable variable whose value can be read from this content of a unit,
  * by the uses that the releases have recorded. */

@@ -2,7 +2,8 @@
 
 /* The server refuses what it cannot carry out but ignores what it does not know, so that it accepts
  * files written for other versions. That does not help an author whose misspelt option lets the
- * unit run anywhere. So everything that the server ignores is reported here.
+ * unit run anywhere. So everything that the server ignores is reported here, and a file is
+ * refused if that is plainly a mistake.
  *
  * To learn how fleet reads a value, this passes a file with only that option to requirements.h. */
 
@@ -77,7 +78,8 @@ static void check_section(const char *name, const char *section, StrList *ret_fi
                     near.names[0]);
 }
 
-static void check_key(const char *name, const char *key, StrList *ret_findings) {
+static void check_key(const char *name, const char *key, StrList *ret_mistakes,
+                      StrList *ret_ignored) {
         Suggestions near = { .typed = key, .n_typed = strlen(key) };
 
         for (size_t i = 0; requirements_key(i); i++)
@@ -86,11 +88,26 @@ static void check_key(const char *name, const char *key, StrList *ret_findings) 
                 suggestions_offer(&near, instances_option);
 
         if (near.n_names > 0)
-                add(ret_findings,
+                add(ret_mistakes,
                     "unrecognized requirement in [X-Fleet] section: \"%.200s\"; did you mean %s?",
                     key, near.names[0]);
         else
-                add(ret_findings, "unrecognized requirement in [X-Fleet] section: \"%.200s\"", key);
+                add(ret_ignored, "unrecognized requirement in [X-Fleet] section: \"%.200s\"", key);
+}
+
+/* Finds an option of fleet's in a section of systemd's or podman's, as when the header is missing. They
+ * have only Conflicts= and Secret= themselves, and allow any name that begins with "X-". */
+static void check_place(const UnitOption *option, StrList *ret_mistakes) {
+        if (!STREQ_ANY(option->section, "Unit", "Service", "Socket", "Timer", "Install",
+                       "Container") ||
+            begins_with(option->name, "X-") ||
+            (streq(option->name, "Conflicts") && streq(option->section, "Unit")) ||
+            (streq(option->name, "Secret") && streq(option->section, "Container")))
+                return;
+        for (size_t i = 0; requirements_key(i); i++)
+                if (streq(requirements_key(i), option->name))
+                        add(ret_mistakes, "%s= has no effect in [%s]: move it to [X-Fleet]",
+                            option->name, option->section);
 }
 
 /* An alias must have the unit's type, and contain '@' only if the unit's name does. */
@@ -157,7 +174,7 @@ static const char *find_fault(const UnitOption *option, const Requirements *requ
         if (!are_globs(&requirements->conflicts) || !are_globs(&requirements->replaces))
                 return "it is not a pattern";
         if (strstr(option->name, "Metadata") && requirements->n_metadata == 0)
-                return "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=";
+                return "it is not KEY=VALUE; the other comparisons are !=, >= and <=";
         return NULL;
 }
 
@@ -177,25 +194,30 @@ static void check_value(const UnitOption *option, StrList *ret_findings) {
                 add(ret_findings, "%.100s=: %s", option->name, fault);
 }
 
-void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings) {
+/* Appends what has no effect: to `ret_mistakes` if the unit would lack something that its author has
+ * asked of fleet, and otherwise to `ret_ignored`. The lists may be the same. */
+static void check_spelling(const char *name, const UnitFile *file, StrList *ret_mistakes,
+                           StrList *ret_ignored) {
         _cleanup_(strlist_done) StrList keys = { 0 };
 
         must(requirements_unknown_keys(file, &keys));
         for (size_t i = 0; i < keys.n_items; i++)
-                check_key(name, keys.items[i], ret_findings);
-        for (size_t i = 0; i < file->n_options; i++)
-                check_section(name, file->options[i].section, ret_findings);
+                check_key(name, keys.items[i], ret_mistakes, ret_ignored);
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
+                check_section(name, option->section, ret_mistakes);
+                check_place(option, ret_mistakes);
+        }
         FOREACH_OPTION (option, file, "Install", NULL)
                 if (unit_option_is_in_force(file, option))
-                        check_install(name, option, ret_findings);
+                        check_install(name, option, ret_ignored);
         if (backup_calendar(file) && analyze_rejects_calendar(backup_calendar(file)))
-                add(ret_findings,
+                add(ret_mistakes,
                     "Backup= is no calendar expression, so no backup would be made; write 'daily' or '03:00', or see systemd.time(7)");
         if (file->ignored_line > 0)
-                add(ret_findings, "line %u has no effect: it is not NAME=VALUE in a section",
+                add(ret_ignored, "line %u has no effect: it is not NAME=VALUE in a section",
                     file->ignored_line);
         FOREACH_OPTION (option, file, fleet_section, NULL)
-                check_value(option, ret_findings);
+                check_value(option, ret_mistakes);
 }
 
 /* --- warnings --- */
@@ -499,5 +521,15 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
             update_options_read(file, &(UpdateOptions){ 0 }, &finding) != 0)
                 add(ret_findings, "%s", finding.message);
 
-        unit_check_spelling(name, file, ret_findings);
+        check_spelling(name, file, ret_findings, ret_findings);
+}
+
+void unit_check_submitted(Pins *pins, const char *name, const UnitFile *file, StrList *ret_refusals,
+                          StrList *ret_warnings) {
+        Diag refusal = { 0 };
+
+        check_spelling(name, file, ret_refusals, ret_warnings);
+        if (pins_check_repository(pins, file, &refusal) < 0)
+                add(ret_refusals, "%s", refusal.message);
+        unit_check_warnings(name, file, ret_warnings);
 }

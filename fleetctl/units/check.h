@@ -6,6 +6,7 @@
 
 #include <limits.h>
 
+#include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
@@ -14,20 +15,21 @@
 
 enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */
 
-/* Append to `ret_findings` what in a unit of this name is accepted but has no effect: unknown options
- * in [X-Fleet] (with the message of section 2.6 of tests/compatibility.md, after "Unit NAME: "),
- * section names that resemble known ones, both with suggestions, names in [Install]
- * that systemd refuses, the first line that is not an option, and values in [X-Fleet] that can never
- * apply. */
-void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings);
-
 /* Append to `ret_warnings` what suggests that a Quadlet file will not work in a cluster as it did
  * elsewhere: signs that it was written for rootless podman, an image from a file that fleet does not
  * take, and relative paths that no File= matches. These are only warnings. */
 void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings);
 
-/* Append the findings of unit_check_spelling(), and what the server would refuse. */
+/* Append what the server would refuse, and what it accepts but has no effect: unknown options in
+ * [X-Fleet] (with the message of section 2.6 of tests/compatibility.md, after "Unit NAME: "), section
+ * names that resemble known ones, both with suggestions, names in [Install] that systemd refuses, the
+ * first line that is not an option, and values in [X-Fleet] that can never apply. */
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings);
+
+/* Judge new content from a user's file, beyond what the server checks. Append why it is refused, and
+ * the warnings. Every command that takes files asks this; stored content is never judged. */
+void unit_check_submitted(Pins *pins, const char *name, const UnitFile *file, StrList *ret_refusals,
+                          StrList *ret_warnings);
 
 /* Append warnings of values that work with Docker, but not with podman (podman-traps.c). */
 void unit_check_podman_traps(const char *name, const UnitFile *file, StrList *ret_warnings);

@@ -23,9 +23,8 @@ static const unsigned presence = HISTORY_KIND(EVENT_GONE) | HISTORY_KIND(EVENT_M
 typedef struct Losses {
         const Found *found;
         const LostWatch *watch;
-        uint64_t revision; /* of the store after the wait */
-        StrList absent;    /* the awaited machines that have left the cluster during the command */
-        bool is_unconfirmed; /* a copy is lost that the command had to see stop */
+        StrList absent; /* the awaited machines that have left the cluster during the command */
+        bool is_unconfirmed; /* a copy may still run */
 } Losses;
 
 /* What one machine has reported of one unit. Borrows everything. */
@@ -110,16 +109,8 @@ static bool was_running(const Trail *trail, uint64_t until_revision) {
         return runs;
 }
 
-/* An event from before a restore may have a revision that the store has yet to reach. */
-static bool is_during_command(const Losses *losses, const Event *loss) {
-        const uint64_t begin = losses->watch->revision;
-
-        return strlist_has(&losses->absent, loss->machine) ||
-               (begin > 0 && loss->revision > begin && loss->revision <= losses->revision);
-}
-
-/* The machine of an Exclusive unit begins to stop it before its lease expires. This clock
- * decides only on a warning: the wait for a stop follows the lock. */
+/* The machine of an Exclusive unit begins to stop it before its lease expires. A wait for its lock
+ * is more exact than this clock. */
 static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool is_given_up) {
         const uint64_t now_s = env_system_wall_s(), lost_s = (loss->at_ms - RECORDING_MS) / 1000;
         const uint64_t passed_s = now_s > lost_s ? now_s - lost_s : 0;
@@ -128,11 +119,11 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
         if (stop_s > passed_s) {
                 const uint32_t left_s = stop_s - (uint32_t)passed_s;
 
+                losses->is_unconfirmed |= !losses->watch->awaits_locks;
                 cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
                          machine_name(loss->machine, loss->hostname, false).text, left_s);
         } else if (stop_s == 0 && !is_given_up) {
-                /* A damaged unit may be Exclusive, and nothing has waited for its lock. */
-                losses->is_unconfirmed |= is_during_command(losses, loss) || found_is_damaged(unit);
+                losses->is_unconfirmed = true;
                 cli_warn(
                         "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
                         unit->name, machine_name(loss->machine, loss->hostname, false).text,
@@ -251,12 +242,15 @@ static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWat
         return 0;
 }
 
-static void read_all_trails(Client *client, const Found *found, Trails *ret_trails) {
+/* A cluster without a history has no trails. */
+static int read_all_trails(Client *client, const Found *found, Trails *ret_trails, Diag *diag) {
         Diag cause = { 0 };
         const int r = read_trails(client, found, NULL, ret_trails, &cause);
 
-        if (is_transient(r))
-                cli_warn("cannot check whether old copies still run: %s", diag_cause(&cause, r));
+        if (!is_transient(r))
+                return 0;
+        return diag_set(diag, r, "cannot check whether old copies still run: %s",
+                        diag_cause(&cause, r));
 }
 
 static bool may_be_old_copy(const Trail *trail) {
@@ -267,9 +261,8 @@ static bool may_be_old_copy(const Trail *trail) {
 int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
                           LostWatch *watch, Diag *diag) {
         _cleanup_(trails_done) Trails trails = { 0 };
-        int r = 0;
+        int r = read_all_trails(client, found, &trails, diag);
 
-        read_all_trails(client, found, &trails);
         FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items)
                 if (r == 0 && may_be_old_copy(trail))
                         r = await_copy(client, trail, *spec, watch, diag);
@@ -286,23 +279,16 @@ static bool is_placed_there(Client *client, const Trail *trail) {
 
 void lost_warn_of_old_copies(Client *client, const Found *found) {
         _cleanup_(trails_done) Trails trails = { 0 };
+        Diag diag = { 0 };
 
-        read_all_trails(client, found, &trails);
+        if (read_all_trails(client, found, &trails, &diag) < 0)
+                cli_warn("%s", diag.message);
         FOREACH_IN_ARRAY (const Trail, trail, trails.items, trails.n_items)
                 if (may_be_old_copy(trail) && !is_placed_there(client, trail) &&
                     check_running(client, trail, &(Diag){ 0 }) > 0)
                         cli_warn(
                                 "an old copy of %s has not stopped yet on machine %s, and runs unchanged. To see why, run: fleetctl doctor",
                                 trail->unit->name, machine_of(trail).text);
-}
-
-void lost_note_revision(Client *client, LostWatch *watch) {
-        /* Every page has the revision, so this asks for next to nothing. */
-        const HistoryQuery query = { .since_ms = env_system_wall_s() * 1000, .limit = 1 };
-        _cleanup_(history_page_done) HistoryPage page = { 0 };
-
-        if (client_history(client, &query, &page, &(Diag){ 0 }) == 0)
-                watch->revision = page.revision;
 }
 
 void lost_list_machines(Client *client, const Found *found, LostWatch *watch) {
@@ -330,7 +316,6 @@ static int check_gone(Client *client, const HistoryPage *page, Losses *losses, D
         _cleanup_(strlist_done) StrList gone = { 0 };
         int r;
 
-        losses->revision = page->revision;
         FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
                 if (event->kind == EVENT_GONE && event->machine &&
                     find_last(page, event->machine, presence) == event)
@@ -348,19 +333,17 @@ static int check_gone(Client *client, const HistoryPage *page, Losses *losses, D
         return r;
 }
 
-/* Fills in `losses`, and prints the warnings. Fails only if a stop depends on the missing answer. */
+/* Fills in `losses`, and prints the warnings. A cluster without a history is no error. */
 static int find_losses(Client *client, Losses *losses, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         _cleanup_(strlist_done) StrList just_gone = { 0 };
         Diag cause = { 0 };
-        bool is_needed;
         int listed, r;
 
         listed = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
                          ?: list_absent(client, &losses->watch->unrecorded, &just_gone, &cause);
-        is_needed = losses->absent.n_items > 0 || just_gone.n_items > 0;
-        if (is_needed)
+        if (losses->absent.n_items > 0 || just_gone.n_items > 0)
                 sleep_ms(RECORDING_MS);
         r = client_history(client, &query, &page, diag) ?: check_gone(client, &page, losses, diag);
 
@@ -378,16 +361,7 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
                 return diag_set(diag, listed,
                                 "cannot find out whether a machine was lost meanwhile: %s",
                                 diag_cause(&cause, listed));
-        return is_needed && is_transient(r) ? r : 0;
-}
-
-void lost_warn(Client *client, const Found *found, const LostWatch *watch) {
-        _cleanup_(losses_done) Losses losses = { .found = found, .watch = watch };
-        Diag cause = { 0 };
-        const int r = find_losses(client, &losses, &cause);
-
-        if (r < 0)
-                cli_warn("%s", diag_cause(&cause, r));
+        return is_transient(r) ? r : 0;
 }
 
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag) {
@@ -395,8 +369,9 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
         const int r = find_losses(client, &losses, diag);
 
         if (losses.is_unconfirmed)
-                return diag_set(diag, -EHOSTDOWN,
-                                "a machine was lost before it confirmed the stop");
+                return diag_set(
+                        diag, -EHOSTDOWN,
+                        "the request stands, but a lost machine has not confirmed the stop");
         return r;
 }
 

@@ -7,11 +7,10 @@
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/wait.h"
 
-/* What tells a loss during a command from an earlier one. A zeroed one is empty. */
+/* The machines whose loss the history may not show yet. A zeroed one is empty. */
 typedef struct LostWatch {
         StrList awaited;    /* machines that have reported one of the units during the command */
         StrList unrecorded; /* machines that lack a state which the history still shows */
-        uint64_t revision;  /* of the store before the request; 0 = not known */
         bool awaits_locks;  /* the command's wait shows that an Exclusive unit has stopped anyway */
 } LostWatch;
 
@@ -21,9 +20,6 @@ void lost_watch_done(LostWatch *watch);
 /* Before the request: note the units' machines, unless their locks are awaited. Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, LostWatch *watch);
 
-/* Before the request, for lost_confirm_stop(): note the revision. Errors are ignored. */
-void lost_note_revision(Client *client, LostWatch *watch);
-
 /* After the wait for the units: wait for every other machine that last reported one as running. Warns
  * if the daemon cannot do that. Returns as wait_for_units(). */
 int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
@@ -32,12 +28,8 @@ int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *sp
 /* After an update of the units: warn of each such copy, without waiting. `found` is from before it. */
 void lost_warn_of_old_copies(Client *client, const Found *found);
 
-/* After both waits: warn of each unit that may still run on a lost machine which has not returned, and
- * was not evicted or removed, or that this is not known. */
-void lost_warn(Client *client, const Found *found, const LostWatch *watch);
-
-/* The same, but returns 0, or a negative errno with a message: -EHOSTDOWN if such a machine was lost
- * during the command, or if the unit is damaged. */
+/* After both waits: name each unit that may still run on a lost machine which has not returned, and was
+ * not evicted or removed. Returns 0, or a negative errno with a message: -EHOSTDOWN if there is one. */
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag);
 
 /* Append "NAME (ID)" for each machine that the history has as gone, and that was not evicted or

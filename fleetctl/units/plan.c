@@ -65,6 +65,7 @@ void plan_done(Plan *plan) {
         strlist_done(&plan->templates);
         strlist_done(&plan->notes);
         strlist_done(&plan->warnings);
+        strlist_done(&plan->differing);
         strlist_done(&plan->spelling);
         *plan = (Plan){ 0 };
 }
@@ -245,7 +246,7 @@ static int find_template(Plan *plan, PlanEntry *entry, bool replace, const UnitF
         if (!named && !replace && elsewhere && entry->local &&
             !unit_file_equals(elsewhere, entry->local))
                 xstrlist_addf(
-                        &plan->warnings,
+                        &plan->differing,
                         "WARNING: Unit %s in registry differs from local template unit file %s. Add --replace to override.",
                         template.text, entry->local_path);
 
@@ -283,7 +284,7 @@ static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
                 return 0;
         if (entry->local && !unit_file_equals(entry->local, entry->current.options))
                 xstrlist_addf(
-                        &plan->warnings,
+                        &plan->differing,
                         "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
                         entry->name, entry->is_local_template ? "template " : "",
                         entry->local_path);
@@ -294,7 +295,7 @@ static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
                                    diag);
         if (with_drop_ins)
                 xstrlist_addf(
-                        &plan->warnings,
+                        &plan->differing,
                         "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace to override.",
                         entry->name, entry->path);
         return r;
@@ -425,8 +426,24 @@ static void note_needed(Plan *plan, const PlanEntry *entry) {
                                 entry->name, names.items[i]);
 }
 
+/* An instance that only copies its template's stored content is not judged. */
+static int check_submitted(Plan *plan, const PlanEntry *entry, Diag *diag) {
+        _cleanup_(strlist_done) StrList refusals = { 0 }, warnings = { 0 };
+        _cleanup_(freep) char *all = NULL;
+        const UnitFile *stored = template_in_cluster(plan, service_name(entry->name).text);
+
+        if (stored && unit_file_equals(stored, entry->content))
+                return 0;
+        unit_check_submitted(&plan->pins, entry->name, entry->content, &refusals, &warnings);
+        for (size_t i = 0; i < warnings.n_items; i++)
+                xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, warnings.items[i]);
+        if (refusals.n_items == 0)
+                return 0;
+        all = must_have(strlist_join(&refusals, "\n"));
+        return diag_set(diag, -EINVAL, "%s", all);
+}
+
 static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
-        _cleanup_(strlist_done) StrList findings = { 0 };
         UnitFile *file = entry->content ?: entry->current.options;
         int r;
 
@@ -435,15 +452,11 @@ static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
 
         if (entry->content) {
                 r = unit_name_check_loadable(entry->name, diag)
-                            ?: check_options(entry->content, diag);
+                            ?: check_options(entry->content, diag)
+                            ?: check_submitted(plan, entry, diag);
                 if (r < 0)
                         return diag_wrap(diag, r, "%s", entry->name);
-                unit_check_spelling(entry->name, file, &findings);
-                unit_check_warnings(entry->name, file, &findings);
         }
-        for (size_t i = 0; i < findings.n_items; i++)
-                xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
-
         entry->is_global = found_is_global(&(Unit){ .name = entry->name, .options = file });
         note_needed(plan, entry);
         return 0;

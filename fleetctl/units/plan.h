@@ -60,10 +60,11 @@ typedef struct Plan {
         Page listed;             /* the instances of the templates that are replaced */
         PlanInstance *instances; /* owned array, sorted; omits units that are in `entries` */
         size_t n_instances;
-        StrList notes;    /* for stdout: units that are already the same */
-        StrList warnings; /* for stderr: units that differ but are kept */
-        StrList spelling; /* for the log: unknown options and sections */
-        Pins pins;        /* pins the secrets' versions in the local files */
+        StrList notes;     /* for stdout: units that are already the same */
+        StrList differing; /* for stderr: units that differ from their files, without --replace */
+        StrList warnings;  /* for stderr: what else is not done */
+        StrList spelling;  /* for the log: warnings of the new contents */
+        Pins pins;         /* pins the secrets' versions in the local files */
 } Plan;
 
 /* Options for planning. */

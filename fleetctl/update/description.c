@@ -57,6 +57,8 @@ static void append_variables(Buf *out, const Options *options, const Folder *fol
                 append_word(out, " --var-file=", files->items[i]);
         FOREACH_IN_ARRAY (char *, value, values->items, values->n_items)
                 append_word(out, " --var ", *value);
+        for (size_t i = 0; i < options->reset_vars.n_items; i++)
+                append_word(out, " --reset-var=", options->reset_vars.items[i]);
 }
 
 void update_name_apply(Update *update, const Intent *intent) {

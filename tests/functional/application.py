@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from entry import Entry
 from harness import TOP, wait_for
+from transfers import set_repository
 
 EXAMPLE = TOP / "units/examples/app"
 HOST = "notes.example.com"
@@ -47,6 +48,7 @@ class Application:
         self.entry.point(HOST)
         self.entry.apply().ok()
         self.set_secret("db-password", "first")
+        set_repository(cluster)
 
     def set_secret(self, name, value, *flags):
         self.door.exec("fleetctl", "secret", "set", *flags, name, stdin=value, timeout_s=300).ok()

@@ -58,7 +58,7 @@ class Variables(UpdateTest):
     def test_a_value_reaches_the_environment_as_it_is(self):
         value = """{"k": 'v'}\tC:\\new caf%C3%A9 $HOME ${HOME} ü"""
         unit = """[Service]\nExecStart=/bin/sleep infinity\nEnvironment=A={{A}} "B={{A}}" 'C={{A}}'\n"""
-        self.apply({"fleet.set": "site\nA=\n", "a.service": unit + f"[X-Fleet]\nMachineID={self.desk.id}\n"}, f"--var=A={value}", "--healthy-for=0")
+        self.apply({"fleet.set": "values\nA=\n", "a.service": unit + f"[X-Fleet]\nMachineID={self.desk.id}\n"}, f"--var=A={value}", "--healthy-for=0")
         environment = self.desk.exec("cat", f"/proc/{self.desk.main_pid('a.service')}/environ").ok().split("\0")
         for name in "ABC":
             self.assertIn(f"{name}={value}", environment)

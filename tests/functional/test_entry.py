@@ -246,6 +246,7 @@ class Faults(EntryTest):
         (copy / "local.cfg").write_text("http-response set-header X-Own yes\r\nglobal\r\n    nbthread 1")
         entry.apply(folder="entry").ok()
         wait_for(lambda: "x-own: yes" in entry.curl("https://shop.test/", "-i").out, what="the header is set")
+        self.assertIn("it has no rules, and would replace yours", entry.apply().err)
         self.assertEqual(entry.processes_of("entry"), proxies)
 
     def check_renamed_service(self):
@@ -299,7 +300,8 @@ class OwnCertificateTest(JoinedTest, EntryTest):
         self.apply().ok()
 
     def apply(self, *variables, **how):
-        return self.entry.apply(*(f"--var={one}" for one in ("ACME=none", "EMAIL=", "MACHINES=hostname=m1", *variables)), **how)
+        resets = (f"--reset-var={name}" for name in {"LOCAL", "TRUSTED", "PROXY"} - {one.split("=")[0] for one in variables})
+        return self.entry.apply(*(f"--var={one}" for one in ("ACME=none", "EMAIL=", "MACHINES=hostname=m1", *variables)), *resets, **how)
 
     def journal(self):
         return self.door.exec("journalctl", "-o", "cat", "-u", "entry.service").ok()
@@ -376,8 +378,9 @@ class Settings(OwnCertificateTest):
 
         self.assertEqual(len(places()), 2)
         self.assertEqual(len(places("-b", entry.folder / "cookies", "-c", entry.folder / "cookies")), 1)
-        self.assertIn("this drops your rules in the entry's local.cfg", self.apply(command="plan").err)
-        self.assertNotIn("your rules", self.apply("LOCAL=/root", command="plan").err)
+        forgotten = self.entry.apply("--var=ACME=none", "--var=MACHINES=hostname=m1")
+        self.assertEqual(forgotten.rc, 1, forgotten)
+        self.assertIn("LOCAL would return to its default", forgotten.err)
 
     def check_balancer(self):
         secure = "-H", "X-Forwarded-Proto: https"

@@ -239,8 +239,13 @@ class Backups(TransferTest):
         self.assertIn("fleet_engine_data_backups_failed 1", str(self.cluster.leader().api("GET", "/metrics").body))
 
         self.cluster.fleetctl("destroy", "timed").ok()
-        self.start_db("timed", "Backup=dayly")
-        self.assertIn("Backup= is no calendar", self.m1.exec("sh", "-c", "cd /tmp; fleetctl cat timed >timed.service; fleetctl verify timed.service").err)
+        self.start_db("timed", "Backup=2199-01-01")
+        mistyped = self.m1.exec("sh", "-c", "cd /tmp; fleetctl cat timed | sed s/2199-01-01/dayly/ >timed.service; fleetctl start --replace timed.service")
+        self.assertIn("Backup= is no calendar", mistyped.err)
+        self.assertRegex(self.cluster.fleetctl("secret", "remove", "backup-repository").err, "timed.service uses the secret")
+        options = [{**option, "value": option["value"].replace("2199-01-01", "dayly")} for option in self.cluster.units()["timed.service"]["options"]]
+        self.cluster.fleetctl("destroy", "timed").ok()
+        self.assertEqual(self.cluster.api("PUT", "/fleet/v1/units/timed.service", {"desiredState": "launched", "options": options}).status, 201)
         wait_for(lambda: "Backup=dayly names no time" in self.record("timed")["backupFault"], WAIT_S, pause_s=1)
         running = "systemctl", "list-units", "--no-legend", "fleet-transfer*.service", "fleet-next-backup.*"
         wait_for(lambda: not self.m2.exec(*running).ok(), WAIT_S, "nothing stays resident", 1)

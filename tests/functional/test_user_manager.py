@@ -2,6 +2,7 @@
 """fleetd under a user's service manager."""
 
 from harness import ClusterTest, service, wait_for
+from transfers import set_repository
 
 
 class UserManager(ClusterTest):
@@ -30,6 +31,8 @@ class UserManager(ClusterTest):
         self.assertEqual(sorted(path.name for path in (machine.root / f"{home.lstrip('/')}/fleet/units").iterdir()), ["mine.service"])
         other.put_unit("named.service", service(fleet_lines=[f"MachineID={machine.id}", "Names=true"]))
         self.assertIn("Names=true needs the system's service manager", other.fleetctl("start", "named.service").err)
+        other.exec("fleetd", "secrets-key", "create").ok()
+        set_repository(self.cluster)
         other.put_unit("saved.service", service(fleet_lines=[f"MachineID={machine.id}", "DataPath=/srv/saved", "Backup=daily"]))
         self.assertIn("Backup= needs the system's service manager", other.fleetctl("start", "saved.service").err)
         other.fleetctl("destroy", "mine.service", "named.service", "saved.service").ok()

@@ -407,7 +407,7 @@ MUTATIONS = [
      "past == PAST_FAILED && job_has_other_content(job)", "false",
      "tests/unit/agent/test-keeps", "a rollback never runs the old version of a job"),
     ("agent-begins-a-job-with-other-content", "agent/units/job.c",
-     "job->unit->job_kind == AGENT_JOB_SINGLE", "false",
+     "JOB_CLAIMED && job->unit->job_kind == AGENT_JOB_SINGLE", "JOB_CLAIMED && false",
      "tests/unit/agent/test-keeps", "the same, if its last run was interrupted or never began"),
     ("agent-ends-the-run-of-a-plain-timer", "agent/units/timer.c",
      "return !leaving_service(timer) || !is_under_way(timer);", "return true;",

@@ -463,6 +463,41 @@ START_TEST(test_a_former_version_that_fails_too_is_no_success) {
 }
 END_TEST
 
+/* The machine stays off until the update has ended, or boots at once. */
+START_TEST(test_a_job_whose_machine_is_lost_fails_the_update) {
+        for (unsigned i = 0; i < 4; i++) {
+                Ctl ctl = { 0 };
+                char line[256];
+                size_t machine;
+
+                set_up();
+                shop_program(&shop, SHOP_MIGRATE, 2)->after_ms = 20000;
+                (void)snprintf(line, sizeof(line),
+                               i & 1 ? "apply --var=TAG=2 %s" : "deploy --set=shop TAG=2",
+                               site->folder);
+                site_start(site, &ctl, "", line);
+                rig_run_ms(&site->sim.rig, 10000);
+                machine = shop_find(&shop, SHOP_MIGRATE, 2);
+                ck_assert_uint_gt(machine, 0);
+                sim_power_off(&site->sim, machine);
+                if (i & 2)
+                        sim_start(&site->sim, machine);
+                ck_assert_msg(shop_finish(&shop, &ctl) == 1, "%.3000s", shop.output);
+                EXPECT_SAID("was lost with its machine");
+                if (!(i & 2))
+                        sim_start(&site->sim, machine);
+                rig_run_ms(&site->sim.rig, 120000);
+                ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][2], 1);
+                EXPECT_TAGS("11 11 1");
+
+                EXPECT(0, "%s", line);
+                ck_assert_uint_eq(shop.n_begun[SHOP_MIGRATE][2], 2);
+                EXPECT_TAGS("22 22 2");
+                site_done(site);
+        }
+}
+END_TEST
+
 START_TEST(test_stop_names_copies_on_lost_machines) {
         static const char *const units[] = { "worker@*", "agent.service" };
 
@@ -481,9 +516,9 @@ START_TEST(test_stop_names_copies_on_lost_machines) {
                 EXPECT(1, "stop %s", units[i]);
                 EXPECT_SAID("may still run on the lost machine");
                 rig_run_ms(&site->sim.rig, i * 3700 * 1000);
-                EXPECT(0, "stop %s", units[1 - i]);
+                EXPECT(1, "stop %s", units[1 - i]);
                 EXPECT_SAID("may still run on the lost machine");
-                EXPECT(0, "%s %s", i == 0 ? "unload" : "destroy", units[1 - i]);
+                EXPECT(1, "%s %s", i == 0 ? "unload" : "destroy", units[1 - i]);
                 EXPECT_SAID("may still run on the lost machine");
                 ck_assert_uint_eq(shop_find(&shop, SHOP_WORKER, 2), machine);
 
@@ -529,10 +564,10 @@ static void cut_off_an_exclusive_unit(bool keeps_history) {
         site_cut(site, 1, true);
 }
 
-START_TEST(test_unload_and_destroy_warn_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile) {
+START_TEST(test_unload_and_destroy_fail_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile) {
         for (unsigned i = 0; i < 4; i++) {
                 cut_off_an_exclusive_unit(i & 1);
-                EXPECT(0, "%s single.service", i & 2 ? "destroy" : "unload");
+                EXPECT(1, "%s single.service", i & 2 ? "destroy" : "unload");
                 EXPECT_SAID("may still run on the lost machine");
                 site_done(site);
         }
@@ -706,9 +741,10 @@ int main(int argc, char **argv) {
                 test_a_copy_in_its_stop_delay_starts_no_rejected_build,
                 test_a_rejected_build_reaches_no_further_machine,
                 test_a_former_version_that_fails_too_is_no_success,
+                test_a_job_whose_machine_is_lost_fails_the_update,
                 test_stop_names_copies_on_lost_machines,
                 test_stop_notices_a_loss_without_a_history,
-                test_unload_and_destroy_warn_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile,
+                test_unload_and_destroy_fail_if_the_machine_of_an_exclusive_unit_is_lost_meanwhile,
                 test_stop_awaits_an_exclusive_unit_on_a_lost_machine,
                 test_a_slow_plan_keeps_its_deployment,
                 test_scale_fails_if_it_cannot_stop_an_update,

@@ -166,12 +166,12 @@ static void kill_while_leaving(const char *text) {
         sim_crash(&site.sim, machine);
 }
 
-START_TEST(test_stop_warns_after_a_leave_was_cut_short) {
+START_TEST(test_stop_fails_after_a_leave_was_cut_short) {
         kill_while_leaving(SERVICE ON("worker"));
         rig_run_ms(&site.sim.rig, LIMIT_MS);
-        expect_stop("stop a", 0, true);
+        expect_stop("stop a", 1, true);
         ck_assert_uint_eq(sim_running(&site.sim, "a.service"), 1);
-        expect_stop("destroy a", 0, true);
+        expect_stop("destroy a", 1, true);
         site_done(&site);
 }
 END_TEST
@@ -256,7 +256,7 @@ START_TEST(test_stop_fails_if_an_old_copy_is_lost) {
                         n_failed++;
                 }
                 rig_run_ms(&site.sim.rig, LOST_MS);
-                expect_stop("stop a", 0, true);
+                expect_stop("stop a", 1, true);
                 site_done(&site);
         }
         ck_assert_uint_eq(n_failed, 0);
@@ -291,7 +291,7 @@ START_TEST(test_stop_fails_for_a_lost_copy_that_may_be_exclusive) {
         rig_run_ms(&site.sim.rig, LOST_MS);
         ck_assert(rig_has(&site.sim.rig, "hold/a.service"));
         expect_stop("stop a", 1, true);
-        expect_stop("destroy a", 0, true);
+        expect_stop("destroy a", 1, true);
         site_done(&site);
 }
 END_TEST
@@ -319,7 +319,7 @@ END_TEST
 
 int main(int argc, char **argv) {
         const TTest *const tests[] = { test_no_process_outlasts_the_command,
-                                       test_stop_warns_after_a_leave_was_cut_short,
+                                       test_stop_fails_after_a_leave_was_cut_short,
                                        test_stop_fails_if_a_leaving_machine_is_lost,
                                        test_no_old_copy_outlasts_the_command,
                                        test_stop_fails_if_an_old_copy_is_lost,

@@ -47,20 +47,66 @@ START_TEST(test_the_advised_command_has_the_values) {
 }
 END_TEST
 
-START_TEST(test_a_return_to_the_default_is_announced) {
+START_TEST(test_a_return_to_the_default_must_be_asked_for) {
         set_up();
         RUN(0, "apply --var DB=live %s", FOLDER);
         RUN(0, "deploy --set=shop TAG=2");
         RUN(0, "plan --var DB=test %s", FOLDER);
-        LACKS("its default");
-        RUN(0, "plan %s", FOLDER);
-        SAYS("DB returns to its default \"test\", but release 3 has DB=live");
+        RUN(1, "plan %s", FOLDER);
+        RUN(1, "apply %s", FOLDER);
+        SAYS("DB would return to its default \"test\", but release 3 has DB=live");
+        SAYS("--reset-var=DB");
+        RUN(1, "apply --reset-var=DB --reset-var=BD %s", FOLDER);
+        SAYS("no default for BD");
+        RUN(1, "apply --reset-var=DB --var DB=live %s", FOLDER);
+        RUN(0, "apply --reset-var=DB %s", FOLDER);
+        SAYS("Variables: TAG=2 DB=test\n");
+        RUN(0, "plan --reset-var=TAG %s", FOLDER);
+        SAYS("Variables: TAG=1 DB=test\n");
+
+        /* A failed apply may have left its values with some services. */
+        shop_program(&shop, SHOP_MIGRATE, 3)->course = FAKE_EXITS_1;
+        RUN(1, "apply --var DB=live --var TAG=3 %s", FOLDER);
+        RUN(1, "apply %s", FOLDER);
+        RUN(0, "apply --reset-var=DB %s", FOLDER);
         RUN(0, "apply %s", FOLDER);
-        SAYS("DB returns to its default");
 
         site_write_file(&shop.site, "fleet.set", "shop\nTAG=1\nDB=edited\nDeploy=TAG\n");
         RUN(0, "plan %s", FOLDER);
-        LACKS("its default");
+        site_done(&shop.site);
+}
+END_TEST
+
+START_TEST(test_a_mistake_in_a_file_is_refused) {
+        static const char *const mistakes[][2] = {
+                { "[X-Fleet]\nDatapath=/srv\n", "did you mean DataPath?" },
+                { "[X-Fleet]\nEXCLUSIVE=true\n", "did you mean Exclusive?" },
+                { "[X-Fleet]\nMachineMetadata=a:b\n", "it is not KEY=VALUE" },
+                { "[x-fleet]\nExclusive=true\n", "did you mean [X-Fleet]?" },
+                { "Exclusive=true\n", "move it to [X-Fleet]" },
+                { "[X-Fleet]\nDataPath=/srv\nBackup=daily\n", "secret set backup-repository" },
+        };
+        static const char *const commands[] = { "submit", "load", "start", "start --replace" };
+        char text[200];
+
+        set_up();
+        for (size_t i = 0; i < ELEMENTSOF(mistakes); i++) {
+                (void)snprintf(text, sizeof(text), "[Service]\nExecStart=/bin/a\n%s",
+                               mistakes[i][0]);
+                site_write_file(&shop.site, "a.service", text);
+                RUN(1, "plan %s", FOLDER);
+                RUN(1, "apply %s", FOLDER);
+                SAYS(mistakes[i][1]);
+                for (size_t k = 0; k < ELEMENTSOF(commands); k++) {
+                        RUN(1, "%s %s/a.service", commands[k], FOLDER);
+                        SAYS(mistakes[i][1]);
+                }
+                RUN(1, "cat a.service");
+        }
+        site_write_file(&shop.site, "a.service",
+                        "[Service]\nExecStart=/bin/a\n[X-Fleet]\nOwner=anna\n");
+        RUN(0, "plan %s", FOLDER);
+        SAYS("unrecognized requirement");
         site_done(&shop.site);
 }
 END_TEST
@@ -149,7 +195,8 @@ END_TEST
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_the_advised_command_has_the_values,
-                test_a_return_to_the_default_is_announced,
+                test_a_return_to_the_default_must_be_asked_for,
+                test_a_mistake_in_a_file_is_refused,
                 test_rolled_back_units_keep_their_values,
                 test_a_named_value_reaches_all_units,
                 test_the_log_of_a_deployment,

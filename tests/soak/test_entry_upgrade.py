@@ -43,7 +43,7 @@ class EntryUpgrade(JoinedTest):
             return entry.serial("shop.test")
 
         serial = served()
-        self.assertIn("this drops your rules", entry.apply(command="plan").err)
+        self.assertIn("would replace yours", entry.apply(command="plan").err)
 
         def orders(host):
             entry.publish("more", 1, 8081, "Domain=" + host).ok()
@@ -99,9 +99,9 @@ class AddressUpgrade(JoinedTest):
         entry.apply(*own, "--var", "TRUSTED=10.77.0.0/16").ok()
         apply("/root/old").ok()
         self.assertEqual(entry.apply(*own, "--var", "TRUSTED=0.0.0.0/0", "--var", "PROXY=yes").rc, 1)
-        entry.apply(*own).ok()
+        entry.apply(*own, "--reset-var=TRUSTED", "--reset-var=PROXY").ok()
         self.assertEqual(apply(EXAMPLE, "--var", "ROUTER=0").rc, 1)
-        apply(EXAMPLE).ok()
+        apply(EXAMPLE, "--reset-var=ROUTER").ok()
         wait_for(lambda: entry.fleetctl("doctor").rc == 0, 30, "doctor finds nothing")
 
 

@@ -226,10 +226,12 @@ static void check_plan(const Case *c, const Plan *plan) {
         ck_assert_pstr_eq(entry->content ? unit_file_get(entry->content, "Service", "ExecStart")
                                          : NULL,
                           c->exec);
-        ck_assert_uint_eq(plan->warnings.n_items, c->warning ? 1 : 0);
+        ck_assert_uint_eq(plan->differing.n_items + plan->warnings.n_items, c->warning ? 1 : 0);
         ck_assert_uint_eq(plan->notes.n_items, c->note ? 1 : 0);
         if (c->warning)
-                ck_assert_str_eq(plan->warnings.items[0], c->warning);
+                ck_assert_str_eq(
+                        (strstr(c->warning, "differs") ? plan->differing : plan->warnings).items[0],
+                        c->warning);
         if (c->note)
                 ck_assert_str_eq(plan->notes.items[0], c->note);
 }

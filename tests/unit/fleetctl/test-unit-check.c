@@ -55,7 +55,7 @@ START_TEST(test_unit_check_findings) {
                 { "[X-Fleet]\nGlobal=maybe\n", { "line 2: Global= is neither true nor false" } },
                 { "[X-Fleet]\nExclusive=Y\nMachineID=0c1f1a2b\n", { 0 } },
                 { "[X-Fleet]\nMachineMetadata=ssd\n",
-                  { "MachineMetadata=: it is not KEY=VALUE, and ignored; the other comparisons "
+                  { "MachineMetadata=: it is not KEY=VALUE; the other comparisons "
                     "are !=, >= and <=" } },
                 { "[X-Fleet]\nMachineID=m1\n",
                   { "MachineID=: it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of "

@@ -204,17 +204,30 @@ class Submit(CommandTest):
         self.check("submit a", out="Unit a.service inactive\n",
                    err='WARN Unit a.service: unrecognized requirement in [X-Fleet] section: "Bogus"\n')
 
-    def test_misspelt_key_and_section_warn(self):
-        """The warning suggests what may have been meant."""
+    def test_misspelt_key_and_section_are_refused(self):
+        """The message suggests what may have been meant."""
         self.file("a.service", PLAIN + "[X-Fleet]\nMachineMeta=a=b\n[X-Flet]\nGlobal=true\n")
-        self.check("submit a", out="Unit a.service inactive\n",
-                   err='WARN Unit a.service: unrecognized requirement in [X-Fleet] section: "MachineMeta"; did you mean '
-                       "MachineMetadata?\nWARN Unit a.service: unknown section [X-Flet]; did you mean [X-Fleet]?\n")
+        self.check("submit a", code=1,
+                   err='Error creating units: a.service: unrecognized requirement in [X-Fleet] section: "MachineMeta"; did you mean '
+                       "MachineMetadata?\nunknown section [X-Flet]; did you mean [X-Fleet]?\n")
 
-    def test_a_rule_that_is_ignored_warns(self):
+    def test_a_rule_that_would_be_ignored_is_refused(self):
         self.file("a.service", PLAIN + "[X-Fleet]\nMachineMetadata=hostname=m2 hostname=m3\n")
-        self.check("submit a", out="Unit a.service inactive\n",
-                   err="WARN Unit a.service: MachineMetadata=: it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=\n")
+        self.check("submit a", code=1,
+                   err="Error creating units: a.service: MachineMetadata=: it is not KEY=VALUE; the other comparisons are !=, >= and <=\n")
+
+    def test_stored_content_is_not_refused(self):
+        self.cluster.add("w@.service", PLAIN + "[X-Fleet]\nExclusiv=true\n")
+        self.check("submit w@1", out="Unit w@1.service inactive\n")
+
+    def test_start_uses_the_stored_unit_but_fails_if_the_file_differs(self):
+        self.cluster.add("a.service", PLAIN)
+        self.file("a.service", "[Service]\nExecStart=/bin/false\n")
+        done = self.run_raw("start", "a")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, "(?s)differs from local unit file a.service.*To run those, add --replace")
+        unit = self.cluster.units["a.service"]
+        self.assertEqual((unit["desiredState"], unit["options"][0]["value"]), ("launched", "/bin/true"))
 
     def test_differing_file_warns(self):
         self.cluster.add("a.service", PLAIN)
@@ -694,8 +707,8 @@ class Rollout(CommandTest):
             return [body.get("healthyMs") for body in self.sent("POST", "/fleet/v1/wait")]
 
         self.put("")
-        self.assertEqual(watched("start", "web@1"), [None])
-        self.assertEqual(watched("start", "--healthy-for=5", "web@1"), [5000])
+        self.assertEqual(watched("start", "elsewhere/web@1"), [None])
+        self.assertEqual(watched("start", "--healthy-for=5", "elsewhere/web@1"), [5000])
         self.assertEqual(watched("start", "--replace", "web@{1..2}"), [2000, 2000])
         self.assertEqual(watched("start", "--replace", "web@{1..2}"), [None])
         self.assertEqual(watched("start", "--replace", "--healthy-for=0", "db"), [None])

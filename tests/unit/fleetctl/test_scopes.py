@@ -50,7 +50,7 @@ class Scopes(CommandTest):
         self.report("inactive", self.ids[:1])
         self.assertEqual(self.run_raw("stop", "web@?", "db").returncode, 0)
         self.assertEqual(self.queries(), [
-            "units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@", "history?sinceMs=TIME&limit=1",
+            "units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@",
             "history?sinceMs=TIME&unit=web@1.service&unit=web@2.service&unit=db.service&event=state&event=removed",
             "state?unitPrefix=db.service", "state?unitPrefix=web@1.service", "state?unitPrefix=web@2.service",
             f"units?pages=large&machinePrefix={self.ids[0]}",
@@ -88,16 +88,16 @@ class Scopes(CommandTest):
         self.assertEqual((result.returncode, "another request has changed" in result.stderr), (1, True), result.stderr)
         self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 1)
 
-    def test_stop_warns_if_it_cannot_read_the_dependents(self):
+    def test_stop_fails_if_it_cannot_read_the_dependents(self):
         self.cluster.refuse["GET", "/fleet/v1/state"] = (503, "the store is down")
         result = self.run_raw("--request-timeout=0.5", "stop", "db")
-        self.assertEqual((result.returncode, "cannot check whether other units" in result.stderr), (0, True), result.stderr)
+        self.assertEqual((result.returncode, "cannot check whether other units" in result.stderr), (1, True), result.stderr)
 
     def test_a_stop_is_unconfirmed_if_it_is_unknown_whether_the_machine_was_lost(self):
         self.cluster.refuse["GET", "/fleet/v1/machines"] = (504, "the store does not answer")
-        for command, code in ("stop db", 1), ("unload web@1", 0), ("destroy web@2", 0):
+        for command in "stop db", "unload web@1", "destroy web@2":
             result = self.run_raw(*command.split())
-            self.assertEqual((result.returncode, "whether a machine was lost" in result.stderr), (code, True), result.stderr)
+            self.assertEqual((result.returncode, "whether a machine was lost" in result.stderr), (1, True), result.stderr)
 
     def test_an_update_names_an_old_copy_but_not_the_one_that_it_has_moved(self):
         state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
@@ -120,7 +120,7 @@ class Scopes(CommandTest):
                        {**copy, "event": "removed", "revision": 2}, {**machine, "event": "gone", "revision": 2}]
         self.cluster.history = lambda query: events
         result = self.run_raw("stop", "app@*")
-        self.assertEqual((result.returncode, result.stderr.count("may still run on the lost machine")), (0, 300))
+        self.assertEqual((result.returncode, result.stderr.count("may still run on the lost machine")), (1, 300))
         self.assertEqual([query for query in self.queries() if "event=state" in query],
                          ["history?sinceMs=TIME&unit=app@*&event=state&event=removed"] * 2)
 

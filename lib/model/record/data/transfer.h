@@ -15,6 +15,10 @@
 
 /* The secret with restic's variables. */
 #define TRANSFER_SECRET "backup-repository"
+/* The message if that secret does not exist. */
+#define TRANSFER_SECRET_MISSING                                                                                                                             \
+        "the cluster has no repository for backups; put RESTIC_REPOSITORY= and RESTIC_PASSWORD= into a file, and run: fleetctl secret set " TRANSFER_SECRET \
+        " <FILE"
 
 enum {
         TRANSFER_ID_BYTES = 13, /* twelve hexadecimal digits, and NUL */
