@@ -89,7 +89,10 @@ static int take_other(ApiCall *call, const Record *record) {
         }
         if (has_ended || !transfer_conflicts(other, &self->base.transfer))
                 return 0;
-        if (!is_dead)
+        if (other->is_waiting && transfer_switches(&self->base.transfer))
+                put_failure(call, record,
+                            "it has waited for a lock, and a restore or move has replaced it");
+        else if (!is_dead)
                 (void)diag_set(
                         &self->conflict, 0,
                         "a %s of %s is under way (fleet-transfer@%s.service); try again when it has ended",

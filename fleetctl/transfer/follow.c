@@ -28,7 +28,7 @@ typedef struct Follower {
         char id[TRANSFER_ID_BYTES];
         Progress progress;
         Deadline take, remind, line, stuck;
-        bool has_told_stop;
+        bool has_told_stop, has_told_wait;
         bool is_way_back; /* a machine has asked for it, so it is not ours to repeat or give up */
 } Follower;
 
@@ -80,6 +80,11 @@ static void show(Follower *follower, const TransferRecord *now) {
                 show_start(follower, now);
                 return;
         }
+        if (now->is_waiting && !follower->has_told_wait)
+                text_print_line(
+                        stderr,
+                        "Waiting for a lock in the repository; that of a lost machine lasts 30 minutes");
+        follower->has_told_wait |= now->is_waiting;
         if (now->done_bytes == 0)
                 return;
         (void)snprintf(text, sizeof(text), "Copied %" PRIu64 " of %" PRIu64 " MB",

@@ -127,9 +127,11 @@ int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *d
                 r = request_relocate(&request, diag);
         if (request.asked.machine)
                 r = request_run(&request, TRANSFER_SNAPSHOTS, diag);
-        if (r == 0 && cli->options.is_json)
+        if (r < 0 && request.outcome.n_snapshots == 0)
+                return r;
+        if (cli->options.is_json)
                 json_print(&transfer_snapshots_schema, &request.outcome);
-        else if (r == 0)
+        else
                 print_snapshots(&request.outcome, !cli->options.no_legend);
         return r;
 }
@@ -155,6 +157,33 @@ static int check_named(const Request *request, const StrList *words, Diag *diag)
                                         "%s has no snapshot %s; see: fleetctl data snapshots %s",
                                         request->unit, words->items[i], request->unit);
         }
+        return 0;
+}
+
+/* Has the part a snapshot that the words name, or any if they are NULL? */
+static bool has_snapshot(const Request *request, const TransferPart *part, const StrList *words) {
+        FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
+                          request->outcome.n_snapshots)
+                if (streq(snapshot->unit, part->unit) && (!words || is_named(snapshot, words)))
+                        return true;
+        return false;
+}
+
+/* A listing that fails with some snapshots has met one that cannot be read. That may be the latest. */
+static int list_for_restore(Request *request, const StrList *words, Diag *diag) {
+        const int r = request_run(request, TRANSFER_SNAPSHOTS, diag);
+
+        if (r == 0 || request->outcome.n_snapshots == 0)
+                return r;
+        FOREACH_IN_ARRAY (const TransferPart, part, request->asked.parts, request->asked.n_parts)
+                if (has_snapshot(request, part, NULL) && !has_snapshot(request, part, words)) {
+                        print_snapshots(&request->outcome, true);
+                        return diag_wrap(
+                                diag, r,
+                                "the latest snapshot of %s is unknown, so add the one that you want to the command",
+                                part->unit);
+                }
+        cli_warn("%s", diag->message);
         return 0;
 }
 
@@ -223,7 +252,7 @@ int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
         r = r ?: prefer_home(&request, to, diag);
         if (r == 0 && !(request.home && streq_optional(request.home->machine, asked->machine)))
                 r = request_relocate(&request, diag);
-        r = r ?: request_run(&request, TRANSFER_SNAPSHOTS, diag);
+        r = r ?: list_for_restore(&request, snapshots, diag);
         r = r ?: check_named(&request, snapshots, diag);
         for (size_t i = 0; r == 0 && i < asked->n_parts; i++)
                 r = choose_snapshot(&request, &asked->parts[i], snapshots, diag);

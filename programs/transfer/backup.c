@@ -14,6 +14,13 @@
 
 #define SNAPSHOT_DIRECTORY WORK_DIRECTORY "/snapshot"
 
+/* How long to wait for the locks of others. */
+enum {
+        SNAPSHOT_WAIT_S = 6 * 3600, /* for a prune */
+        THINNING_WAIT_S = 3600, /* for backups; those of all machines may begin at the same time */
+        THINNING_WAIT_OF_PERSON_S = 5,
+};
+
 static int find_origin(const Job *job, Path *ret_origin, Diag *diag) {
         bool has_data = false;
 
@@ -109,12 +116,15 @@ static int make_snapshot(Job *job, const Restic *restic, const char *origin, Dia
         int r;
 
         words_add(&run.words, "--json", "--force", tag_flag(job, origin).text, NULL);
+        if (job->identity.hostname)
+                words_add(&run.words, "--host", job->identity.hostname, NULL);
         if (backup_command(job->units[0].options)) {
                 words_add(&run.words, "--tag=dump", "--stdin", "--stdin-filename=dump", NULL);
-                r = restic_run_locking(restic, &run, dump_run, diag);
+                r = locks_run(restic, &run, dump_run, SNAPSHOT_WAIT_S, diag);
         } else {
                 words_add(&run.words, ".", NULL);
-                r = make_consistent_copy(job, diag) ?: restic_run_locking(restic, &run, NULL, diag);
+                r = make_consistent_copy(job, diag)
+                            ?: locks_run(restic, &run, NULL, SNAPSHOT_WAIT_S, diag);
         }
         (void)!chdir("/");
         return r ?: take_summary(job, run.output, origin, diag);
@@ -140,9 +150,15 @@ static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *di
                 return 0;
         }
         words_add(&run.words, "--prune", "--group-by=tags", tag_flag(job, origin).text, NULL);
-        r = restic_run_locking(restic, &run, NULL, diag);
-        return r < 0 ? diag_wrap(diag, r, "the snapshot was made, but old ones were not removed")
-                     : 0;
+        r = locks_run(restic, &run, NULL,
+                      job->record.is_scheduled ? THINNING_WAIT_S : THINNING_WAIT_OF_PERSON_S, diag);
+        if (r == -EBUSY)
+                job_note(job, "The repository is in use, so a later backup removes old snapshots");
+        if (r == 0 || r == -EBUSY)
+                return 0;
+        return diag_wrap(
+                diag, r,
+                "the snapshot was made, but old ones were not removed (an append-only repository needs BackupKeep=all)");
 }
 
 int backup_run(Job *job, Diag *diag) {

@@ -65,7 +65,7 @@ static int on_tick(void *userdata, Diag *diag) {
             waitid(P_PID, (id_t)dump->backup->pid, &end, WEXITED | WNOHANG | WNOWAIT) == 0 &&
             end.si_pid != 0)
                 return diag_set(diag, -EPIPE, "restic has ended before the dump");
-        return job_tick(dump->job, diag);
+        return dump->backup->tick(dump->backup->userdata, diag);
 }
 
 static Dump dump_make(const char *id) {

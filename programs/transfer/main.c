@@ -71,6 +71,8 @@ static int run_job(const char *id, Diag *diag) {
                 logged = *diag;
                 (void)poll(NULL, 0, CONCLUDE_PAUSE_MS);
         }
+        if (why == interrupted && job.record.verb == TRANSFER_BACKUP)
+                locks_tidy(&job);
         job_forget(&job);
         return 0;
 }

@@ -282,8 +282,10 @@ int places_check_unchanged(const Job *job, Diag *diag) {
                 if (now.digest != place->last.digest)
                         return diag_set(
                                 diag, -EBUSY,
-                                "%s has changed while the unit did not run, so the copy may be inconsistent; give each unit that writes there the same DataPath=",
-                                place->item.name);
+                                "%s has changed while the unit did not run, so the copy may be inconsistent; give each unit that writes there the same DataPath=%s",
+                                place->item.name,
+                                job->record.verb == TRANSFER_BACKUP ? ", or use BackupCommand="
+                                                                    : "");
         }
         return 0;
 }

@@ -2,17 +2,18 @@
 
 #include "programs/transfer/restic.h"
 
+#include <unistd.h>
+
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
 
 enum {
-        ANSWER_S = 30, /* restic itself tries an unreachable repository for many minutes */
-        /* restic takes the lock of another machine for stale after 30 minutes. */
-        SCHEDULED_LOCK_WAIT_S = 3600,
-        LOCK_WAIT_S = 15,
-        LOCK_PAUSE_MS = 2000,
+        ANSWER_S = 30,       /* restic itself tries an unreachable repository for many minutes */
+        AWAITED_RETRIES = 3, /* if a person waits; they take about 3 s */
+        ERRORS_READ_BYTES = 8192,
+        CREATE_PAUSE_MS = 2000,
         MASKED_MIN_BYTES = 4,
 };
 
@@ -96,7 +97,6 @@ static void mask_variable(char *text, const char *variable) {
 
 /* Runs */
 
-/* A cache would grow with the repository, on a disk that must not fill. */
 Run restic_command(const Restic *restic, const char *command) {
         Run run = { .environment = restic->environment, .tick = job_tick, .userdata = restic->job };
 
@@ -104,63 +104,66 @@ Run restic_command(const Restic *restic, const char *command) {
         return run;
 }
 
-int restic_explain(const Restic *restic, const Run *run, int result, Diag *diag) {
-        if (result != -ECHILD || !run->errors || !*run->errors)
-                return result;
+static int quote_errors(const Restic *restic, const char *errors, int result, Diag *diag) {
+        _cleanup_(freep) char *text = restic_plain_errors(errors);
+
         for (size_t i = 0; i < restic->variables.n_items; i++)
-                mask_variable(run->errors, restic->variables.items[i]);
-        for (char *at = text_trim(run->errors); (at = strchr(at, '\n'));)
-                *at = ' ';
-        return diag_set(diag, result, "restic %s has failed: %.300s", run->words.items[1],
-                        run->errors);
+                mask_variable(text, restic->variables.items[i]);
+        return diag_set(diag, result, "restic says: %.300s", text);
 }
 
-/* Runs a command that takes no time unless the repository is silent. */
-static int ask(const Restic *restic, const char *command, const char *object, bool *ret_has_output,
-               Diag *diag) {
-        _cleanup_(run_done) Run run = restic_command(restic, command);
+int restic_explain(const Restic *restic, Run *run, int result, Diag *diag) {
+        if (result != -ECHILD || !run->errors)
+                return result;
+        run->status = (int)restic_cause(run->status, run->errors);
+        return *run->errors ? quote_errors(restic, run->errors, result, diag) : result;
+}
+
+typedef struct Question {
+        const Restic *restic;
+        const Run *run;
+        uint64_t deadline_us;
+} Question;
+
+/* From 0.17 on, restic also retries after answers such as "unknown key". What it prints when it is
+ * interrupted would hide them. */
+static int watch_question(void *userdata, Diag *diag) {
+        const Question *question = userdata;
+        const bool is_late = env_system_us() > question->deadline_us;
+        char errors[ERRORS_READ_BYTES] = "";
+
+        /* Half a line could end with half a password, which would not be masked. */
+        (void)!pread(question->run->errors_fd, errors, sizeof(errors) - 1, 0);
+        *(strrchr(errors, '\n') ?: errors) = '\0';
+        if (is_late && !*errors)
+                return diag_set(diag, -ETIMEDOUT, "it has not answered within %d s", ANSWER_S);
+        if (is_late || (!question->restic->job->record.is_scheduled &&
+                        restic_count_retries(errors) >= AWAITED_RETRIES))
+                return quote_errors(question->restic, errors, -ETIMEDOUT, diag);
+        return 0;
+}
+
+int restic_ask(const Restic *restic, Run *run, Diag *diag) {
+        Question question = { restic, run, env_system_us() + (uint64_t)ANSWER_S * US_PER_S };
         int r;
 
-        words_add(&run.words, "--no-lock", object, NULL);
-        run.deadline_us = env_system_us() + (uint64_t)ANSWER_S * US_PER_S;
-        r = restic_explain(restic, &run, run_program(&run, diag), diag);
-        if (r == -ETIMEDOUT)
-                return diag_set(diag, r, "it has not answered within %d s", ANSWER_S);
-        if (ret_has_output)
-                *ret_has_output = r == 0 && *run.output;
-        return r;
+        run->tick = watch_question;
+        run->userdata = &question;
+        r = run_program(run, diag);
+        run->tick = NULL;
+        run->userdata = NULL;
+        return restic_explain(restic, run, r, diag);
 }
 
-int restic_run_locking(const Restic *restic, Run *run, ResticAttempt attempt, Diag *diag) {
-        const uint64_t wait_s = restic->job->record.is_scheduled ? SCHEDULED_LOCK_WAIT_S
-                                                                 : LOCK_WAIT_S;
-        const uint64_t begin_us = env_system_us();
-        /* The lock that was in the way may be gone when we look, so one failure without any is no
-         * proof. */
-        unsigned n_unexplained = 0;
+int restic_list(const Restic *restic, const char *kind, StrList *ids, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(restic, "list");
+        int r;
 
-        for (;;) {
-                const int result = attempt ? attempt(restic->job, run, diag)
-                                           : run_program(run, diag);
-                const int r = restic_explain(restic, run, result, diag);
-                const uint64_t waited_ms = (env_system_us() - begin_us) / US_PER_MS;
-                bool has_locks = false;
-
-                if (r != -ECHILD)
-                        return r;
-                (void)ask(restic, "unlock", NULL, NULL, &(Diag){ 0 });
-                (void)ask(restic, "list", "locks", &has_locks, &(Diag){ 0 });
-                n_unexplained = has_locks ? 0 : n_unexplained + 1;
-                if (n_unexplained > 1)
-                        return r;
-                if (has_locks && waited_ms > wait_s * 1000)
-                        return diag_wrap(
-                                diag, r,
-                                "the repository is locked; if its holder is gone, try again in 30 minutes");
-                /* At random, since two machines that lock at the same moment both give way. */
-                (void)poll(NULL, 0,
-                           (int)env_random_below(env_system(), LOCK_PAUSE_MS + waited_ms / 10));
-        }
+        words_add(&run.words, "--no-lock", kind, NULL);
+        r = restic_ask(restic, &run, diag);
+        for (char *rest = r == 0 ? text_trim(run.output) : NULL; rest && *rest;)
+                words_add(ids, strsep(&rest, "\n"), NULL);
+        return r;
 }
 
 /* Opening */
@@ -178,37 +181,53 @@ static int may_create(const Job *job, Diag *diag) {
         return r ?: 1;
 }
 
-/* restic refuses to create a repository where one is, as after a wrong password. */
+/* Returns -ENOMEDIUM if the storage says that it has no repository. */
+static int read_config(const Restic *restic, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(restic, "cat");
+        int r;
+
+        words_add(&run.words, "--no-lock", "config", NULL);
+        r = restic_ask(restic, &run, diag);
+        return r == -ECHILD && run.status == RESTIC_NO_REPOSITORY ? -ENOMEDIUM : r;
+}
+
+static int create(const Restic *restic, Diag *diag) {
+        _cleanup_(run_done) Run run = restic_command(restic, "init");
+        const int r = restic_ask(restic, &run, diag);
+
+        if (r == 0)
+                job_note(restic->job,
+                         "Created the repository. Keep a copy of the secret " TRANSFER_SECRET
+                         " outside the cluster");
+        return r;
+}
+
 static int open_or_create(const Restic *restic, Diag *diag) {
-        const Retry retry = retry_for((uint64_t)2 * ANSWER_S * US_PER_S, LOCK_PAUSE_MS);
+        const Retry retry = retry_for((uint64_t)2 * ANSWER_S * US_PER_S, CREATE_PAUSE_MS);
 
         for (;;) {
                 const int is_first = may_create(restic->job, diag);
-                const int r = is_first < 0 ? is_first : ask(restic, "cat", "config", NULL, diag);
+                const int r = is_first < 0 ? is_first : read_config(restic, diag);
 
-                if (r != -ECHILD)
-                        return r;
-                if (is_first && ask(restic, "init", NULL, NULL, &(Diag){ 0 }) == 0) {
-                        job_note(
-                                restic->job,
-                                "Created the repository. Keep a copy of the secret " TRANSFER_SECRET
-                                " outside the cluster");
-                        return 0;
-                }
-                if (is_first || !retry_pause(&retry))
+                if (r == -ENOMEDIUM && is_first)
+                        return create(restic, diag);
+                if (r != -ENOMEDIUM || !retry_pause(&retry))
                         return r;
         }
 }
 
-int restic_open(Restic *restic, Job *job, bool creates, Diag *diag) {
-        int r;
-
+int restic_begin(Restic *restic, Job *job, Diag *diag) {
         restic->job = job;
-        r = read_secret(restic, diag);
+        return read_secret(restic, diag);
+}
+
+int restic_open(Restic *restic, Job *job, bool creates, Diag *diag) {
+        int r = restic_begin(restic, job, diag);
+
         if (r < 0)
                 return r;
-        r = creates ? open_or_create(restic, diag) : ask(restic, "cat", "config", NULL, diag);
-        if (r == -ECHILD || r == -ETIMEDOUT)
+        r = creates ? open_or_create(restic, diag) : read_config(restic, diag);
+        if (r == -ECHILD || r == -ETIMEDOUT || r == -ENOMEDIUM)
                 return diag_wrap(diag, r,
                                  "cannot open the repository that the secret " TRANSFER_SECRET
                                  " names");

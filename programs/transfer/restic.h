@@ -5,6 +5,7 @@
  * "data=ORIGIN", and "dump" if it has the output of BackupCommand=. */
 
 #include "programs/transfer/job.h"
+#include "programs/transfer/restic-output.h"
 
 /* The repository. Zeroed is closed. */
 typedef struct Restic {
@@ -13,23 +14,53 @@ typedef struct Restic {
         char **environment; /* owned; points to these, and ends with NULL */
 } Restic;
 
-/* Get the secret, and check that the repository answers. With `creates`, make it if there is none. Call
- * restic_close() in any case. */
-int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
+/* restic.c */
+
+/* Get the secret. Call restic_close() in any case. */
+int restic_begin(Restic *restic, Job *job, Diag *diag);
 void restic_close(Restic *restic);
 
-/* A run of this command of restic, to which the caller adds words. */
+/* restic_begin(), and check that the repository answers. With `creates`, make it if there is none. */
+int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
+
+/* A run of this command of restic, without a cache, to which the caller adds words. */
 Run restic_command(const Restic *restic, const char *command);
 
-/* Pass on the result of a run. If restic has failed, the message is its own, without the secret. */
-int restic_explain(const Restic *restic, const Run *run, int result, Diag *diag);
+/* Pass on the result of a run. If restic has failed, the message is its own, without the secret, and
+ * the run's `status` is a ResticCause. */
+int restic_explain(const Restic *restic, Run *run, int result, Diag *diag);
+
+/* Do a run that takes no time unless something is wrong, and explain its result. */
+int restic_ask(const Restic *restic, Run *run, Diag *diag);
+
+/* Append the IDs of the repository's "locks", "snapshots" or "index" files. */
+int restic_list(const Restic *restic, const char *kind, StrList *ids, Diag *diag);
+
+/* locks.c */
 
 /* Does a run in place of run_program(). */
 typedef int (*ResticAttempt)(Job *job, Run *run, Diag *diag);
 
-/* Do a run that needs a lock. Removes stale locks, and waits a while for others. `attempt` may be
- * NULL. */
-int restic_run_locking(const Restic *restic, Run *run, ResticAttempt attempt, Diag *diag);
+/* Do a run that takes a lock, with the cache. Returns -EBUSY if the locks of others are still in its
+ * way after `wait_s`, and -ENOLCK if it may have lost its own. `attempt` may be NULL. */
+int locks_run(const Restic *restic, Run *run, ResticAttempt attempt, uint64_t wait_s, Diag *diag);
+
+/* Remove the locks that this job has left when it was killed, if the repository answers. */
+void locks_tidy(Job *job);
+
+/* cache.c */
+
+/* The word that makes restic use the cache. */
+extern const char cache_flag[];
+
+/* Begin to use it. Returns a descriptor for cache_close(), or -1 if its disk has no room. */
+int cache_open(void);
+
+/* Has its disk still room? */
+bool cache_has_room(void);
+
+/* End that use. The last user removes a cache that `is_suspect` or too large. Takes -1. */
+void cache_close(int fd, bool is_suspect);
 
 /* dump.c: a ResticAttempt that feeds restic with what the unit's BackupCommand= prints. If the command
  * fails or prints nothing, there is no snapshot. */

@@ -1,29 +1,59 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A restore fills staging folders while the units still run. It takes no lock in the repository, which
- * the lost machine may have left locked. */
+ * the lost machine may have left locked. So a prune may move what it is about to read. */
 
 #include <unistd.h>
 
 #include "programs/transfer/restic.h"
 
+enum { READ_ATTEMPTS = 5 };
+
 typedef struct Restore {
         Job *job;
         Restic restic;
+        StrList index;    /* the files of the repository's index, before the last attempt to read */
         bool keeps_holes; /* restic has --sparse, as from 0.15 on */
 } Restore;
 
 static void restore_done(Restore *restore) {
         restic_close(&restore->restic);
+        strlist_done(&restore->index);
 }
 
-static int read_manifest(const Restore *restore, const char *snapshot, json_t **ret_manifest,
+/* A prune replaces files of the index before it removes any data. */
+static bool was_pruned(Restore *restore) {
+        _cleanup_(strlist_done) StrList before = restore->index;
+
+        restore->index = (StrList){ 0 };
+        if (restic_list(&restore->restic, "index", &restore->index, &(Diag){ 0 }) < 0)
+                return false;
+        FOREACH_IN_ARRAY (char *, id, before.items, before.n_items)
+                if (!strlist_has(&restore->index, *id))
+                        return true;
+        return false;
+}
+
+/* `target` is the folder that the run fills, or NULL. */
+static int read_despite_prunes(Restore *restore, Run *run, const char *target, Diag *diag) {
+        for (unsigned n = 1;; n++) {
+                int r = restic_explain(&restore->restic, run, run_program(run, diag), diag);
+
+                if (r != -ECHILD || n == READ_ATTEMPTS || !was_pruned(restore))
+                        return r;
+                r = target ? run_words(NULL, diag, "rm", "-rf", "--", target, NULL) : 0;
+                if (r < 0)
+                        return r;
+        }
+}
+
+static int read_manifest(Restore *restore, const char *snapshot, json_t **ret_manifest,
                          Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(&restore->restic, "dump");
         int r;
 
         words_add(&run.words, "--no-lock", snapshot, "/" MANIFEST_NAME, NULL);
-        r = restic_explain(&restore->restic, &run, run_program(&run, diag), diag);
+        r = read_despite_prunes(restore, &run, NULL, diag);
         if (r < 0)
                 return r;
         *ret_manifest = json_loads(run.output, 0, NULL);
@@ -48,8 +78,8 @@ static void add_include(StrList *words, const char *name) {
         words_add(words, flag.data, NULL);
 }
 
-static int fetch(const Restore *restore, const char *snapshot, const Place *place,
-                 const json_t *entry, Diag *diag) {
+static int fetch(Restore *restore, const char *snapshot, const Place *place, const json_t *entry,
+                 Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(&restore->restic, "restore");
         const Path target = path_of("%s/snapshot", place_stage_path(place).text),
                    copy = place_copy(place);
@@ -60,7 +90,7 @@ static int fetch(const Restore *restore, const char *snapshot, const Place *plac
         add_include(&run.words, place->item.name);
         if (has_holes && restore->keeps_holes)
                 words_add(&run.words, "--sparse", NULL);
-        r = restic_explain(&restore->restic, &run, run_program(&run, diag), diag);
+        r = read_despite_prunes(restore, &run, target.text, diag);
         if (r == 0 && rename(path_of("%s/%s", target.text, place->item.name).text, copy.text) < 0)
                 return fail_errno(diag, "restore", place->item.name);
         if (r == 0 && has_holes && !restore->keeps_holes)
@@ -99,7 +129,7 @@ static int prepare(const Restore *restore, json_t *manifest, Diag *diag) {
         return 0;
 }
 
-static int restore_part(const Restore *restore, size_t i_part, Diag *diag) {
+static int restore_part(Restore *restore, size_t i_part, Diag *diag) {
         Job *job = restore->job;
         const Path snapshot = path_of("%s", job->record.parts[i_part].snapshot);
         json_auto_t *manifest = NULL;
@@ -122,6 +152,7 @@ int restore_run(Job *job, Diag *diag) {
         _cleanup_(restore_done) Restore restore = { job };
         int r = places_check_vacant(job, diag) ?: restic_open(&restore.restic, job, false, diag);
 
+        r = r ?: restic_list(&restore.restic, "index", &restore.index, diag);
         restore.keeps_holes = run_words(NULL, NULL, "restic", "restore", "--sparse", "--help",
                                         NULL) == 0;
         for (size_t i = 0; r == 0 && i < job->record.n_parts; i++)

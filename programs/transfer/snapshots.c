@@ -2,8 +2,6 @@
 
 /* Lists the snapshots of units. Those that were made under a former name count, too. */
 
-#include <time.h>
-
 #include "lib/base/collections/array.h"
 #include "programs/transfer/restic.h"
 
@@ -18,17 +16,8 @@ static const char *tag_of(const json_t *snapshot, const char *prefix) {
         return NULL;
 }
 
-/* The time is like 2026-01-31T12:00:00.123+01:00. Returns 0 if it is not. */
-static uint64_t time_of(const json_t *snapshot) {
-        struct tm parts = { 0 }, zone = { 0 };
-        const char *rest = strptime(json_string_value(json_object_get(snapshot, "time")) ?: "",
-                                    "%Y-%m-%dT%H:%M:%S", &parts);
-        time_t at_s;
-
-        if (!rest || !strptime(rest + strspn(rest, ".0123456789"), "%z", &zone))
-                return 0;
-        at_s = timegm(&parts) - zone.tm_gmtoff;
-        return at_s > 0 ? (uint64_t)at_s : 0;
+static bool is_ours(const json_t *snapshot) {
+        return tag_of(snapshot, "fleet") && tag_of(snapshot, "data=");
 }
 
 static void add_snapshots(Job *job, const json_t *all, const char *unit) {
@@ -39,7 +28,7 @@ static void add_snapshots(Job *job, const json_t *all, const char *unit) {
         size_t i;
 
         json_array_foreach (all, i, item)
-                if (STREQ_ANY(tag_of(item, "unit="), unit, former) && tag_of(item, "data="))
+                if (STREQ_ANY(tag_of(item, "unit="), unit, former) && is_ours(item))
                         need(strlist_add_once(&origins, tag_of(item, "data=")));
         json_array_foreach (all, i, item) {
                 const DataSnapshot snapshot = {
@@ -47,11 +36,11 @@ static void add_snapshots(Job *job, const json_t *all, const char *unit) {
                         .unit = unit,
                         .origin = tag_of(item, "data="),
                         .hostname = json_string_value(json_object_get(item, "hostname")),
-                        .at_s = time_of(item),
+                        .at_s = restic_time_of(item),
                         .is_dump = tag_of(item, "dump"),
                 };
 
-                if (snapshot.id && snapshot.origin && strlist_has(&origins, snapshot.origin))
+                if (snapshot.id && is_ours(item) && strlist_has(&origins, snapshot.origin))
                         need(transfer_add_snapshot(&job->news, &snapshot));
         }
 }
@@ -96,13 +85,35 @@ static void shorten(Job *job) {
         }
 }
 
+/* restic leaves out a snapshot that it cannot read, and exits with 0. `ids` were there before `all`
+ * was read; a prune may have removed some since. */
+static int check_complete(const Restic *restic, StrList *ids, const json_t *all, Diag *diag) {
+        _cleanup_(strlist_done) StrList now = { 0 };
+        json_t *item;
+        size_t i;
+        int r;
+
+        json_array_foreach (all, i, item)
+                strlist_remove(ids, json_string_value(json_object_get(item, "id")) ?: "");
+        r = ids->n_items > 0 ? restic_list(restic, "snapshots", &now, diag) : 0;
+        FOREACH_IN_ARRAY (char *, id, ids->items, ids->n_items)
+                if (strlist_has(&now, *id))
+                        return diag_set(
+                                diag, -EBADMSG,
+                                "a snapshot cannot be read, and may be of any unit; if that lasts, repair or delete the file snapshots/%s in the repository",
+                                *id);
+        return r;
+}
+
 int snapshots_run(Job *job, Diag *diag) {
         _cleanup_(restic_close) Restic restic = { 0 };
-        int r = restic_open(&restic, job, false, diag);
+        _cleanup_(strlist_done) StrList ids = { 0 };
+        int r = restic_open(&restic, job, false, diag)
+                        ?: restic_list(&restic, "snapshots", &ids, diag);
         _cleanup_(run_done) Run run = restic_command(&restic, "snapshots");
         json_auto_t *all = NULL;
 
-        words_add(&run.words, "--no-lock", "--json", "--tag=fleet", NULL);
+        words_add(&run.words, "--no-lock", "--json", NULL);
         r = r ?: restic_explain(&restic, &run, run_program(&run, diag), diag);
         if (r < 0)
                 return r;
@@ -113,5 +124,5 @@ int snapshots_run(Job *job, Diag *diag) {
                 add_snapshots(job, all, part->unit);
         array_sort(job->news.snapshots, job->news.n_snapshots, sizeof(DataSnapshot), compare_times);
         shorten(job);
-        return 0;
+        return check_complete(&restic, &ids, all, diag);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Backups, restores and moves of local data, with the real restic and rsync. tests/soak/ledger and tests/soak/rows have the many runs."""
 
+import contextlib
 import fcntl
 import json
 import os
@@ -10,6 +11,7 @@ import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import rest_storage
 import rows_transfers
 import tiers
 import way_back
@@ -278,18 +280,104 @@ class Backups(TransferTest):
     def test_troubles_of_the_repository(self):
         self.start_db("locked")
         back_up(self.cluster, "locked")
-        # The lock of a restic that was killed. Only on its own machine can restic tell at once that it is stale.
-        self.m3.exec("systemd-run", "--unit=locker", f"--setenv=RESTIC_PASSWORD={PASSWORD}", "sh", "-c",
+        # The lock of a restic that was killed. Its host name does not prove that.
+        self.m2.exec("systemd-run", "--unit=locker", f"--setenv=RESTIC_PASSWORD={PASSWORD}", "sh", "-c",
                      f"mkfifo /run/silent; exec restic --no-cache --repo {REPOSITORY} backup --stdin <>/run/silent").ok()
         wait_for(lambda: any(self.cluster.lab.state.glob("shared/repository/locks/" + "?" * 64)), WAIT_S)
-        self.m3.exec("systemctl", "kill", "--signal=KILL", "locker").ok()
-        self.assert_fails("the snapshot was made.*the repository is locked", "backup", "locked")
-        self.data("restore", "locked", "--to=m3").ok()
-        back_up(self.cluster, "locked")
+        self.m2.exec("systemctl", "kill", "--signal=KILL", "locker").ok()
+        self.assertIn("a later backup removes old snapshots", self.data("backup", "locked").ok())
+        restic(self.m2, "unlock").ok()
+
+        good, latest = self.snapshots("locked")
+        damaged = next(self.cluster.lab.state.glob(f"shared/repository/snapshots/{latest}*"))
+        damaged.write_bytes(bytes(200))
+        self.addCleanup(damaged.unlink)
+        for verb in "snapshots", "restore":
+            self.assert_fails(f"cannot be read.*snapshots/{damaged.name}", verb, "locked")
+        self.data("restore", "locked", good, "--to=m3").ok()
 
         set_repository(self.cluster, f"rest:http://fleet:hidden-word@{self.m1.address}:7999/")
         self.assertNotIn("hidden-word", self.assert_fails("cannot open the repository", "restore", "locked"))
         self.assertEqual(self.rows(self.m3, "locked").read_text(), "first")
+
+
+class SharedRepository(TransferTest):
+    """The machines reach the repository through rest_storage.py."""
+
+    def setUp(self):
+        super().setUp()
+        self.shared = self.cluster.lab.state / "shared"
+        shutil.copy(rest_storage.__file__, self.shared)
+        self.m1.exec("systemd-run", "--unit=storage", "--collect", "python3", "/lab/rest_storage.py", REPOSITORY, "8700").ok()
+        self.addCleanup(self.m1.exec, "systemctl", "stop", "storage")
+        wait_for(lambda: self.m1.exec("bash", "-c", ": </dev/tcp/127.0.0.1/8700").rc == 0, WAIT_S)
+        self.log_in("full")
+
+    def log_in(self, user):
+        set_repository(self.cluster, f"rest:http://{user}:login@{self.m1.address}:8700/")
+
+    def start_on(self, machine, name):
+        self.cluster.start({f"{name}.service": service(service_lines=[f"StateDirectory={name}"],
+                                                       fleet_lines=["Data=local", f"MachineID={machine.id}", "BackupKeep=days=0 last=1"])})
+        folder = machine.root / "var/lib" / name
+        (folder / "rows").write_text("first")
+        back_up(self.cluster, name)
+        weaken_key(self.m1)
+        return folder
+
+    @contextlib.contextmanager
+    def held(self, pattern, *arguments):
+        """Run the command up to a request that matches. Gives its future."""
+        (self.shared / "hold").write_text(pattern)
+        with ThreadPoolExecutor(1) as pool:
+            future = pool.submit(self.data, *arguments)
+            try:
+                wait_for((self.shared / "held").exists, WAIT_S)
+                yield future
+            finally:
+                (self.shared / "held").unlink(missing_ok=True)
+
+    def test_machines_of_one_name_respect_each_others_locks_and_share_no_costs(self):
+        photos = self.start_on(self.m2, "photos")
+        self.start_on(self.m3, "notes")
+        for machine in self.m2, self.m3:
+            machine.exec("hostname", "server").ok()
+            self.addCleanup(machine.exec, "hostname", machine.name)
+        self.m2.exec("bash", "-ec", "cd /var/lib/photos; mkdir {1..100}; for i in {1..100}; do echo $i >$i/photo; done").ok()
+        with self.held("POST /index/", "backup", "photos") as slow:
+            self.assertIn("a later backup removes old snapshots", self.data("backup", "notes").ok())
+        slow.result().ok()
+
+        (self.shared / "requests").write_text("")
+        latest = back_up(self.cluster, "notes")
+        self.assertLess((self.shared / "requests").read_text().count("GET /data/"), 20)
+        self.assertEqual(self.snapshots("notes"), [latest])
+
+        # A prune gets in the way of a restore.
+        restic(self.m1, "forget", latest).ok()
+        wrap(self.m2, "restic", 'case "$*" in *--target*) rm "$0"; /usr/bin/restic "$@"; /usr/bin/restic prune --no-cache; exit 1;; esac')
+        (photos / "99/photo").unlink()
+        self.data("restore", "photos").ok()
+        self.assertEqual((photos / "99/photo").read_text(), "99\n")
+        restic(self.m1, "check", "--read-data").ok()
+
+    def test_a_killed_prune_holds_up_no_restore_and_its_machine_removes_the_lock(self):
+        self.start_on(self.m2, "pruner")
+        self.start_on(self.m3, "waiter")
+        with self.held("DELETE /snapshots/", "backup", "pruner"), ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(self.assert_fails, "(?s)Waiting for a lock.*replaced", "backup", "waiter")
+            wait_for(lambda: any(item.get("waiting") for item in self.m1.api("GET", "/fleet/v1/transfers").body["transfers"]), WAIT_S, pause_s=0.5)
+            self.data("restore", "waiter").ok()
+            waiting.result()
+            self.m2.exec("systemctl", "kill", "--signal=KILL", "fleet-transfer@*").ok()
+            await_idle(self.cluster)
+        self.assertEqual(list(self.shared.glob("repository/locks/*")), [])
+
+    def test_a_key_that_cannot_read_creates_no_repository(self):
+        self.start_on(self.m2, "blinded")
+        self.log_in("blind")
+        self.assert_fails("cannot open the repository.*403", "backup", "blinded")
+        self.assertNotIn("blind POST", (self.shared / "requests").read_text())
 
 
 class Moves(TransferTest):

@@ -30,6 +30,10 @@ test('fleetd transfer',
   executable('test-transfer', 'test-transfer.c', dependencies: [unit_test, jansson], link_with: [transfer_parts, unit, base]),
   suite: ['unit', 'slow'], env: ['CK_FORK=no'])
 
+test('fleetd restic',
+  executable('test-restic', 'test-restic.c', dependencies: [unit_test, jansson], link_with: [transfer_parts, data_parts, pki_parts, machine, serve, etcd, host, pki, model, unit, loop, base]),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd health',
   executable('test-health', 'test-health.c', dependencies: unit_test, link_with: [health_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])

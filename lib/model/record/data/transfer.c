@@ -107,6 +107,7 @@ static const Field transfer_fields[] = {
         { "starts", MEMBER(TransferRecord, starts) },
         { "totalBytes", MEMBER(TransferRecord, total_bytes) },
         { "verb", MEMBER_WORD(TransferRecord, verb), FIELD_ALWAYS },
+        { "waiting", MEMBER(TransferRecord, is_waiting) },
         { "why", MEMBER(TransferRecord, why) },
 };
 const Schema transfer_record_schema = { SCHEMA(TransferRecord, transfer_fields), "a transfer",

@@ -88,6 +88,7 @@ typedef struct TransferRecord {
         StrList fallbacks;
         const char *by;
         bool is_scheduled; /* Backup= or a retry has asked for it, and no person waits */
+        bool is_waiting;   /* a backup has met a lock, and yields to a restore or move */
         uint64_t at_s;     /* time of the last write */
         uint64_t done_bytes, total_bytes;
         const char *why; /* why it has failed; after the switch, why it cannot go on for now */
