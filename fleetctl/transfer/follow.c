@@ -266,18 +266,34 @@ static bool has_just_fallen(const UnitState *state) {
 
 void request_note_states(Request *request) {
         TransferRecord *asked = &request->asked;
+        bool has_ended = false;
 
         for (size_t i = 0; i < request->group.n_items; i++) {
                 const char *name = request->group.items[i];
                 const UnitState *state = states_find(&request->cluster.states, name, asked->source);
+                const bool returns = transfer_find_part(asked, name) &&
+                                     transfer_is_return(asked, request->home);
 
-                if (has_just_fallen(state) ||
-                    start_check(snapshot_unit(&request->cluster, name), state, &(Diag){ 0 }) < 0)
-                        asked->is_down |= transfer_find_part(asked, name) &&
-                                          transfer_is_return(asked, request->home);
+                if (start_has_ended(state))
+                        has_ended |= returns;
+                else if (has_just_fallen(state) ||
+                         start_check(snapshot_unit(&request->cluster, name), state, &(Diag){ 0 }) <
+                                 0)
+                        asked->is_down |= returns;
                 else if (state && health_is_up(unit_state_health(state, EXPECT_START).health))
                         xstrlist_add(&asked->starts, name);
         }
+        /* One that has finished is no reason to stop the others early. */
+        asked->is_down |= has_ended && asked->starts.n_items == 0;
+}
+
+/* Going by the states from before the transfer. Those of a lost machine are unknown. */
+static bool may_end(const Request *request, const char *name) {
+        const UnitState *before = request->home ? states_find(&request->cluster.states, name,
+                                                              request->home->machine)
+                                                : NULL;
+
+        return before ? start_has_ended(before) : !streq(name, request->unit);
 }
 
 /* Returns the worst result of start_watch(), and whose that is. */
@@ -320,10 +336,12 @@ int request_await_units(Request *request, Diag *diag) {
         const char *name = request->unit;
         int r = -EAGAIN;
 
-        /* The target of a move has already seen these run. */
-        for (size_t i = 0; i < request->group.n_items; i++)
+        for (size_t i = 0; i < request->group.n_items; i++) {
+                starts[i].may_end = may_end(request, request->group.items[i]);
+                /* The target of a move has already seen these run. */
                 if (strlist_has(&request->asked.starts, request->group.items[i]))
                         starts[i].steady_ms = START_STEADY_MS;
+        }
         while (r == -EAGAIN) {
                 sleep_ms(POLL_MS);
                 r = read_group(request, diag);

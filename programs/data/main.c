@@ -14,6 +14,7 @@
 
 #include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
+#include "programs/data/reserve.h"
 #include "programs/data/run.h"
 
 static int run_command(Run *run, const char *word) {
@@ -43,6 +44,7 @@ int main(int argc, char **argv) {
 
         run.arguments = (DataArguments){ argv[2], argv[3], argv[4], argv[5], argv[6], argv[7] };
         r = run_command(&run, argv[1]);
+        reserve_keep(run.arguments.notes_directory);
         /* The unit was unloaded while it waited: its data has moved, and this start must not happen. */
         if (run.was_held && run.expected.id == 0)
                 return 1;

@@ -9,6 +9,7 @@
 #include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "programs/admin/pki/local.h"
+#include "programs/data/reserve.h"
 
 enum {
         POLL_MS = 50,       /* while the units are stopped */
@@ -16,6 +17,7 @@ enum {
         REPORT_PAUSE_US = 2 * US_PER_S,
         REPORT_PAUSE_FACTOR = 20, /* measuring the progress takes at most this part of the time */
         REPORT_ATTEMPTS = 16,
+        TELL_PAUSE_US = 10 * US_PER_S,
 };
 
 Path path_of(const char *format, ...) {
@@ -146,6 +148,32 @@ int job_report(Job *job, TransferStage stage, Diag *diag) {
         return r;
 }
 
+/* Each write of the record is progress, too. */
+static int check_progress(Job *job, Diag *diag) {
+        if (!job->holds_down)
+                return 0;
+        stall_look(&job->stall, job->record.revision, env_system_us());
+        if (!stall_is_final(&job->stall))
+                return 0;
+        return diag_set(
+                diag, -ETIMEDOUT,
+                "the copy has made no progress for over %d s while the unit was stopped, so the data stays as it was; check the target's disk and network",
+                STALL_LIMIT_S);
+}
+
+/* The source cannot see what only the target works at. */
+static void tell_progress(Job *job) {
+        if (!job->record.source || job_is_source(job) ||
+            !(job->record.stage == TRANSFER_STOPPED || job->is_way_back))
+                return;
+        stall_look(&job->stall, 0, env_system_us());
+        job->told_us = job->told_us ?: job->stall.progress_us;
+        if (job->stall.progress_us < job->told_us + TELL_PAUSE_US)
+                return;
+        job->told_us = job->stall.progress_us;
+        (void)job_report(job, job->record.stage, &(Diag){ 0 });
+}
+
 int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag) {
         const Retry untaken = retry_for((uint64_t)TRANSFER_TAKE_S * US_PER_S, 0);
 
@@ -155,6 +183,9 @@ int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag) {
                 if (r == 0 && job_is_source(job))
                         r = places_check_space(job, diag);
                 if (r < 0 || job->record.stage >= stage)
+                        return r;
+                r = check_progress(job, diag);
+                if (r < 0)
                         return r;
                 if (!job->record.source_key && !retry_pause(&untaken))
                         return diag_set(
@@ -192,8 +223,9 @@ static uint64_t count_staged_bytes(const Job *job) {
 int job_tick(void *userdata, Diag *diag) {
         const uint64_t now_us = env_system_us();
         Job *job = userdata;
-        int r = places_check_space(job, diag);
+        int r = places_check_space(job, diag) ?: check_progress(job, diag);
 
+        tell_progress(job);
         if (r < 0 || now_us - job->reported_us < MAX(job->report_pause_us, REPORT_PAUSE_US))
                 return r;
         if (job_read(job, 0, &(Diag){ 0 }) == 0)
@@ -214,20 +246,25 @@ static Path journal_path(const Job *job) {
         return path_of("%s/%s", state_path(STATE_TRANSFERS).text, job->id);
 }
 
+int job_write(const char *path, const char *text, Diag *diag) {
+        int r;
+
+        do
+                r = durable_write(path, text, strlen(text), 0600);
+        while (r == -ENOSPC && reserve_spend(state_path(STATE_DATA).text));
+        return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
+}
+
 int job_save(const Job *job, Diag *diag) {
         _cleanup_(freep) char *record = NULL, *text = NULL;
         json_auto_t *journal = NULL;
-        int r;
 
         need(transfer_record_encode(&job->record, &record));
         journal = json_pack("{s:i,s:s,s:O,s:O,s:O,s:O}", "phase", (int)job->phase, "record", record,
                             "stages", job->stages, "holds", job->holds, "names", job->names,
                             "stale", job->stale);
         text = need_pointer(json_dumps(journal, 0));
-        r = durable_write(journal_path(job).text, text, strlen(text), 0600);
-        return r < 0 ? diag_set(diag, r, "cannot write %s: %s", journal_path(job).text,
-                                strerror(-r))
-                     : 0;
+        return job_write(journal_path(job).text, text, diag);
 }
 
 int job_load(Job *job, Diag *diag) {

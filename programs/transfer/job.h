@@ -16,6 +16,7 @@
 #include "programs/data/unit.h"
 #include "programs/transfer/location.h"
 #include "programs/transfer/run.h"
+#include "programs/transfer/stall.h"
 #include "programs/transfer/tree.h"
 
 /* Each job has a tmpfs of its own here, in its mount namespace. The folders are mounted below it, so
@@ -103,6 +104,9 @@ typedef struct Job {
         size_t n_places;
         uint64_t reported_us, report_pause_us;
         bool has_stopped; /* services_stop() was called */
+        bool holds_down;  /* and has returned, so the units are down */
+        Stall stall;
+        uint64_t told_us; /* when the target has last told the source of its progress */
         bool is_way_back; /* units that are down return to a stale copy, and were stopped first */
         MoveRetries retries;
 
@@ -130,14 +134,18 @@ int job_read(Job *job, uint64_t retry_us, Diag *diag);
 int job_report(Job *job, TransferStage stage, Diag *diag);
 
 /* Wait until the other machine has reached this stage. Fails if it leaves the cluster, or if the store
- * does not answer for `patience_us`. */
+ * does not answer for `patience_us`, or if the work hangs while the units are down. */
 int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag);
 
 /* Add a sentence for the user to the news. */
 void job_note(Job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* A RunTick for a Job: places_check_space(), and now and then a report of the progress. */
+/* A RunTick for a Job: places_check_space(), and now and then a report of the progress. Fails if the
+ * work hangs while the units are down. */
 int job_tick(void *userdata, Diag *diag);
+
+/* Like durable_write(), but it also works on a full disk. Sets a message. */
+int job_write(const char *path, const char *text, Diag *diag);
 
 /* Write the journal; read it, which returns -ENOENT if there is none; remove it. */
 int job_save(const Job *job, Diag *diag);

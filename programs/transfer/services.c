@@ -165,9 +165,11 @@ static int set_holds(const Job *job, const char *directory, const char *text, Di
                 int r;
 
                 (void)data_hold_path(directory, (uint32_t)json_integer_value(id), path);
-                r = text ? durable_write(path, text, strlen(text), 0600) : durable_remove(path);
-                if (r < 0 && (text || r != -ENOENT))
-                        return diag_set(diag, r, "cannot change %s: %s", path, strerror(-r));
+                r = text ? job_write(path, text, diag) : durable_remove(path);
+                if (r < 0 && !text)
+                        return diag_set(diag, r, "cannot remove %s: %s", path, strerror(-r));
+                if (r < 0)
+                        return r;
         }
         return 0;
 }
@@ -258,14 +260,20 @@ static int interrupt_start(const Job *job, const char *service, Diag *diag) {
         return run_words(NULL, diag, "systemctl", "restart", "--no-block", "--", service, NULL);
 }
 
-/* systemd limits the time of a stop. */
-static int await_down(Job *job, const char *service, Diag *diag) {
+/* systemd limits the time of a stop, but not that of a job's run. That has until `until_us`. */
+static int await_down(Job *job, const char *service, uint64_t until_us, Diag *diag) {
         for (bool has_interrupted = false;;) {
                 _cleanup_(freep) char *state = NULL;
                 int r = run_show(service, "SubState", &state, diag) ?: job_tick(job, diag);
+                const bool is_starting = r == 0 && STREQ_ANY(state, "condition", "start-pre",
+                                                             "start", "start-post");
 
-                if (r == 0 && !has_interrupted &&
-                    STREQ_ANY(state, "condition", "start-pre", "start", "start-post")) {
+                if (is_starting && has_interrupted && env_system_us() > until_us)
+                        return diag_set(
+                                diag, -EBUSY,
+                                "%s is still at work, and keeps the other units of its data down; try again when it has ended",
+                                service);
+                if (is_starting && !has_interrupted) {
                         has_interrupted = true;
                         r = interrupt_start(job, service, diag);
                 }
@@ -279,6 +287,7 @@ static int await_down(Job *job, const char *service, Diag *diag) {
 int services_stop(Job *job, Diag *diag) {
         _cleanup_(strlist_done) StrList services = { 0 };
         _cleanup_(run_done) Run restart = { 0 };
+        uint64_t until_us;
         int r;
 
         if (job->has_stopped)
@@ -306,8 +315,11 @@ int services_stop(Job *job, Diag *diag) {
         r = r ?: run_program(&restart, diag);
         if (r == -ECHILD && restart.status == SYSTEMCTL_NOT_LOADED)
                 r = 0;
+        until_us = services.n_items > 1 ? env_system_us() + (uint64_t)STALL_LIMIT_S * US_PER_S
+                                        : UINT64_MAX;
         for (size_t i = 0; r == 0 && i < services.n_items; i++)
-                r = await_down(job, services.items[i], diag);
+                r = await_down(job, services.items[i], until_us, diag);
+        job->holds_down = true;
         return r;
 }
 

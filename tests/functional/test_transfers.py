@@ -401,6 +401,22 @@ class Moves(TransferTest):
         self.assertEqual(self.rows(self.m2, "drained").read_text(), "first")
         self.assertNotRegex(self.cluster.fleetctl("events", "--since=-1h", "--until=now", "drained").ok(), "fail")
 
+    def test_a_unit_leaves_a_full_disk_with_a_companion_that_has_finished(self):
+        for folder in "data", "transfers":
+            (self.m2.root / "var/lib/fleet" / folder).mkdir(exist_ok=True)
+        self.mount_disk(self.m2, "/srv/small", "8m")
+        self.m2.exec("sh", "-ec", "cd /var/lib/fleet; for d in data transfers; do cp -a $d /srv/small; mount --bind /srv/small/$d $d; done").ok()
+        self.addCleanup(self.m2.exec, "sh", "-c", "cd /var/lib/fleet; umount -l data transfers; cp -a /srv/small/data .")
+        self.m2.exec("sh", "-ec", "mkdir /srv/small/db; echo first >/srv/small/db/rows").ok()
+        self.start_on_m2({"crowded.service": service(fleet_lines=["DataPath=/srv/small/db"])})
+        self.cluster.put_unit("prepare.service", service("true", fleet_lines=["MachineOf=crowded.service"]))
+        self.cluster.fleetctl("start", "prepare.service").ok()
+        wait_for(lambda: self.m2.exec("test", "-s", "/srv/small/data/reserve").rc == 0, WAIT_S)
+        self.assertIn("No space left", self.m2.exec("dd", "if=/dev/zero", "of=/srv/small/filler", "bs=4k").err)
+        self.data("move", "crowded", "--to=m3").ok()
+        self.assertEqual((self.m3.root / "srv/small/db/rows").read_text(), "first\n")
+        await_idle(self.cluster)
+
     def test_a_unit_that_fails_on_the_target_returns(self):
         for machine in self.m2, self.m3:
             self.mount_disk(machine, "/srv/tight", "10m")

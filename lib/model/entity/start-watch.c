@@ -30,6 +30,10 @@ int start_check(const Unit *unit, const UnitState *state, Diag *diag) {
         return diag_set(diag, is_down ? -EIO : -EAGAIN, "%s", verdict.why ?: "it is not active");
 }
 
+bool start_has_ended(const UnitState *state) {
+        return state && unit_state_health(state, EXPECT_START).health == HEALTH_ENDED;
+}
+
 static bool is_overdue(const StartWatch *watch, const Unit *unit) {
         UpdateOptions options = { .timeout_ms = UPDATE_TIMEOUT_DEFAULT_MS };
 
@@ -45,7 +49,7 @@ int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uin
                 Diag *diag) {
         const uint64_t passed_ms = watch->seen_ms ? MIN(now_ms - watch->seen_ms, LOOK_MAX_MS) : 0;
         const bool restarts = state && state->facts.n_restarts > watch->n_restarts;
-        int r = start_check(unit, state, diag);
+        int r = watch->may_end && start_has_ended(state) ? 0 : start_check(unit, state, diag);
 
         watch->seen_ms = now_ms;
         watch->n_restarts = state ? state->facts.n_restarts : 0;

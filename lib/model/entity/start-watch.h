@@ -21,12 +21,16 @@ typedef struct StartWatch {
         uint64_t steady_ms;  /* how long it has been up without a restart */
         uint64_t failing_ms; /* how long it has been down or restarting, in all */
         uint64_t waiting_ms; /* how long it has not been up, in all */
+        bool may_end;        /* set by the caller: to end cleanly is no failure of this unit */
         bool has_failed;     /* set by the caller: it has had its UpdateTimeout= already */
 } StartWatch;
 
 /* Returns 0 if the unit is as it should be; or with a message -EAGAIN, or -EIO if it has failed.
  * `state` has its facts. `unit` and `state` may be NULL. */
 int start_check(const Unit *unit, const UnitState *state, Diag *diag);
+
+/* Has the service ended cleanly? `state` may be NULL. */
+bool start_has_ended(const UnitState *state);
 
 /* Returns as start_check(), but -EAGAIN until that has lasted. A start that takes longer than the
  * unit's UpdateTimeout= has failed. `now_ms` is monotonic, and not 0. */

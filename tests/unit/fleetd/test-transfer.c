@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/retry.h"
@@ -13,6 +14,7 @@
 #include "lib/unit/data/backup.h"
 #include "programs/transfer/location.h"
 #include "programs/transfer/run.h"
+#include "programs/transfer/stall.h"
 #include "programs/transfer/tree.h"
 #include "tests/unit/fault.h"
 
@@ -141,11 +143,42 @@ START_TEST(test_the_options_of_backups_are_checked) {
 }
 END_TEST
 
+/* Looks every 10 s, and returns the seconds until the stall is final. */
+static unsigned outlast(Stall *stall) {
+        unsigned s = 0;
+
+        for (; !stall_is_final(stall); s += 10)
+                stall_look(stall, stall->news, stall->looked_us + (uint64_t)10 * US_PER_S);
+        return s;
+}
+
+START_TEST(test_a_copy_hangs_only_if_no_program_works) {
+        const Retry retry = retry_for((uint64_t)30 * US_PER_S, 20);
+        _cleanup_(run_done) Run run = { 0 };
+        Stall stall = { 0 };
+        int status;
+
+        (void)setpgid(0, 0);
+        ck_assert_uint_eq(outlast(&stall), 80);
+        stall_look(&stall, 1, stall.looked_us + (uint64_t)10 * US_PER_S);
+        ck_assert_uint_eq(outlast(&stall), 150);
+
+        words_add(&run.words, "sh", "-c", "while :; do :; done", NULL);
+        ck_assert_int_eq(run_start(&run, NULL), 0);
+        while (stall_is_final(&stall) && retry_pause(&retry))
+                stall_look(&stall, 1, stall.looked_us + (uint64_t)2 * US_PER_S);
+        ck_assert(!stall_is_final(&stall));
+        ck_assert(kill(run.pid, SIGSTOP) == 0 && waitpid(run.pid, &status, WUNTRACED) == run.pid);
+        ck_assert_uint_gt(outlast(&stall), STALL_LIMIT_S);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_the_last_pass_copies_what_rsync_would_miss,
                 test_an_interrupted_installation_is_completed,
                 test_the_options_of_backups_are_checked,
+                test_a_copy_hangs_only_if_no_program_works,
         };
 
         return tests_run("transfer", tests, ELEMENTSOF(tests));
