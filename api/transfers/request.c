@@ -53,7 +53,7 @@ static int write_request(ApiCall *call) {
                         asked->parts[i].id,
                         env_random_below(loop_env(api_call_loop(call)), UINT64_MAX));
         call->logged = (LogSubject){ .action = actions[asked->verb],
-                                     .unit = asked->parts[0].unit,
+                                     .unit = asked->n_parts > 0 ? asked->parts[0].unit : NULL,
                                      .machine = asked->machine };
         registry_write_if_unchanged_since(&call->write, (RecordKey){ RECORD_TRANSFER },
                                           "000000000000", "ffffffffffff", call->revision);

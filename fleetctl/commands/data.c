@@ -20,6 +20,10 @@ static const Flag flags[] = {
           .metavar = "MACHINE",
           .help = "Restore or move to this machine, or list the snapshots from there",
           FLAG_SETS(to_machine) },
+        { .name = "from",
+          .metavar = "UNIT",
+          .help = "Restore from a snapshot of this other unit",
+          FLAG_SETS(from_unit) },
 };
 
 /* --- list --- */
@@ -183,13 +187,15 @@ static int run_backup(Cli *cli, Diag *diag) {
 }
 
 static int run_snapshots(Cli *cli, Diag *diag) {
-        return transfer_snapshots(cli, cli->args.items[1], cli->options.to_machine, diag);
+        return transfer_snapshots(cli, cli->args.n_items > 1 ? cli->args.items[1] : NULL,
+                                  cli->options.to_machine, diag);
 }
 
 static int run_restore(Cli *cli, Diag *diag) {
         const StrList snapshots = { cli->args.items + 2, cli->args.n_items - 2 };
 
-        return transfer_restore(cli, cli->args.items[1], &snapshots, cli->options.to_machine, diag);
+        return transfer_restore(cli, cli->args.items[1], &snapshots, cli->options.from_unit,
+                                cli->options.to_machine, diag);
 }
 
 static int run_move(Cli *cli, Diag *diag) {
@@ -208,7 +214,7 @@ static const Verb verbs[] = {
         { "list", 0, 0, run_on_records, "Error listing the data", .lists = true },
         { "forget", 1, 1, run_on_records, "Error listing the data" },
         { "backup", 1, 1, run_backup, "Error backing up the data" },
-        { "snapshots", 1, 1, run_snapshots, "Error listing the snapshots", .takes_machine = true,
+        { "snapshots", 0, 1, run_snapshots, "Error listing the snapshots", .takes_machine = true,
           .lists = true },
         { "restore", 1, SIZE_MAX, run_restore, "Error restoring the data", .takes_machine = true },
         { "move", 1, 1, run_move, "Error moving the data", .takes_machine = true },
@@ -222,6 +228,8 @@ static int check_usage(const Cli *cli, const Verb *verb, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s", usage_message);
         if (cli->options.to_machine && !verb->takes_machine)
                 return diag_set(diag, -EINVAL, "'data %s' does not take --to", verb->name);
+        if (cli->options.from_unit && verb->run != run_restore)
+                return diag_set(diag, -EINVAL, "'data %s' does not take --from", verb->name);
         if (cli->options.is_json && !verb->lists)
                 return diag_set(diag, -EINVAL, "'data %s' does not take --output", verb->name);
         return 0;
@@ -248,18 +256,19 @@ static int run(Cli *cli) {
 
 const Command cmd_data = {
         .name = "data",
-        .usage = "list | VERB UNIT [SNAPSHOT...] [--to=MACHINE]",
+        .usage = "list | snapshots | VERB UNIT [SNAPSHOT...]",
         .summary = "List, back up, restore or move the local data of units",
         .description = "'list' shows each unit's local data and its machine. The state is\n"
                        "'current', 'unused' if no unit has the data any more, 'stale' for what\n"
                        "a unit has left behind, 'diverged' for a copy that a restore of the store\n"
                        "has left behind, or 'forgotten'.\n"
                        "\n"
-                       "'backup' makes a backup now, and 'snapshots' lists the backups. Both use\n"
-                       "the restic repository that the secret backup-repository names.\n"
+                       "'backup' makes a backup now, and 'snapshots' lists the backups of a unit,\n"
+                       "or all. Both use the repository that the secret backup-repository names.\n"
                        "\n"
                        "'restore' brings back the latest or the named snapshot: on the unit's\n"
                        "machine, or on another if that is gone. What it replaces is set aside.\n"
+                       "With --from, it fills the unit from another's snapshot, as a rehearsal.\n"
                        "\n"
                        "'move' copies the data while the unit runs, stops it, copies the rest,\n"
                        "and starts it on the new machine, with the units that belong with it.\n"

@@ -60,6 +60,7 @@ typedef struct Options {
         const char *by;         /* author of new content; NULL = the user */
         Count canary;           /* how many instances of each service to update */
         Count to;               /* number of the version to return to */
+        const char *from_unit;  /* whose snapshot to restore */
         const char *to_machine; /* where data is to go */
         bool with_data;
         Count release;           /* number of the release to return to */

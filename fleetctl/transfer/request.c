@@ -31,23 +31,38 @@ static void add_part(Request *request, const DataRecord *data) {
                                &(TransferPart){ data->unit, data->names, data->id }));
 }
 
-int request_begin(Request *request, Client *client, const char *word, Diag *diag) {
-        _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(freep) char *name = NULL;
-        const Unit *unit;
+int request_begin_without_unit(Request *request, Client *client, Diag *diag) {
         int r = client_list_data(client, &request->data, diag);
 
         request->client = client;
         client_want_facts(client);
-        must(unit_name_mangle(word, &name));
-        r = r ?: unit_name_check(name, diag);
         r = r ?: snapshot_read(client, NULL, &request->cluster, diag);
-        r = r ?: machines_read_all(client, &request->machines, diag);
+        return r ?: machines_read_all(client, &request->machines, diag);
+}
+
+int request_name_unit(const Request *request, const char *word, char **ret_name, Diag *diag) {
+        _cleanup_(freep) char *name = NULL;
+        const Unit *unit;
+        int r;
+
+        must(unit_name_mangle(word, &name));
+        r = unit_name_check(name, diag);
         if (r != 0)
                 return r;
-
         unit = snapshot_unit_meant(&request->cluster, name);
-        request->unit = xstrdup(unit ? unit->name : name);
+        *ret_name = xstrdup(unit ? unit->name : name);
+        return 0;
+}
+
+int request_begin(Request *request, Client *client, const char *word, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const int r = request_begin_without_unit(request, client, diag)
+                              ?: request_name_unit(request, word, &request->unit, diag);
+        const Unit *unit;
+
+        if (r != 0)
+                return r;
+        unit = snapshot_unit(&request->cluster, request->unit);
         request->home = data_list_find(&request->data, request->unit);
         xstrlist_add(&request->group, request->unit);
         if (unit && unit->options)

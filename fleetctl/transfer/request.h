@@ -26,6 +26,13 @@ typedef struct Request {
 int request_begin(Request *request, Client *client, const char *word, Diag *diag);
 void request_done(Request *request);
 
+/* Like request_begin(), for a request without parts. */
+int request_begin_without_unit(Request *request, Client *client, Diag *diag);
+
+/* The name of the unit that a word of the command line means, which need not exist. The caller frees
+ * it. */
+int request_name_unit(const Request *request, const char *word, char **ret_name, Diag *diag);
+
 /* Is the machine in the cluster? */
 bool request_has_machine(const Request *request, const char *id);
 

@@ -118,15 +118,41 @@ static void print_snapshots(const TransferRecord *listing, bool with_header) {
                 with_header);
 }
 
+/* The machine that a restore would take is the most likely to have restic. Any will do. */
+static int begin_listing(Request *request, Client *client, const char *unit, const char *to,
+                         Diag *diag) {
+        int r = request_begin(request, client, unit, diag) ?: prefer_home(request, to, diag);
+
+        if (r == 0 && !request->asked.machine)
+                r = request_relocate(request, diag);
+        return request->asked.machine ? 0 : r;
+}
+
+/* A machine that has made a backup has restic. */
+static int begin_full_listing(Request *request, Client *client, const char *to, Diag *diag) {
+        const int r = request_begin_without_unit(request, client, diag)
+                              ?: prefer_home(request, to, diag);
+        const char **chosen = &request->asked.machine;
+
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (const DataRecord, data, request->data.items, request->data.n_items)
+                if (!*chosen && data->backup.made_s > 0 &&
+                    request_has_machine(request, data->machine))
+                        *chosen = data->machine;
+        FOREACH_IN_ARRAY (const Machine, machine, request->machines.machines,
+                          request->machines.n_machines)
+                if (!*chosen && machine->missing_since_s == 0)
+                        *chosen = machine->id;
+        return *chosen ? 0 : diag_set(diag, -EHOSTDOWN, "the cluster has no machine");
+}
+
 int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *diag) {
         _cleanup_(request_done) Request request = { 0 };
-        int r = request_begin(&request, cli->client, unit, diag) ?: prefer_home(&request, to, diag);
+        int r = unit ? begin_listing(&request, cli->client, unit, to, diag)
+                     : begin_full_listing(&request, cli->client, to, diag);
 
-        /* The machine that a restore would take is the most likely to have restic. Any will do. */
-        if (r == 0 && !request.asked.machine)
-                r = request_relocate(&request, diag);
-        if (request.asked.machine)
-                r = request_run(&request, TRANSFER_SNAPSHOTS, diag);
+        r = r ?: request_run(&request, TRANSFER_SNAPSHOTS, diag);
         if (r < 0 && request.outcome.n_snapshots == 0)
                 return r;
         if (cli->options.is_json)
@@ -146,6 +172,8 @@ static bool is_named(const DataSnapshot *snapshot, const StrList *words) {
 }
 
 static int check_named(const Request *request, const StrList *words, Diag *diag) {
+        const char *unit = transfer_part_source(request->asked.parts);
+
         for (size_t i = 0; i < words->n_items; i++) {
                 bool is_known = false;
 
@@ -155,7 +183,7 @@ static int check_named(const Request *request, const StrList *words, Diag *diag)
                 if (!is_known)
                         return diag_set(diag, -ENOENT,
                                         "%s has no snapshot %s; see: fleetctl data snapshots %s",
-                                        request->unit, words->items[i], request->unit);
+                                        unit, words->items[i], unit);
         }
         return 0;
 }
@@ -164,7 +192,8 @@ static int check_named(const Request *request, const StrList *words, Diag *diag)
 static bool has_snapshot(const Request *request, const TransferPart *part, const StrList *words) {
         FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
                           request->outcome.n_snapshots)
-                if (streq(snapshot->unit, part->unit) && (!words || is_named(snapshot, words)))
+                if (streq(snapshot->unit, transfer_part_source(part)) &&
+                    (!words || is_named(snapshot, words)))
                         return true;
         return false;
 }
@@ -181,7 +210,7 @@ static int list_for_restore(Request *request, const StrList *words, Diag *diag) 
                         return diag_wrap(
                                 diag, r,
                                 "the latest snapshot of %s is unknown, so add the one that you want to the command",
-                                part->unit);
+                                transfer_part_source(part));
                 }
         cli_warn("%s", diag->message);
         return 0;
@@ -196,11 +225,11 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
 
         FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
                           request->outcome.n_snapshots) {
-                if (!streq(snapshot->unit, part->unit))
+                if (!streq(snapshot->unit, transfer_part_source(part)))
                         continue;
                 if (named && is_named(snapshot, words))
                         return diag_set(diag, -ENOTUNIQ, "that names several snapshots of %s",
-                                        part->unit);
+                                        snapshot->unit);
                 if (is_named(snapshot, words))
                         named = snapshot;
                 is_mixed |= latest && !streq(latest->origin, snapshot->origin);
@@ -211,7 +240,7 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                 return diag_set(
                         diag, -ENOTUNIQ,
                         "the snapshots of %s stem from different data, as after an empty start (see ORIGIN); add the one that you want to the command",
-                        part->unit);
+                        latest->unit);
         }
         chosen = named ?: latest;
         if (!chosen)
@@ -220,7 +249,7 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                 return diag_set(
                         diag, -EINVAL,
                         "the snapshot is a dump of %s, which only the service can load; get it with: restic dump %.*s dump",
-                        part->unit, SNAPSHOT_SHORT, chosen->id);
+                        chosen->unit, SNAPSHOT_SHORT, chosen->id);
         part->snapshot = xstrdup(chosen->id);
         text_print_line(stdout, "Restoring %s on machine %s from snapshot %.*s of %s", part->unit,
                         request_machine_name(request, request->asked.machine).text, SNAPSHOT_SHORT,
@@ -236,14 +265,34 @@ static int borrow_snapshot(const TransferRecord *asked, TransferPart *part, Diag
                         part->snapshot = xstrdup(other->snapshot);
         if (part->snapshot)
                 return 0;
+        if (part->from)
+                return diag_set(
+                        diag, -ENOENT,
+                        "the repository has no snapshot of %s; see: fleetctl data snapshots",
+                        part->from);
         return diag_set(
                 diag, -ENOENT,
                 "the repository has no snapshot of %s; to let it begin empty, run: fleetctl data forget %s",
                 part->unit, part->unit);
 }
 
-int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *to,
-                     Diag *diag) {
+static int take_source(Request *request, const char *word, Diag *diag) {
+        _cleanup_(freep) char *name = NULL;
+        const int r = request_name_unit(request, word, &name, diag);
+
+        if (r != 0 || streq(name, request->unit))
+                return r;
+        if (request->asked.n_parts > 1)
+                return diag_set(
+                        diag, -EINVAL,
+                        "%s would change its machine, and take the data of %s along; first move or restore it without --from",
+                        request->unit, request->asked.parts[1].unit);
+        request->asked.parts[0].from = TAKE(name);
+        return 0;
+}
+
+int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *from,
+                     const char *to, Diag *diag) {
         _cleanup_(request_done) Request request = { 0 };
         const TransferRecord *asked = &request.asked;
         int r = request_begin(&request, cli->client, unit, diag);
@@ -252,6 +301,8 @@ int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
         r = r ?: prefer_home(&request, to, diag);
         if (r == 0 && !(request.home && streq_optional(request.home->machine, asked->machine)))
                 r = request_relocate(&request, diag);
+        if (r == 0 && from)
+                r = take_source(&request, from, diag);
         r = r ?: list_for_restore(&request, snapshots, diag);
         r = r ?: check_named(&request, snapshots, diag);
         for (size_t i = 0; r == 0 && i < asked->n_parts; i++)

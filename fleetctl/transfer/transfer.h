@@ -12,12 +12,13 @@
 /* Make a backup now. */
 int transfer_backup(const Cli *cli, const char *unit, Diag *diag);
 
-/* List the unit's snapshots. */
+/* List the unit's snapshots, or all if it is NULL. */
 int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *diag);
 
-/* Restore the unit, and wait until it runs. `snapshots` has the beginnings of IDs; it may be empty. */
-int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *to,
-                     Diag *diag);
+/* Restore the unit, and wait until it runs. `snapshots` has the beginnings of IDs; it may be empty.
+ * `from` names another unit whose snapshots to take, or is NULL. */
+int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *from,
+                     const char *to, Diag *diag);
 
 /* Move the unit with those that belong with it, and wait until they run. */
 int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag);

@@ -323,7 +323,8 @@ int startable_check(Job *job, Diag *diag);
 uint32_t origin_mark(const Job *job);
 void origin_drop_former(const Job *job);
 
-/* Let the complete copies keep their marks under the parts' new IDs. */
+/* Let the complete copies keep their marks under the parts' new IDs, except those of another unit's
+ * data. */
 void origin_pass_on(const Job *job);
 
 /* services.c: the units of this machine that use the parts' data */

@@ -64,7 +64,8 @@ static int run_job(const char *id, Diag *diag) {
                 return r;
 
         (void)fprintf(stderr, "%s of %s: %s\n", transfer_verb_to_string(job.record.verb),
-                      job.record.parts[0].unit, why ?: "done");
+                      job.record.n_parts > 0 ? job.record.parts[0].unit : "all units",
+                      why ?: "done");
         while (job_conclude(&job, why, diag) < 0) {
                 if (!streq(logged.message, diag->message))
                         (void)fprintf(stderr, "Cannot conclude it yet: %s\n", diag->message);

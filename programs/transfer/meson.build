@@ -1,6 +1,6 @@
 # Backs up, restores and moves the local data of units.
 transfer_parts = static_library('transfer-parts',
-  'job.c', 'location.c', 'locks.c', 'restic.c', 'restic-output.c', 'run.c', 'stall.c', 'tree.c',
+  'counterpart.c', 'job.c', 'location.c', 'locks.c', 'restic.c', 'restic-output.c', 'run.c', 'stall.c', 'tree.c',
   dependencies: jansson, link_with: base, include_directories: root)
 executable('fleet-transfer',
   'arrival.c',

@@ -5,6 +5,8 @@
 
 #include <unistd.h>
 
+#include "lib/unit/data/data.h"
+#include "programs/transfer/counterpart.h"
 #include "programs/transfer/restic.h"
 
 enum { READ_ATTEMPTS = 5 };
@@ -83,20 +85,66 @@ static int fetch(Restore *restore, const char *snapshot, const Place *place, con
         _cleanup_(run_done) Run run = restic_command(&restore->restic, "restore");
         const Path target = path_of("%s/snapshot", place_stage_path(place).text),
                    copy = place_copy(place);
+        const char *name = json_string_value(json_object_get(entry, "from")) ?: place->item.name;
         const bool has_holes = manifest_number(entry, "holeBytes") > 0;
         int r;
 
         words_add(&run.words, "--no-lock", "--target", target.text, snapshot, NULL);
-        add_include(&run.words, place->item.name);
+        add_include(&run.words, name);
         if (has_holes && restore->keeps_holes)
                 words_add(&run.words, "--sparse", NULL);
         r = read_despite_prunes(restore, &run, target.text, diag);
-        if (r == 0 && rename(path_of("%s/%s", target.text, place->item.name).text, copy.text) < 0)
+        if (r == 0 && rename(path_of("%s/%s", target.text, name).text, copy.text) < 0)
                 return fail_errno(diag, "restore", place->item.name);
         if (r == 0 && has_holes && !restore->keeps_holes)
                 r = tree_dig_holes(copy.text, diag);
         r = r ?: place_check_volumes(restore->job, place, entry, PASS_LAST, diag);
         return r ?: tree_map_owners(copy.text, json_object_get(entry, "owners"), diag);
+}
+
+/* The source's folders must not be among those that are replaced. */
+static int check_apart(const Job *job, const TransferPart *part, Diag *diag) {
+        const DataRecord *source = data_list_find(&job->data, part->from);
+
+        if (source && streq(source->machine, job->record.machine) &&
+            unit_data_shares_files(&part->names, &source->names))
+                return diag_set(
+                        diag, -EEXIST,
+                        "%s and %s have their data in the same place, so both would be restored; give %s folders and volumes of its own",
+                        part->unit, part->from, part->unit);
+        return 0;
+}
+
+/* Gives the entries of another unit's manifest the names of our places, and their own in "from". What
+ * they say of mounts, parents and volumes does not apply here. */
+static int adapt_manifest(Job *job, const TransferPart *part, json_t *manifest, Diag *diag) {
+        static const char *const foreign[] = { "mount", "mounter", "parents", "volumes" };
+        _cleanup_(strlist_done) StrList theirs = { 0 }, own = { 0 };
+        json_auto_t *original = need_pointer(json_copy(manifest));
+        const char *name;
+        json_t *entry;
+
+        json_object_foreach (original, name, entry)
+                words_add(&theirs, name, NULL);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (!place_find_outer(job, place))
+                        words_add(&own, place->item.name, NULL);
+        (void)json_object_clear(manifest);
+        json_object_foreach (original, name, entry) {
+                const char *counterpart = counterpart_find(name, &theirs, &own);
+
+                if (!counterpart)
+                        return diag_set(
+                                diag, -EINVAL,
+                                "cannot tell which folder or volume of %s is to get %s; give it one whose name ends with the same words",
+                                part->unit, name);
+                for (size_t i = 0; i < ELEMENTSOF(foreign); i++)
+                        (void)json_object_del(entry, foreign[i]);
+                need(json_object_set_new(entry, "from", json_string(name))
+                             ?: json_object_set(manifest, counterpart, entry));
+                job_note(job, "%s of %s goes to %s", name, part->from, counterpart);
+        }
+        return 0;
 }
 
 /* Removes from the manifest what an earlier part has brought. */
@@ -133,9 +181,12 @@ static int restore_part(Restore *restore, size_t i_part, Diag *diag) {
         Job *job = restore->job;
         const Path snapshot = path_of("%s", job->record.parts[i_part].snapshot);
         json_auto_t *manifest = NULL;
-        int r = read_manifest(restore, snapshot.text, &manifest, diag)
-                        ?: prepare(restore, manifest, diag);
+        int r = read_manifest(restore, snapshot.text, &manifest, diag);
+        const TransferPart *part = &job->record.parts[i_part];
 
+        if (r == 0 && part->from)
+                r = check_apart(job, part, diag) ?: adapt_manifest(job, part, manifest, diag);
+        r = r ?: prepare(restore, manifest, diag);
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
                 const json_t *entry = json_object_get(manifest, place->item.name);
 

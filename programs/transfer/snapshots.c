@@ -20,6 +20,20 @@ static bool is_ours(const json_t *snapshot) {
         return tag_of(snapshot, "fleet") && tag_of(snapshot, "data=");
 }
 
+static void add_snapshot(Job *job, const json_t *item, const char *unit) {
+        const DataSnapshot snapshot = {
+                .id = json_string_value(json_object_get(item, "id")),
+                .unit = unit,
+                .origin = tag_of(item, "data="),
+                .hostname = json_string_value(json_object_get(item, "hostname")),
+                .at_s = restic_time_of(item),
+                .is_dump = tag_of(item, "dump"),
+        };
+
+        if (snapshot.id && unit && is_ours(item))
+                need(transfer_add_snapshot(&job->news, &snapshot));
+}
+
 static void add_snapshots(Job *job, const json_t *all, const char *unit) {
         const DataRecord *data = data_list_find(&job->data, unit);
         const char *former = data && data->from ? data->from : unit;
@@ -30,19 +44,9 @@ static void add_snapshots(Job *job, const json_t *all, const char *unit) {
         json_array_foreach (all, i, item)
                 if (STREQ_ANY(tag_of(item, "unit="), unit, former) && is_ours(item))
                         need(strlist_add_once(&origins, tag_of(item, "data=")));
-        json_array_foreach (all, i, item) {
-                const DataSnapshot snapshot = {
-                        .id = json_string_value(json_object_get(item, "id")),
-                        .unit = unit,
-                        .origin = tag_of(item, "data="),
-                        .hostname = json_string_value(json_object_get(item, "hostname")),
-                        .at_s = restic_time_of(item),
-                        .is_dump = tag_of(item, "dump"),
-                };
-
-                if (snapshot.id && is_ours(item) && strlist_has(&origins, snapshot.origin))
-                        need(transfer_add_snapshot(&job->news, &snapshot));
-        }
+        json_array_foreach (all, i, item)
+                if (strlist_has(&origins, tag_of(item, "data=") ?: ""))
+                        add_snapshot(job, item, unit);
 }
 
 static int compare_times(const void *a, const void *b) {
@@ -121,7 +125,9 @@ int snapshots_run(Job *job, Diag *diag) {
         if (!all)
                 return diag_set(diag, -EBADMSG, "cannot read restic's list of snapshots");
         FOREACH_IN_ARRAY (const TransferPart, part, job->record.parts, job->record.n_parts)
-                add_snapshots(job, all, part->unit);
+                add_snapshots(job, all, transfer_part_source(part));
+        for (size_t i = 0; job->record.n_parts == 0 && i < json_array_size(all); i++)
+                add_snapshot(job, json_array_get(all, i), tag_of(json_array_get(all, i), "unit="));
         array_sort(job->news.snapshots, job->news.n_snapshots, sizeof(DataSnapshot), compare_times);
         shorten(job);
         return check_complete(&restic, &ids, all, diag);

@@ -220,6 +220,20 @@ class Backups(TransferTest):
             self.data("restore", "ill").ok()
             self.assertTrue(self.m2.is_active("ill.service"))
 
+    def test_a_rehearsal_fills_another_unit_and_leaves_the_source_alone(self):
+        self.start_db("shop", others={
+            "staging.service": service(service_lines=["DynamicUser=yes", "StateDirectory=staging"], fleet_lines=["Data=local", "BackupKeep=days=0 last=1"]),
+            "twin.service": service(service_lines=["DynamicUser=yes", "StateDirectory=shop"], fleet_lines=["Data=local"])})
+        snapshot = back_up(self.cluster, "shop")
+        self.rows(self.m2, "shop").write_text("second")
+        self.rows(self.m2, "staging").write_text("trial")
+        self.assert_fails("in the same place", "restore", "twin", "--from=shop")
+        self.data("restore", "staging", "--from=shop").ok()
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /var/lib/private; cat staging/rows staging.replaced-*/rows shop/rows").ok(), "firsttrialsecond")
+        own = back_up(self.cluster, "staging")
+        self.assertEqual(self.snapshots("shop"), [snapshot])
+        self.assertRegex(self.data("snapshots").ok(), rf"{snapshot}.*shop.service.*\n{own}.*staging.service")
+
     def test_the_unit_and_the_secret_are_enough_for_a_new_cluster(self):
         self.start_db("reborn", "Backup=2199-01-01")
         back_up(self.cluster, "reborn")
@@ -404,7 +418,8 @@ class Moves(TransferTest):
     def test_a_unit_leaves_a_full_disk_with_a_companion_that_has_finished(self):
         for folder in "data", "transfers":
             (self.m2.root / "var/lib/fleet" / folder).mkdir(exist_ok=True)
-        self.mount_disk(self.m2, "/srv/small", "8m")
+        for machine in self.m2, self.m3:
+            self.mount_disk(machine, "/srv/small", "8m")
         self.m2.exec("sh", "-ec", "cd /var/lib/fleet; for d in data transfers; do cp -a $d /srv/small; mount --bind /srv/small/$d $d; done").ok()
         self.addCleanup(self.m2.exec, "sh", "-c", "cd /var/lib/fleet; umount -l data transfers; cp -a /srv/small/data .")
         self.m2.exec("sh", "-ec", "mkdir /srv/small/db; echo first >/srv/small/db/rows").ok()

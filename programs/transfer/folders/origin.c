@@ -72,6 +72,11 @@ void origin_pass_on(const Job *job) {
                                           ? path_of("%s/", place->item.path)
                                           : place_copy(place);
 
+                /* Otherwise its snapshots would pass for those of the unit that it stems from. */
+                if (part->from) {
+                        (void)lremovexattr(copy.text, mark_name);
+                        (void)lremovexattr(copy.text, data_name);
+                }
                 if (lgetxattr(copy.text, mark_name, NULL, 0) > 0)
                         set_data(copy.text, part->unit, part->new_id);
         }

@@ -12,6 +12,7 @@
 #include "lib/base/retry.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/data/backup.h"
+#include "programs/transfer/counterpart.h"
 #include "programs/transfer/location.h"
 #include "programs/transfer/run.h"
 #include "programs/transfer/stall.h"
@@ -173,12 +174,39 @@ START_TEST(test_a_copy_hangs_only_if_no_program_works) {
 }
 END_TEST
 
+START_TEST(test_the_folders_of_two_units_pair_by_their_last_words) {
+        static const struct {
+                const char *theirs[2], *own[2];
+                const char *counterpart; /* of the first of `theirs` */
+        } rows[] = {
+                { { "/var/lib/shop" }, { "volume:staging" }, "volume:staging" },
+                { { "volume:shop-db", "volume:shop-log" },
+                  { "volume:log", "volume:db" },
+                  "volume:db" },
+                { { "/a/db/data", "/a/log/data" }, { "/b/log/data", "/b/db/data" }, "/b/db/data" },
+                { { "/a/data", "/b/data" }, { "/b/data", "/a/data" }, "/a/data" },
+                { { "/a/data", "/b/data" }, { "/c/data" }, NULL },
+                { { "/a/data" }, { "/b/data", "/c/data" }, NULL },
+                { { "/a/data", "/a/log" }, { "/b/metadata", "/b/log" }, NULL },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                const StrList theirs = { (char **)rows[i].theirs, 1 + !!rows[i].theirs[1] };
+                const StrList own = { (char **)rows[i].own, 1 + !!rows[i].own[1] };
+
+                ck_assert_pstr_eq(counterpart_find(theirs.items[0], &theirs, &own),
+                                  rows[i].counterpart);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_the_last_pass_copies_what_rsync_would_miss,
                 test_an_interrupted_installation_is_completed,
                 test_the_options_of_backups_are_checked,
                 test_a_copy_hangs_only_if_no_program_works,
+                test_the_folders_of_two_units_pair_by_their_last_words,
         };
 
         return tests_run("transfer", tests, ELEMENTSOF(tests));

@@ -27,6 +27,7 @@ static bool is_hexadecimal(const char *text, size_t n_digits) {
 }
 
 static const Field part_fields[] = {
+        { "from", MEMBER(TransferPart, from) },
         { "id", MEMBER(TransferPart, id) },
         { "names", MEMBER(TransferPart, names) },
         { "newID", MEMBER(TransferPart, new_id) },
@@ -49,7 +50,7 @@ static int transfer_finish(void *value, Diag *diag) {
         TransferRecord *record = value;
         const size_t n_max = record->verb == TRANSFER_BACKUP ? 1 : TRANSFER_PARTS_MAX;
 
-        if (record->n_parts == 0 || record->n_parts > n_max)
+        if ((record->n_parts == 0 && record->verb != TRANSFER_SNAPSHOTS) || record->n_parts > n_max)
                 return diag_set(diag, -EBADMSG, "\"parts\" must have 1 to %zu units", n_max);
         if (!record_machine_id_is_valid(record->machine))
                 return diag_set(diag, -EBADMSG, "\"machine\" must be the ID of a machine");
@@ -75,6 +76,8 @@ static int transfer_finish(void *value, Diag *diag) {
                     transfer_find_part(record, part->unit) != part)
                         return diag_set(diag, -EBADMSG,
                                         "each part needs a valid \"unit\" of its own");
+                if (part->from && unit_name_check(part->from, NULL) < 0)
+                        return diag_set(diag, -EBADMSG, "\"from\" must be the name of a unit");
                 if (record->verb == TRANSFER_RESTORE &&
                     !is_hexadecimal(part->snapshot, SNAPSHOT_ID_DIGITS))
                         return diag_set(diag, -EBADMSG,

@@ -58,13 +58,19 @@ typedef struct TransferPart {
         uint32_t id;          /* DataRecord.id at the request; 0 if there was no record */
         uint32_t new_id;      /* from the switch on; chosen by the API */
         const char *snapshot; /* the ID of the one to restore, or NULL */
+        const char *from; /* another unit, whose snapshots it gets instead of its own; or NULL */
 } TransferPart;
 DECLARE_RECORD(TransferPart, transfer_part)
+
+/* The unit whose snapshots the part gets. Borrowed. */
+static inline const char *transfer_part_source(const TransferPart *part) {
+        return part->from ?: part->unit;
+}
 
 /* A snapshot in the repository. */
 typedef struct DataSnapshot {
         const char *id;
-        const char *unit;     /* the part that it can be restored to */
+        const char *unit;     /* the unit whose data it has */
         const char *origin;   /* equal in snapshots that stem from the same data */
         const char *hostname; /* or NULL */
         uint64_t at_s;
@@ -80,7 +86,7 @@ typedef struct TransferRecord {
         const char *source;  /* of a move: ID of the machine that has the data */
         const char *address; /* of the source */
         const char *key, *source_key; /* digests of the two machines' public keys */
-        TransferPart *parts;          /* owned array; not empty */
+        TransferPart *parts;          /* owned array; a listing without any is of all units */
         size_t n_parts;
         StrList starts; /* of a move: the units that run, and so must be able to run on the target */
         bool is_down;   /* of a move: a part has failed, so stopping it at once costs nothing */
