@@ -125,8 +125,7 @@ static int forget_start(ApiCall *call) {
         call->logged = (LogSubject){ .action = "forget-data", .unit = call->name };
         if (!api_call_check_unit(call))
                 return 0;
-        return api_call_require_level(call, (LevelNeed){ FEATURE_DATA, LEVEL_OF_LEADER },
-                                      api_call_attempt);
+        return api_call_attempt(call);
 }
 
 const ApiHandler api_data_forget = { forget_start, sizeof(ForgetCall), .attempt = forget_attempt,

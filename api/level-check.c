@@ -55,7 +55,7 @@ static int refuse(ApiCall *call) {
                 "%s%sfleetd on machine%s %s%s %s the cluster, and is too old for %s: it needs fleet %s",
                 need->subject ?: "", need->subject ? ": " : "", check->n_older > 1 ? "s" : "",
                 check->names, more, need->scope == LEVEL_OF_LEADER ? "leads" : "is in",
-                feature_name(need->feature), feature_release(need->feature));
+                feature_name(need->feature), level_release(feature_level(need->feature)));
 }
 
 static int on_machines(ApiCall *call, const RegistryPage *page) {

@@ -64,7 +64,6 @@ api = static_library('api', [
     'units/files.c',
     'units/read.c',
     'units/releases.c',
-    'units/renames.c',
     'units/rollout.c',
     'units/selection.c',
     'units/sets.c',

@@ -157,8 +157,7 @@ static int get_start(ApiCall *call) {
 const ApiHandler api_secret_get = { get_start };
 
 /* PUT secrets/NAME gives a secret a value; PATCH makes another stored version the current one.
- * PUT new-secrets/NAME never replaces a value. It has a path of its own, because an older daemon would
- * ignore a parameter or a header, and replace the value.
+ * PUT new-secrets/NAME never replaces a value.
  *
  * A PUT first has the cipher compare the value with the current one, so that repeating it makes no new
  * version. Only admins learn the result, and they can obtain every secret anyway. Versions are random:
@@ -332,8 +331,7 @@ static int put_start(ApiCall *call) {
                                       VERSION_BY_MAX_BYTES);
         if (api_call_name_author(call, &set->by) < 0)
                 return -ENOMEM;
-        return api_call_require_level(call, (LevelNeed){ FEATURE_SECRETS, LEVEL_OF_ALL },
-                                      api_call_attempt);
+        return api_call_attempt(call);
 }
 
 const ApiHandler api_secret_put = { put_start, sizeof(ValueCall), .attempt = put_read,

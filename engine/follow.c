@@ -172,7 +172,6 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (engine->view == VIEW_COMPLETE && record->key.kind == RECORD_MACHINE)
                 engine_note_machine(engine, record);
 
-        set_index_on_record(engine->sets, record);
         r = engine_apply(engine, record);
         r = r ?: locks_apply(&engine->locks, record);
         r = r ?: operations_apply(&engine->operations, record);

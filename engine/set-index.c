@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /*   DUE --write "building"--> WAITING --> LISTING --> REPAIRING --write "complete"--> SETTLED
- *    |  ^                        |           |            |                              |
- *    |  +------------------------+-----------+------------+--- a failure; an older daemon
- *    +--delete engine/sets, if there is an older daemon--> SETTLED --none is left--> DUE
+ *    ^                           |           |            |
+ *    +---------------------------+-----------+------------+--- a failure
  *
  * The list begins after "building" is written, so the API writes the entries of all later changes. An
  * entry too many is harmless. One is removed only if the API has not written it again since the list.
@@ -30,7 +29,7 @@ typedef enum IndexState {
         INDEX_WAITING, /* another user of the shared LongList has to finish first */
         INDEX_LISTING,
         INDEX_REPAIRING,
-        INDEX_SETTLED, /* marked complete, or engine/sets deleted, unless that write fails */
+        INDEX_SETTLED, /* marked complete, unless that write fails */
 } IndexState;
 
 /* An entry that only one of in-set/ and versions/ has. */
@@ -46,8 +45,6 @@ struct SetIndex {
         IndexState state;
         int64_t announced; /* revision at which "building" was written */
         uint64_t delay_us;
-        bool has_older;     /* some daemon is too old to write in-set/ entries */
-        bool has_new_level; /* `has_older` may be out of date */
         HashMap differences;
         LoopTimer timer;
         RegistryWrite write;
@@ -65,7 +62,7 @@ static void begin_again(SetIndex *index, uint64_t delay_us) {
 static void fail(SetIndex *index, int status) {
         log_line(LOG_INFO, "Cannot update the index of sets, trying again: %s",
                  registry_outcome_to_string(status));
-        begin_again(index, index->has_older ? US_PER_S : RETRY_US + index->delay_us);
+        begin_again(index, RETRY_US + index->delay_us);
 }
 
 /* Writing */
@@ -199,23 +196,8 @@ static void on_timer(LoopTimer *timer) {
                 return;
         }
         term_write_begin(index->term, &index->write);
-        if (index->has_older)
-                registry_write_delete(&index->write, index_key);
-        else
-                put_text(index, index_key, "building");
-        commit(index, index->has_older ? INDEX_SETTLED : INDEX_ANNOUNCING);
-}
-
-static void set_has_older(SetIndex *index, bool has_older) {
-        index->has_older = has_older;
-        begin_again(index, has_older ? 0 : index->delay_us);
-}
-
-static bool cluster_has_older(const Cluster *cluster) {
-        for (size_t i = 0; i < cluster->n_present; i++)
-                if (cluster->by_id[i]->level < LEVEL_2_1)
-                        return true;
-        return false;
+        put_text(index, index_key, "building");
+        commit(index, INDEX_ANNOUNCING);
 }
 
 void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
@@ -223,9 +205,6 @@ void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
         SetIndex *index = *io_index;
 
         if (index && index->state != INDEX_STOPPED) {
-                if (index->has_new_level && cluster_has_older(cluster) != index->has_older)
-                        set_has_older(index, !index->has_older);
-                index->has_new_level = false;
                 if (index->state == INDEX_WAITING)
                         begin_list(index);
                 return;
@@ -242,17 +221,7 @@ void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
                 store_scope_bind(term->scope, &index->write.request);
         }
         index->delay_us = cluster->units.n_nodes * DELAY_US_PER_UNIT;
-        set_has_older(index, cluster_has_older(cluster));
-}
-
-/* React to an older daemon at once: set_index_turn() does not run while the view is incomplete. */
-void set_index_on_record(SetIndex *index, const Record *record) {
-        if (!index || index->state == INDEX_STOPPED || record->key.kind != RECORD_MACHINE)
-                return;
-        if (!index->has_older && !record->is_deleted && !record->is_bad &&
-            record->machine.level < LEVEL_2_1)
-                set_has_older(index, true);
-        index->has_new_level = index->has_older;
+        begin_again(index, index->delay_us);
 }
 
 void set_index_end(SetIndex *index) {

@@ -3,9 +3,8 @@
 
 /* The index of sets (docs/internals/records.md), which spares `plan` and `apply` in a large cluster
  * from reading versions/ of all units. While engine/sets exists, the API writes in-set/ together with
- * versions/. Older daemons do not, and may have written under an earlier leader. So each leader checks
- * the index before it marks it complete, and deletes engine/sets while the cluster has such a
- * daemon. */
+ * versions/. The records may be older than that key, so each leader checks the index before it marks
+ * it complete. */
 
 #include "engine/term.h"
 #include "engine/view/long-list.h"
@@ -18,10 +17,7 @@ enum { SET_INDEX_UNITS = 2000 /* up to this many units, clients read them all: n
  * index borrows `term` and `list`. */
 void set_index_turn(SetIndex **io_index, const Term *term, LongList *list);
 
-/* Call it for each record that the view gets. Takes a NULL index, like the functions below. */
-void set_index_on_record(SetIndex *index, const Record *record);
-
-/* This machine leads no longer: cancel what is in flight. */
+/* This machine leads no longer: cancel what is in flight. Takes NULL, like set_index_free(). */
 void set_index_end(SetIndex *index);
 
 /* Free the index. No request may be in flight. */

@@ -4,7 +4,7 @@
 
 static bool can_stand_by(const ClusterMachine *machine, const char *leader) {
         return machine && machine->is_present && !machine->declines_standby &&
-               machine->level >= LEVEL_2_2 && !streq(machine->id, leader);
+               !streq(machine->id, leader);
 }
 
 /* Prefer a machine that is not drained (it may reboot next), then one with more memory for the view. */

@@ -134,8 +134,8 @@ static void op_fail_to_refuse(AgentOp *op, const char *cause) {
 }
 
 /* Refuses the unit, usually because this machine has its own unit of this name. The agent reports that,
- * and the leader moves the unit away. If it is still here after a while, because it is global or the
- * leader is the 2.0.0 preview, the request fails. */
+ * and the leader moves the unit away. If it is still here after a while, because it is global, the
+ * request fails. */
 static void op_refuse(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
         Agent *agent = unit->agent;

@@ -4,8 +4,6 @@
  *
  * The lease ID also identifies the store: stores draw IDs at random from 2^63, so no other store
  * knows this one, except a store that the records were moved to, which keeps the ID on purpose.
- *
- * The 2.0.0 preview wrote the lease ID only. Such a file is this machine's own.
  */
 
 #include "agent/member/lease-file.h"
@@ -21,8 +19,7 @@
 
 enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 256 bytes */ };
 
-/* Replaces the lease in the file; an epoch other than 0 follows. fleetd 2.0.0 cannot parse it, and acts
- * as if there were no file. */
+/* Replaces the lease in the file; an epoch other than 0 follows. */
 static const char set_back_note[] = "set back\n";
 
 /* Removes the first line from the text and returns it. */

@@ -20,8 +20,7 @@
  *
  * In a drain, a rebalance or while this machine leaves, a copy that is up waits until its successor has
  * answered and has been up for its healthy period. If the leader watches the move
- * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
- * would never take such a move back.
+ * (ScheduleRecord.healthy_ms), the successor of a service must also keep running.
  *
  * A unit also waits for the successors of the units that it works with (keeper.h), and in such a move
  * until the units that start after it have stopped (stop-order.c). It does not wait if its own
@@ -325,7 +324,7 @@ static bool is_open_socket(const AgentUnit *unit) {
 
 /* After a failover, no connection may have started a socket's service on its new machine yet. So a
  * machine that returns with a running copy lists it in MachineRecord.found, and the leader has the
- * successor tried. An older leader does not, so the request expires. May set the timer. */
+ * successor tried. The request expires. May set the timer. */
 static void ask_for_trial(Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
         Agent *agent = unit->agent;

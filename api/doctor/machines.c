@@ -324,20 +324,8 @@ static void check_program(Findings *findings, const DoctorView *view, const char
                              other);
 }
 
-static Feature feature_needed(const DoctorView *view) {
-        Feature needed = FEATURE_NONE;
-
-        FOREACH_IN_MAP (const DoctorUnit, unit, &view->units, node) {
-                Feature feature = feature_of_name(unit->name);
-
-                needed = feature_level(feature) > feature_level(needed) ? feature : needed;
-        }
-        return needed;
-}
-
 static void check_levels(Findings *findings, const DoctorView *view) {
-        Feature needed = feature_needed(view);
-        FeatureLevel highest = LEVEL_BASE;
+        FeatureLevel highest = 0;
 
         for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next)
                 highest = machine->record.level > highest ? machine->record.level : highest;
@@ -347,15 +335,15 @@ static void check_levels(Findings *findings, const DoctorView *view) {
 
                 if (!machine->is_present || machine->is_bad)
                         continue;
-                if (record->level < feature_level(needed))
+                if (record->level < LEVEL_OLDEST)
                         findings_add(
-                                findings, machine->id, "upgrade fleet there",
-                                "fleetd on %s knows no %s, which the cluster has: it cannot run these units, and removes their contents if it becomes the leader",
-                                label.text, feature_name(needed));
+                                findings, machine->id, "upgrade it to fleet 2.4.0 first",
+                                "fleetd on %s is too old to be in one cluster with this version",
+                                label.text);
                 else if (record->level < highest)
                         findings_add(
                                 findings, machine->id, NULL,
-                                "fleetd on %s has feature level %u, and others have %u: newer features are refused or ignored until it is upgraded",
+                                "fleetd on %s has feature level %u, and others have %u: newer features are refused until it is upgraded",
                                 label.text, record->level, highest);
         }
 }

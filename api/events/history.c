@@ -224,32 +224,13 @@ static int read_indexes(ApiCall *call) {
         return api_call_scan(call, (ApiScan){ range, take_index, on_indexes });
 }
 
-/* Takes ownership of `text`, which is NULL if memory has run out. */
-static int warn_and_continue(ApiCall *call, const char *text) {
-        history_of(call)->page.warning = text;
-        if (!text)
+static int on_leader(ApiCall *call, const Record *record) {
+        static const char no_leader[] =
+                "the latest events may not be recorded yet: the cluster has no leader";
+
+        if ((!record || record->is_bad) && !(history_of(call)->page.warning = strdup(no_leader)))
                 return -ENOMEM;
         return read_indexes(call);
-}
-
-static int on_leader_machine(ApiCall *call, const Record *record) {
-        if (!record || record->is_bad || record->machine.level >= feature_level(FEATURE_HISTORY))
-                return read_indexes(call);
-        return warn_and_continue(
-                call,
-                text_format(
-                        "no events are being recorded: the leader, %.100s, is too old for that; upgrade it to fleet %s",
-                        record->machine.hostname ?: record->key.machine,
-                        feature_release(FEATURE_HISTORY)));
-}
-
-static int on_leader(ApiCall *call, const Record *record) {
-        if (!record || record->is_bad)
-                return warn_and_continue(
-                        call,
-                        strdup("the latest events may not be recorded yet: the cluster has no leader"));
-        return api_call_get(call, (RecordKey){ RECORD_MACHINE, record->leader.machine },
-                            on_leader_machine);
 }
 
 static int on_head(ApiCall *call, const RegistryPage *page) {

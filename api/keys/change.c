@@ -269,12 +269,7 @@ static int revoke_start(ApiCall *call) {
         change->verb = CHANGE_REVOKE;
         if (!api_call_decode_json(call, &revocation_request_schema, &change->whom))
                 return 0;
-        /* An older daemon would go on admitting a key that its access.conf names. */
-        return api_call_require_level(
-                call,
-                (LevelNeed){ change->whom.fingerprint ? FEATURE_ACCESS : FEATURE_NONE,
-                             LEVEL_OF_ALL },
-                api_call_attempt);
+        return api_call_attempt(call);
 }
 
 const ApiHandler api_revoke = { revoke_start, sizeof(ChangeCall), .attempt = change_attempt,

@@ -151,25 +151,16 @@ static int put_read(ApiCall *call) {
         return api_call_read(call, &all_tokens, put_on_tokens);
 }
 
-static int put_on_level(ApiCall *call) {
+static int put_start(ApiCall *call) {
         TokenRequest *request = &token_of(call)->request;
 
+        if (!api_call_decode_json(call, &token_request_schema, request) || !check_id(call))
+                return 0;
         request->token.by = call->user; /* borrowed: token_request_done() does not free it */
         request->token.created_s = api_call_wall_s(call);
         request->token.expires_s = request->token.created_s +
                                    (request->ttl_s ?: TOKEN_TTL_DEFAULT_S);
         return api_call_attempt(call);
-}
-
-static int put_start(ApiCall *call) {
-        LevelNeed need = { FEATURE_ACCESS, LEVEL_OF_ALL };
-
-        if (!api_call_decode_json(call, &token_request_schema, &token_of(call)->request) ||
-            !check_id(call))
-                return 0;
-        if (token_of(call)->request.token.role == ROLE_DEPLOY)
-                need.feature = FEATURE_DEPLOY;
-        return api_call_require_level(call, need, put_on_level);
 }
 
 const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .attempt = put_read,

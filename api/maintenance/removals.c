@@ -16,7 +16,6 @@ typedef struct RemovalCall {
         ApiCall call;
         Removal removal;
         MachineName name; /* set only if the machine is in the cluster */
-        bool is_too_old;  /* the machine's fleetd is too old to report `has_store` */
 } RemovalCall;
 
 static void removal_call_done(ApiCall *call) {
@@ -54,14 +53,7 @@ static int take_placement(ApiCall *call, const Record *record) {
 
 static int read_placements(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_PLACEMENT, .limit = PAGE_RECORDS };
-        const RemovalCall *self = container_of(call, RemovalCall, call);
 
-        if (self->is_too_old && !self->removal.is_store_built_in &&
-            !self->removal.is_store_replicated)
-                return api_call_error(
-                        call, 409,
-                        "the fleetd of machine %s is too old to say whether it has the store: upgrade it, or drain it and stop fleet there",
-                        self->name.text);
         return api_call_scan(call, (ApiScan){ range, take_placement, read_awaited });
 }
 
@@ -77,7 +69,6 @@ static int take_machine(ApiCall *call, const Record *record) {
         self->name = machine_name(call->name, machine->hostname, false);
         removal->has_store = machine->has_store;
         removal->has_authority = machine->has_authority;
-        self->is_too_old = machine->level < feature_level(FEATURE_ACCESS);
         return 0;
 }
 

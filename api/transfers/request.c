@@ -152,11 +152,7 @@ static int request_start(ApiCall *call) {
             !api_call_decode_json(call, &transfer_record_schema, asked))
                 return 0;
         asked->stage = TRANSFER_ASKED;
-        return api_call_require_level(
-                call,
-                (LevelNeed){ transfer_switches(asked) ? FEATURE_TRANSFERS : FEATURE_NONE,
-                             LEVEL_OF_ALL },
-                read_machines);
+        return read_machines(call);
 }
 
 static void request_audit(ApiCall *call) {

@@ -191,7 +191,6 @@ static int write_texts(ApiCall *call) {
         return write_list(call);
 }
 
-/* Only a set's first release checks the level of all machines; later ones check the leader's. */
 static int on_stored(ApiCall *call, const Record *record) {
         ReleasesCall *self = releases_of(call);
         const ReleasesRecord list = list_of(self);
@@ -208,11 +207,7 @@ static int on_stored(ApiCall *call, const Record *record) {
                                       self->call.name);
         if (self->record.of_one.n_contents == 0)
                 return write_list(call);
-        return api_call_require_level(call,
-                                      (LevelNeed){ FEATURE_RELEASES, self->mod_revision > 0
-                                                                             ? LEVEL_OF_LEADER
-                                                                             : LEVEL_OF_ALL },
-                                      write_texts);
+        return write_texts(call);
 }
 
 static int read_stored(ApiCall *call) {

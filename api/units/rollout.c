@@ -13,7 +13,7 @@
  * generation. So the new content has a higher generation than the former one, and moving `upto` changes
  * it only for the machines that `upto` passes. A machine that gets its former content back would have
  * an old generation, for which nobody can wait. So it gets a new one of its own, as for a restart on
- * that machine. The 2.0.0 preview carries out such a restart, too. */
+ * that machine. */
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"

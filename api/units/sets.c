@@ -3,8 +3,7 @@
 /* GET, PUT and DELETE sets/NAME: the record of a set's last apply.
  *
  * The last writer wins. A write still compares the revision that it has read, so that a copy which
- * arrives late cannot replace a newer record. fleetd 2.0.0 would log the key as foreign, so no such
- * record is written while a machine runs that version. */
+ * arrives late cannot replace a newer record. */
 
 #include "api/api-private.h"
 
@@ -13,14 +12,6 @@ typedef struct SetCall {
         HttpMethod method;
         SetRecord record; /* the body of a PUT */
 } SetCall;
-
-static const LevelNeed sets_need = { FEATURE_SET_RECORDS, LEVEL_OF_ALL };
-
-/* If the index of sets exists, no machine runs an older fleetd, so no machine needs to be read. */
-static int require_level(ApiCall *call, ApiStep then) {
-        return api_call_require_level(
-                call, call->api->has_set_index ? (LevelNeed){ FEATURE_NONE } : sets_need, then);
-}
 
 static SetCall *set_of(ApiCall *call) {
         return container_of(call, SetCall, call);
@@ -47,17 +38,13 @@ static int set_write(SetCall *set, const Record *stored) {
         return api_call_commit(&set->call);
 }
 
-static int reply_missing(ApiCall *call) {
-        return api_call_error(call, 404, "no apply of set %s is recorded", call->name);
-}
-
 static int on_record(ApiCall *call, const Record *stored) {
         SetCall *set = set_of(call);
 
         if (set->method != HTTP_GET)
                 return set_write(set, stored);
         if (!stored)
-                return require_level(call, reply_missing);
+                return api_call_error(call, 404, "no apply of set %s is recorded", call->name);
         if (stored->is_bad)
                 return api_call_error(
                         call, 500,
@@ -82,7 +69,7 @@ static int set_put(SetCall *set) {
         set->record.at_s = api_call_wall_s(call);
         if (api_call_name_author(call, &set->record.by) < 0)
                 return -ENOMEM;
-        return require_level(call, api_call_attempt);
+        return api_call_attempt(call);
 }
 
 static int set_on_request(ApiCall *call) {

@@ -304,7 +304,6 @@ static int write_begun(ApiCall *call) {
 /* Only a cluster's first update checks the level of all machines; later ones check the leader's. */
 static int on_others(ApiCall *call) {
         UpdatesCall *self = updates_of(call);
-        const LevelScope scope = self->stored.n_items > 0 ? LEVEL_OF_LEADER : LEVEL_OF_ALL;
         const UpdateRecord *replaced = NULL;
 
         FOREACH_IN_ARRAY (UpdateRecord, record, self->stored.items, self->stored.n_items) {
@@ -316,7 +315,7 @@ static int on_others(ApiCall *call) {
         }
         if (self->asked.number > 0 && (!replaced || replaced->term != self->asked.term))
                 return refuse_former_owner(call, replaced);
-        return api_call_require_level(call, (LevelNeed){ FEATURE_UPDATES, scope }, write_begun);
+        return write_begun(call);
 }
 
 static int begin_attempt(ApiCall *call) {
@@ -371,10 +370,7 @@ static int on_stored(ApiCall *call, const Record *record) {
                 return api_call_reply(call, 204, NULL);
         if (!stored || stored->term != asked->term || !update_has_work(stored))
                 return refuse_former_owner(call, stored);
-        /* The `scale` of 2.3.0 would pause a deployment, which now follows the change by itself. */
-        if (stored->progress.base > 0 && asked->progress.base == 0 && asked->is_overruled)
-                return api_call_reply(call, 204, NULL);
-        /* A client of 2.3.0 sends no event, but the state that follows it. */
+        /* Without an event, the state is stored as it was sent. */
         if (asked->event != UPDATE_EVENT_NONE) {
                 asked->state = stored->state;
                 update_next(asked, asked->event);
@@ -430,7 +426,6 @@ static int choose_previous(UpdatesCall *self, const UpdateRecord *last) {
 static int begin_deployment(ApiCall *call, const UpdateRecord *last) {
         UpdatesCall *self = updates_of(call);
         UpdateRecord *asked = &self->asked;
-        const Feature feature = asked->is_rollback ? FEATURE_DEPLOY_ROLLBACK : FEATURE_DEPLOY;
         int r = asked->is_rollback ? choose_previous(self, last) : 0;
 
         if (r == -ENOENT)
@@ -440,7 +435,7 @@ static int begin_deployment(ApiCall *call, const UpdateRecord *last) {
                         call->name);
         if (r == 0 && last)
                 r = update_inherit(asked, last, &self->releases);
-        return r ?: api_call_require_level(call, (LevelNeed){ feature, LEVEL_OF_ALL }, write_begun);
+        return r ?: write_begun(call);
 }
 
 static int on_deployed_others(ApiCall *call) {

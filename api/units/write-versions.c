@@ -235,6 +235,14 @@ static int decide_versions(UnitWrite *change, uint64_t now_s) {
         return r;
 }
 
+/* A request without `data_of` leaves the stored one. */
+static int take_data_of(UnitWrite *change) {
+        if (change->asked.data_of.n_items == 0)
+                return 0;
+        strlist_done(&change->record.data_of);
+        return strlist_copy(&change->asked.data_of, &change->record.data_of);
+}
+
 static int on_versions(ApiCall *call) {
         WriteCall *write = write_of(call);
         const NeededFile *missing = write->versions.missing;
@@ -261,8 +269,10 @@ static int on_versions(ApiCall *call) {
                 if (write->n_changes <= VERSIONS_BATCH_MAX &&
                     decide_versions(change, api_call_wall_s(call)) < 0)
                         return -ENOMEM;
+                if (take_data_of(change) < 0)
+                        return -ENOMEM;
         }
-        return write_find_renames(write, write_check_domains);
+        return write_check_domains(write);
 }
 
 int write_read_versions(ApiCall *call) {

@@ -28,7 +28,6 @@ static void unit_write_done(UnitWrite *change) {
         free(change->sent);
         versions_record_done(&change->versions);
         domain_claims_done(&change->domains);
-        strlist_done(&change->data_names);
         free(change->origin);
         buf_done(&change->text);
         if (change->outline)
@@ -45,7 +44,6 @@ static void write_done(ApiCall *call) {
 
         free(write->conflicts.items);
         circles_done(&write->circles);
-        renames_done(&write->renames);
         domain_claims_done(&write->contested);
         versions_read_done(&write->versions);
         for (size_t i = 0; i < write->n_changes; i++)
@@ -113,39 +111,18 @@ static int write_forbid(WriteCall *write) {
         return 0;
 }
 
-static Feature feature_of_change(const UnitWrite *change) {
-        if (change->asked.has_run || change->asked.home)
-                return FEATURE_UPDATES;
-        if (change->asked.starts_first)
-                return FEATURE_DOMAINS;
-        return change->puts_file && unit_write_content(change)
-                       ? feature_of_content(unit_write_content(change))
-                       : FEATURE_NONE;
-}
-
-/* A leader whose feature level is too low for a unit does not see it: it does not place the unit, and
- * removes its content as unused. So such a unit is not created while an older machine could become the
- * leader, and not changed while one leads. */
+/* An agent would refuse a content with an option that it does not know. */
 static LevelNeed write_level_need(const WriteCall *write) {
-        LevelNeed need = { FEATURE_NONE };
+        LevelNeed need = { FEATURE_NONE, LEVEL_OF_ALL };
 
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes) {
-                const char *subject = write->is_batch ? change->asked.name : NULL;
-                /* An older agent would refuse the content, or run a job that is marked as run. */
-                LevelNeed own = { feature_of_change(change), LEVEL_OF_ALL, subject };
+                const UnitFile *content = change->puts_file ? unit_write_content(change) : NULL;
+                const Feature feature = content ? feature_of_content(content) : FEATURE_NONE;
 
-                if (own.feature == FEATURE_NONE)
-                        own = (LevelNeed){ feature_of_name(change->asked.name),
-                                           change->mod_revision == 0 ? LEVEL_OF_ALL
-                                                                     : LEVEL_OF_LEADER,
-                                           subject };
-                /* An older leader would find the data of a renamed unit only by `home`. */
-                if (change->asked.data_of.n_items > 0 && !change->asked.home &&
-                    feature_level(own.feature) < feature_level(FEATURE_DATA))
-                        own = (LevelNeed){ FEATURE_DATA, LEVEL_OF_LEADER, subject };
-                if (feature_level(own.feature) > feature_level(need.feature) ||
-                    (own.feature == need.feature && need.scope != LEVEL_OF_ALL))
-                        need = own;
+                if (feature_level(feature) > feature_level(need.feature)) {
+                        need.feature = feature;
+                        need.subject = write->is_batch ? change->asked.name : NULL;
+                }
         }
         return need;
 }

@@ -47,7 +47,6 @@ typedef struct UnitWrite {
         char hash[UNIT_HASH_BYTES]; /* of the text */
         VersionsRecord versions;    /* owned: the unit's versions */
         DomainClaims domains;       /* owned: the Domain= values of its new content */
-        StrList data_names;         /* owned: of its data, if it may be a renamed unit */
         const char *former;         /* owned: hash of the content that is replaced, or NULL */
         const char *former_set;     /* owned: with `changes_set`, the set it leaves, or NULL */
         char *template;             /* owned: see unit_write_find_template() */
@@ -143,15 +142,6 @@ typedef struct Circles {
 
 typedef struct WriteCall WriteCall;
 
-/* One request's search for the units that its new ones replace. A zeroed one is empty. */
-typedef struct Renames {
-        const char *set; /* borrowed from a change; NULL if there is nothing to search for */
-        char number[SECRET_VERSION_BYTES]; /* of the update or release in progress */
-        StrList wanted;                    /* the units that it keeps, sorted */
-        DataList candidates;               /* the data of other units that a new one has, too */
-        int (*then)(WriteCall *write);
-} Renames;
-
 /* The state of one PUT units/NAME or POST units. */
 struct WriteCall {
         ApiCall call;
@@ -160,7 +150,6 @@ struct WriteCall {
         VersionsRead versions;
         NameConflicts conflicts;
         Circles circles;
-        Renames renames;
         DomainClaims contested; /* owned: claims of other services to the domains of the changes */
         const DomainClaim *taken; /* an entry of `contested` that refuses the request, or NULL */
         size_t n_claims_read;     /* how many changes have their `domains` filled in */
@@ -246,7 +235,7 @@ void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revisio
 
 /* write-versions.c */
 
-/* A step: read and decide the versions of the units, then continue with write_find_renames(). */
+/* A step: read and decide the versions of the units, then continue with write_check_domains(). */
 int write_read_versions(ApiCall *call);
 
 /* Free everything; it is empty afterwards. */
@@ -256,14 +245,6 @@ void versions_read_done(VersionsRead *read);
 static inline RecordKey needed_secret_key(const NeededSecret *needed) {
         return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
 }
-
-/* renames.c */
-
-/* A step: decide whose data each unit takes over, and continue with `then`. */
-int write_find_renames(WriteCall *write, int (*then)(WriteCall *write));
-
-/* Free everything; it is empty afterwards. */
-void renames_done(Renames *renames);
 
 /* domain-check.c */
 

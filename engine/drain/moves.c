@@ -223,7 +223,7 @@ static bool is_answered(const Move *move, const ClusterUnit *unit) {
         return move->to.has_state && move->to.generation >= unit->wanted->generation;
 }
 
-/* Starts and stops the two timers. An agent of 2.0.0 confirms its copy at once. */
+/* Starts and stops the two timers. */
 static void update_timers(Move *move, const ClusterUnit *unit) {
         const bool is_alone = !move->from.has_state || !move->to.machine->has_record;
         const ClusterAssignment *assignment = cluster_find_assignment(unit, move->to.machine);

@@ -133,10 +133,9 @@ static bool has_socket(const Cluster *cluster, const ClusterUnit *unit,
 bool pair_can_try(const Cluster *cluster, const ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
 
-        /* An older agent may start the service before its socket. */
         return assignment->wanted.desired == JOB_STATE_LOADED && fit_is_placeable(unit) &&
-               assignment->machine->level >= LEVEL_2_4 && !unit->file->runs_once &&
-               !unit->file->refuses_start && has_socket(cluster, unit, assignment->machine);
+               !unit->file->runs_once && !unit->file->refuses_start &&
+               has_socket(cluster, unit, assignment->machine);
 }
 
 int pair_try_idle(const Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *returned) {

@@ -307,12 +307,8 @@ static Misfit check_memory(const ClusterUnit *unit, const ClusterMachine *machin
                                                                   : 0));
 }
 
-Feature fit_feature(const ClusterUnit *unit) {
-        return unit->file->feature ?: feature_of_name(unit->name);
-}
-
 bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine) {
-        return machine->level < LEVEL_CURRENT && machine->level < feature_level(fit_feature(unit));
+        return machine->level < feature_level(unit->file->feature);
 }
 
 /* Two exceptions: a unit that is already on the machine may work well enough, and a unit whose data is

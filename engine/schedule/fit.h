@@ -63,9 +63,6 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
  * not matter here. */
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* The feature that a machine's fleetd must support to run the unit. */
-Feature fit_feature(const ClusterUnit *unit);
-
 /* Is the machine's fleetd too old for the unit? */
 bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine);
 

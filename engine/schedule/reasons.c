@@ -145,7 +145,7 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
                 break;
         case MISFIT_LEVEL:
                 APPENDF(out, "its fleetd does not support %s: upgrade it",
-                        feature_name(fit_feature(unit)));
+                        feature_name(unit->file->feature));
                 break;
         case MISFIT_PODMAN:
                 append(out, podman_need_format(&unit->file->podman,
@@ -321,7 +321,7 @@ static bool is_refused_on(const ClusterUnit *unit, const ClusterMachine *machine
 static void count_unable(const Reason *reason, const CandidatesPool *pool, size_t *ret_n_old,
                          size_t *ret_n_refusing) {
         const ClusterUnit *unit = reason->unit;
-        bool may_be_any = fit_feature(unit) != FEATURE_NONE;
+        bool may_be_any = unit->file->feature != FEATURE_NONE;
 
         *ret_n_old = *ret_n_refusing = 0;
         for (size_t i = 0; i < reason->n_machines; i++)

@@ -33,12 +33,6 @@ static const char *why_immovable(const Group *group, const ClusterUnit *unit) {
         return group_why_pinned(unit);
 }
 
-/* An older agent ignores ScheduleRecord.trial_group. */
-static bool can_try_together(const Group *group, const ClusterMachine *to) {
-        return group->n_units == 1 ||
-               (group->machine->level >= LEVEL_2_4 && to->level >= LEVEL_2_4);
-}
-
 /* Lists the machines of other updates' old copies. They look free, but each copy still uses its ports
  * and memory, and may get its assignment back. */
 static int list_old_machines(const Cluster *cluster, StrList *ret_ids) {
@@ -132,10 +126,6 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                 r = candidates_choose(candidates, current->unit, &ret_target->machine);
         if (!ret_target->machine)
                 ret_target->why = "no other machine fits it";
-        else if (!can_try_together(&group, ret_target->machine))
-                *ret_target = (StartFirstTarget){
-                        .why = "other units must be on the same machine, and moving them needs fleet 2.4.0"
-                };
         return r;
 }
 
@@ -144,8 +134,7 @@ int start_first_find_retry(Candidates *candidates, const Group *group,
         StartFirstTarget target = { 0 };
         const int r = find_other_machine(candidates, group, &target);
 
-        *ret_machine = target.machine && can_try_together(group, target.machine) ? target.machine
-                                                                                 : NULL;
+        *ret_machine = target.machine;
         return r;
 }
 
@@ -222,7 +211,7 @@ static ClusterMachine *choose_in_circle(Cluster *cluster, Ranking *ranking, cons
                 can_be_refilled |= machine != group->machine;
                 if (machine != group->machine && !machine->is_drained && !machine->is_overdue &&
                     !is_emptier(ranking, best, machine) && !strlist_has(avoided, machine->id) &&
-                    can_try_together(group, machine) && group_fits(group, cluster, machine))
+                    group_fits(group, cluster, machine))
                         best = machine;
         }
         if (!can_be_refilled && is_emptier(ranking, group->machine, best))

@@ -80,15 +80,13 @@ static int leave_all(DataRecord *next, const DataRecord *record) {
                                        record->use });
 }
 
-/* Only an agent that reports the use of data can show that the unit has not been active. */
 static bool may_return(const ClusterUnit *unit, const DataRecord *former, const DataRecord *next,
                        const ClusterMachine *machine) {
         if (!former || former->is_forgotten || next->use != DATA_UNUSED)
                 return false;
         if (streq(former->machine, next->machine))
                 return former->may_return;
-        return machine && machine->level >= feature_level(FEATURE_DATA) &&
-               unit->requirements->machine_id && !unit->wanted->found &&
+        return machine && unit->requirements->machine_id && !unit->wanted->found &&
                !streq_optional(unit->stored.home, machine->id) &&
                !affinity_returns_to(unit, machine);
 }

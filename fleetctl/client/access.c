@@ -8,10 +8,8 @@
 enum { ELECTION_MS = 10000, CATCH_UP_MS = 5000, LARGE_CATCH_UP_MS = 120000 };
 
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
-        int r;
+        const int r = client_call(client, call, diag);
 
-        call->feature = FEATURE_ACCESS;
-        r = client_call(client, call, diag);
         if (!*call->refusal.message)
                 return r;
         return diag_set(diag, call->status == HTTP_STATUS_NOT_FOUND ? -ENOENT : r, "%s",
@@ -139,8 +137,7 @@ bool client_may_be_restored(Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const int r = client_get_cluster(client, &cluster, &(Diag){ 0 });
 
-        /* A server without this route cannot restore. */
-        return r < 0 ? r != -EOPNOTSUPP : cluster.epoch > 0;
+        return r < 0 || cluster.epoch > 0;
 }
 
 int client_take_out(Client *client, const char *machine, Diag *diag) {

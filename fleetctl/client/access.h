@@ -2,9 +2,8 @@
 #pragma once
 
 /* The API's routes for tokens, keys and removals (docs/reference/api.md). Errors are as in client.h,
- * except that a refusal carries only the server's message. Calls also return -EOPNOTSUPP if the server
- * is too old, and -ENOENT if the named object does not exist. The caller frees the members of a
- * result. */
+ * except that a refusal carries only the server's message. Calls also return -ENOENT if the named
+ * object does not exist. The caller frees the members of a result. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/access.h"
@@ -36,7 +35,7 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 /* Read the record `cluster`. */
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
-/* The same, with the machines that are not back since a restore; an older daemon names none. This may
+/* The same, with the machines that are not back since a restore. This may
  * wait for a lease time. */
 int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 

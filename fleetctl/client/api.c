@@ -309,7 +309,6 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
         /* If the update has another owner now, the next write of its record reports that. */
         FOREACH_IN_ARRAY (const HttpRequest, request, requests.items, requests.n_items)
                 if (r == 0 && request->status != HTTP_STATUS_NOT_FOUND &&
-                    request->status != HTTP_STATUS_BAD_METHOD &&
                     request->status != HTTP_STATUS_GONE)
                         r = api_reply_check(request, diag);
         return r;
@@ -318,7 +317,7 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
 /* --- attached files --- */
 
 static int attached_send(Client *client, const char *source, const char *hash, Diag *diag) {
-        ClientCall call = { "PUT", "files", hash, .feature = FEATURE_FILES };
+        ClientCall call = { "PUT", "files", hash };
         _cleanup_(freep) char *text = NULL;
         char found[UNIT_HASH_BYTES];
         int r = file_read(source, ATTACHED_MAX_BYTES, &text, &call.n_body_bytes);
@@ -335,11 +334,7 @@ static int attached_send(Client *client, const char *source, const char *hash, D
 
 int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES],
                     Diag *diag) {
-        ClientCall call = { "PUT",
-                            "files",
-                            ret_hash,
-                            .feature = FEATURE_FILES,
-                            .body = content->data,
+        ClientCall call = { "PUT", "files", ret_hash, .body = content->data,
                             .n_body_bytes = content->n_bytes };
         int r;
 
@@ -465,11 +460,11 @@ int client_read_events(Client *client, const EventsQuery *query, ClientListener 
 }
 
 int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions, Diag *diag) {
-        ClientCall call = { "GET", "versions", unit, .feature = FEATURE_VERSIONS,
+        ClientCall call = { "GET", "versions", unit,
                             .reads = { &unit_versions_schema, ret_versions } };
         int r = client_call(client, &call, diag);
 
-        if (r == -EOPNOTSUPP && *call.refusal.message)
+        if (call.status == HTTP_STATUS_NOT_FOUND && *call.refusal.message)
                 return diag_set(diag, -ENOENT, "there is no unit %s", unit);
         return r;
 }
@@ -488,8 +483,7 @@ int client_evict(Client *client, const char *machine, Diag *diag) {
 
 int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
         ClientCall call = { "GET", client_is_local(client) ? "local/memory" : "memory",
-                            .feature = FEATURE_MEMORY, .is_slow = true,
-                            .reads = { &usages_schema, ret_usages } };
+                            .is_slow = true, .reads = { &usages_schema, ret_usages } };
         int r = client_call(client, &call, diag);
 
         usages_sort(ret_usages);
@@ -497,23 +491,19 @@ int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
 }
 
 int client_announced(Client *client, EndpointList *ret_list, Diag *diag) {
-        ClientCall call = { "GET", "endpoints", .feature = FEATURE_SERVICES,
-                            .reads = { &endpoint_list_schema, ret_list } };
+        ClientCall call = { "GET", "endpoints", .reads = { &endpoint_list_schema, ret_list } };
 
         return client_call(client, &call, diag);
 }
 
 int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag) {
-        ClientCall call = { "GET", "domains", .feature = FEATURE_DOMAINS,
-                            .reads = { &domains_record_schema, ret_list } };
+        ClientCall call = { "GET", "domains", .reads = { &domains_record_schema, ret_list } };
 
         return client_call(client, &call, diag);
 }
 
 static int get_backup_page(const char *query, Buf *page, void *client, Diag *diag) {
-        ClientCall call = { "GET",           "backup",
-                            .query = query,  .feature = FEATURE_BACKUPS,
-                            .is_slow = true, .reply = page };
+        ClientCall call = { "GET", "backup", .query = query, .is_slow = true, .reply = page };
         int r = client_call(client, &call, diag);
 
         return r < 0 && call.status == HTTP_STATUS_GONE ? -ESTALE : r;

@@ -30,7 +30,7 @@ typedef struct ClientWaiter ClientWaiter;
 /* Which list to read. */
 typedef enum ListKind {
         LIST_UNITS,
-        LIST_UNITS_AND_SETS,  /* the units and their sets; the 2.0.0 preview has none */
+        LIST_UNITS_AND_SETS,  /* the units and their sets */
         LIST_UNITS_TO_CHANGE, /* also the generation of each unit's last request */
         LIST_STATES,
         LIST_MACHINES,
@@ -125,12 +125,11 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
                         Diag *ret_diags, Diag *diag);
 
 /* Read a unit's latest contents (GET /fleet/v1/versions/UNIT). The caller calls
- * unit_versions_done(). Also returns -ENOENT if there is no such unit, and -EOPNOTSUPP if the server
- * is the 2.0.0 preview. */
+ * unit_versions_done(). Also returns -ENOENT if there is no such unit. */
 int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions, Diag *diag);
 
 /* Record how the update of each named unit ended (PUT /fleet/v1/versions/UNIT). It is not an error if a
- * unit is gone or the server is too old. */
+ * unit is gone. */
 int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
                         Diag *diag);
 
@@ -163,7 +162,7 @@ static inline bool client_lacks_store(const Client *client) {
 }
 
 /* Read one reply of GET /fleet/v1/events to its end. Also returns -ESTALE if the store does not have
- * the revision, and -EOPNOTSUPP if the server is the 2.0.0 preview. */
+ * the revision. */
 int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
                        Diag *diag);
 
@@ -207,7 +206,7 @@ int client_get_copy(Client *client, const char *unit, const char *machine, Page 
                     Diag *diag);
 
 /* Have the machines measure their memory (GET /fleet/v1/memory). The list is sorted; the caller calls
- * usages_done(), even after an error. Also returns -EOPNOTSUPP if the server is the 2.0.0 preview. */
+ * usages_done(), even after an error.0.0 preview. */
 int client_memory(Client *client, Usages *ret_usages, Diag *diag);
 
 /* Read which missing machines keep their units because too many vanished at once (GET
@@ -224,7 +223,7 @@ int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
                   DoctorOutcome *ret_outcome, Diag *diag);
 
 /* Read all endpoints that units announce (GET /fleet/v1/endpoints). The caller calls
- * endpoint_list_done(). Also returns -EOPNOTSUPP if the server is too old. */
+ * endpoint_list_done(). */
 int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 
 /* As client_announced(), for all domains (GET /fleet/v1/domains). Free with domains_record_done(). */
@@ -257,15 +256,13 @@ static inline bool client_is_local(const Client *client) {
 }
 
 /* Read the answering machine and its units into Client.local (GET /fleet/v1/local/units). From then
- * on, the calls that read units, states and machines answer from Client.local. Also returns
- * -EOPNOTSUPP if the server is too old. */
+ * on, the calls that read units, states and machines answer from Client.local. */
 int client_go_local(Client *client, Diag *diag);
 
 /* --- history.c: reads the events that the leader has recorded (GET /fleet/v1/history). */
 
 /* Read all events that match, as of one revision, and sort them by `at_ms`, oldest first. The query's
- * lists may have any length. The caller calls history_page_done(), even after an error. Also returns
- * -EOPNOTSUPP with a message if the server is too old. */
+ * lists may have any length. The caller calls history_page_done(), even after an error. */
 int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
 
 /* Replace the host names in the events by the names that machine_name() gives, for output as text.
@@ -307,8 +304,7 @@ int client_get_state_on(Client *client, const char *unit, const char *machine, P
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
 
 /* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services
- * (docs/reference/api.md). These also return -EOPNOTSUPP if the server or other members are too old for
- * such records; the message says what to upgrade. */
+ * (docs/reference/api.md). */
 
 /* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
  * -ENOENT if there is none. */

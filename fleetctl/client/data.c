@@ -5,8 +5,7 @@
 #include "fleetctl/client/api.h"
 
 int client_list_data(Client *client, DataList *ret_list, Diag *diag) {
-        ClientCall call = { "GET", "data", .feature = FEATURE_DATA,
-                            .reads = { &data_list_schema, ret_list } };
+        ClientCall call = { "GET", "data", .reads = { &data_list_schema, ret_list } };
         const int r = client_call(client, &call, diag);
 
         for (size_t i = 0; r == 0 && i < ret_list->n_items; i++)

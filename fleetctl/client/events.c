@@ -56,8 +56,6 @@ static int reply_check(const HttpRequest *request, Diag *diag) {
         const ApiRefusal refusal = api_refusal(request);
         int r = api_reply_check(request, diag);
 
-        if (request->status == HTTP_STATUS_NOT_FOUND)
-                return feature_unsupported(FEATURE_EVENTS, diag);
         /* Omit the "googleapi:" prefix of fleet 1.0: the message may have to fit on one line of top. */
         if (*refusal.message)
                 (void)diag_set(diag, r, "%s%s", refusal.message, refusal.advice);

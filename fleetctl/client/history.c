@@ -74,8 +74,7 @@ static void take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage 
 
 static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all, Diag *diag) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
-        ClientCall call = { "GET", "history", .feature = FEATURE_HISTORY,
-                            .reads = { &history_page_schema, &page } };
+        ClientCall call = { "GET", "history", .reads = { &history_page_schema, &page } };
         _cleanup_(buf_done) Buf text = xbuf_make();
         int r;
 

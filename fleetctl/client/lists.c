@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads lists page by page, with a query for each prefix of the scope (docs/reference/api.md). The
- * 2.0.0 preview ignores prefixes and sends everything, so its first answer is enough. */
+/* Reads lists page by page, with a query for each prefix of the scope (docs/reference/api.md). */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
@@ -121,10 +120,6 @@ int client_go_local(Client *client, Diag *diag) {
         ClientCall call = { "GET", "local", "units", .reads = { &page_schema, &page } };
         int r = client_call(client, &call, diag);
 
-        if (call.status == HTTP_STATUS_NOT_FOUND)
-                return diag_set(
-                        diag, -EOPNOTSUPP,
-                        "--local needs fleetd 2.1.0 or later on the machine; use systemctl and journalctl there");
         if (r == 0 && page.n_machines != 1)
                 r = api_not_understood(&(HttpRequest){ "GET", "/fleet/v1/local/units" },
                                        diag_set(diag, -EBADMSG, "it must name one machine"), diag);
@@ -282,7 +277,7 @@ static bool lacks_state(const Unit *unit) {
         return unit->machine_id && !unit->current_state;
 }
 
-/* Does a placed unit lack its state? Never with the 2.0.0 preview, which ignores states=false. */
+/* Does a placed unit lack its state? */
 static bool current_is_missing(const Page *units) {
         for (size_t i = 0; i < units->n_units; i++)
                 if (lacks_state(&units->units[i]))

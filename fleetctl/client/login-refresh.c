@@ -73,7 +73,7 @@ static void choose_endpoints(const Login *login, const Page *machines, StrList *
 }
 
 /* Saves the members of a replicated store as authorities, since each can renew certificates. Errors are
- * ignored: an older server lacks the route. */
+ * ignored: the login works without them. */
 static void learn_authorities(const Login *login, Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(strlist_done) StrList authorities = { 0 };

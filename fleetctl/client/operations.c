@@ -11,7 +11,6 @@ static int call_run(const OperationsClient *operations, ClientCall *call, Diag *
         const Deadline deadline = deadline_begin(operations->timeout_ms);
         int r;
 
-        call->feature = FEATURE_MAINTENANCE;
         do
                 r = client_call(operations->client, call, diag);
         while (deadline_retries(&deadline, r));
@@ -72,11 +71,9 @@ int operations_list(const OperationsClient *operations, const char *route, Page 
 int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum, Diag *diag) {
         ClientCall call = { "GET", "members", .is_slow = true,
                             .reads = { &quorum_schema, ret_quorum } };
-        int r;
 
         *ret_quorum = (Quorum){ 0 };
-        r = call_run(operations, &call, diag);
-        return r == -EOPNOTSUPP ? api_tolerate(0, diag) : r;
+        return call_run(operations, &call, diag);
 }
 
 int operations_get_reboot(const OperationsClient *operations, const char *machine,

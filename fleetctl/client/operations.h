@@ -2,8 +2,7 @@
 #pragma once
 
 /* The routes of drains, rebalancing and reboots (docs/reference/api.md). Repeating these requests does
- * no harm, so each is repeated while the daemon or its store is unavailable. Errors as in client.h, and
- * -EOPNOTSUPP if the server is the 2.0.0 preview. */
+ * no harm, so each is repeated while the daemon or its store is unavailable. Errors as in client.h. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/quorum.h"
@@ -45,8 +44,7 @@ int operations_progress(const OperationsClient *operations, const OperationSpec 
 int operations_list(const OperationsClient *operations, const char *route, Page *ret_machines,
                     Diag *diag);
 
-/* Read the members of the replicated store; none from a server that is too old to have one. The caller
- * calls quorum_done(). */
+/* Read the members of the replicated store. The caller calls quorum_done(). */
 int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum, Diag *diag);
 
 /* A machine's reboot request: read it into `record`; ask for a stage, which fails with -EBUSY if the

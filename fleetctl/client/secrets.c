@@ -8,12 +8,9 @@
 #include "lib/unit/data/backup.h"
 #include "lib/unit/options/secret.h"
 
-/* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
-        int r;
+        const int r = client_call(client, call, diag);
 
-        call->feature = FEATURE_SECRETS;
-        r = client_call(client, call, diag);
         if (r == -EAGAIN || !*call->refusal.message)
                 return r;
         return diag_set(diag, -EREMOTEIO, "%s", call->refusal.message);
@@ -65,10 +62,6 @@ int secrets_create(Client *client, const char *name, const Buf *value, SecretEnt
                             .reads = { &secret_entry_schema, ret_entry } };
         const int r = put_value(client, &call, value, NULL, diag);
 
-        if (call.status == 404)
-                return diag_set(
-                        diag, -EOPNOTSUPP,
-                        "the cluster is older than 2.4.0, and might replace an existing value: upgrade it");
         return call.status == 412 ? -EEXIST : r;
 }
 
@@ -104,7 +97,6 @@ void pins_done(Pins *pins) {
         secret_list_done(&pins->list);
 }
 
-/* An older cluster has no secrets. That is no error for a container, which then uses podman's. */
 static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         Diag why = { 0 };
         int r;
@@ -114,7 +106,7 @@ static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
                 return 0;
         r = secrets_list(pins->client, &pins->list, &why);
         pins->is_read = r == 0;
-        if (r == 0 || (r == -EOPNOTSUPP && !secret_is_used(file)))
+        if (r == 0)
                 return 0;
         return diag_set(diag, r, "%s", diag_cause(&why, r));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The cluster's secrets. Errors as in client.h, and -EOPNOTSUPP if the server is too old. */
+/* The cluster's secrets. Errors as in client.h. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/secret.h"

@@ -69,7 +69,7 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
 }
 
 /* Is `name` the wanted unit, or an instance of the wanted template? The server sends more: a prefix
- * also selects the template and instances of other types, and the 2.0.0 preview ignores it. */
+ * also selects the template and instances of other types. */
 static bool is_meant(const char *wanted, const char *name) {
         if (!name || !unit_name_is_template(wanted))
                 return streq_optional(wanted, name);

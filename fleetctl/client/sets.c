@@ -9,23 +9,20 @@
 enum { BEGIN_RETRY_MS = 10 * 1000 };
 #include "fleetctl/client/client.h"
 
-/* A server that does not know the route answers 404 without a message. */
-static int call_run(Client *client, ClientCall *call, Feature feature, Diag *diag) {
-        int r = client_call(client, call, diag);
+static int call_run(Client *client, ClientCall *call, Diag *diag) {
+        const int r = client_call(client, call, diag);
 
-        if (r != -EREMOTEIO ||
+        if (r != -EREMOTEIO || !*call->refusal.message ||
             (call->status != HTTP_STATUS_NOT_FOUND && call->status != HTTP_STATUS_CONFLICT))
                 return r;
-        if (!*call->refusal.message)
-                return feature_unsupported(feature, diag);
-        return diag_set(diag, call->status == HTTP_STATUS_CONFLICT ? -EOPNOTSUPP : -ENOENT, "%s",
+        return diag_set(diag, call->status == HTTP_STATUS_NOT_FOUND ? -ENOENT : r, "%s",
                         call->refusal.message);
 }
 
 int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag) {
         ClientCall call = { "GET", "sets", set, .reads = { &set_record_schema, ret_record } };
 
-        return call_run(client, &call, FEATURE_SET_RECORDS, diag);
+        return call_run(client, &call, diag);
 }
 
 int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag) {
@@ -33,11 +30,11 @@ int sets_put(Client *client, const char *set, const SetRecord *record, Diag *dia
         ClientCall call = { "PUT", "sets", set, .sends = { &set_record_schema, &sent } };
 
         sent.by = record->by ?: client->author;
-        return call_run(client, &call, FEATURE_SET_RECORDS, diag);
+        return call_run(client, &call, diag);
 }
 
 int sets_delete(Client *client, const char *set, Diag *diag) {
-        return call_run(client, &(ClientCall){ "DELETE", "sets", set }, FEATURE_SET_RECORDS, diag);
+        return call_run(client, &(ClientCall){ "DELETE", "sets", set }, diag);
 }
 
 int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
@@ -46,13 +43,13 @@ int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecor
         ClientCall call = { "GET", "releases", set, query,
                             .reads = { &releases_record_schema, ret_record } };
 
-        return call_run(client, &call, FEATURE_RELEASES, diag);
+        return call_run(client, &call, diag);
 }
 
 int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag) {
         ClientCall call = { "PUT", "releases", set, .is_owned = true,
                             .sends = { &releases_record_schema, record } };
-        int r = call_run(client, &call, FEATURE_RELEASES, diag);
+        int r = call_run(client, &call, diag);
 
         if (r == -ENOBUFS && call.status == 0)
                 return diag_set(diag, -E2BIG,
@@ -65,12 +62,12 @@ int releases_put(Client *client, const char *set, const ReleasesRecord *record, 
 int updates_list(Client *client, UpdateList *ret_list, Diag *diag) {
         ClientCall call = { "GET", "updates", .reads = { &update_list_schema, ret_list } };
 
-        return call_run(client, &call, FEATURE_UPDATES, diag);
+        return call_run(client, &call, diag);
 }
 
 /* Sends an update's record. It has the owner's term in it, so the call does not set `is_owned`. */
 static int update_send(Client *client, ClientCall *call, Diag *diag) {
-        const int r = call_run(client, call, call->feature ?: FEATURE_UPDATES, diag);
+        const int r = call_run(client, call, diag);
 
         if (call->status == HTTP_STATUS_FORBIDDEN)
                 return -EPERM;
@@ -90,16 +87,12 @@ int updates_begin(Client *client, UpdateRecord *record, Diag *diag) {
         if (record->kind == UPDATE_DEPLOY) {
                 call.route = "deployments";
                 call.name = record->set;
-                call.feature = FEATURE_DEPLOY;
                 call.sends.schema = &deployment_schema;
         }
         /* Writes of other updates may cause a 503. Retrying is safe: it joins the same update. */
         do
                 r = update_send(client, &call, diag);
         while (call.status == HTTP_STATUS_UNAVAILABLE && deadline_pause(&deadline));
-        /* A daemon of 2.3.0 ignores "rollback", and misses the variables. */
-        if (record->is_rollback && call.status == HTTP_STATUS_BAD_REQUEST)
-                return feature_unsupported(FEATURE_DEPLOY_ROLLBACK, diag);
         if (r < 0)
                 return r;
         update_record_done(record);
@@ -118,7 +111,7 @@ int updates_put(Client *client, const UpdateRecord *record, Diag *diag) {
 }
 
 int client_services(Client *client, ServiceList *ret_list, Diag *diag) {
-        ClientCall call = { "GET", "services", .feature = FEATURE_SERVICE_LIST, .is_slow = true,
+        ClientCall call = { "GET", "services", .is_slow = true,
                             .reads = { &service_list_schema, ret_list } };
 
         return client_call(client, &call, diag);

@@ -147,8 +147,8 @@ static int show_set(const Cli *cli, Diag *diag) {
         if (r == 0 && record.n_releases == 0)
                 return diag_set(
                         diag, -ENOENT,
-                        "the set %s has no releases. An apply that changes it records one, once all machines have fleet %s; 'fleetctl list-services' shows the sets",
-                        set, feature_release(FEATURE_RELEASES));
+                        "the set %s has no releases. An apply that changes it records one; 'fleetctl list-services' shows the sets",
+                        set);
         if (r == 0 && cli->options.is_json)
                 json_print(&releases_record_schema, &record);
         if (r < 0 || cli->options.is_json)

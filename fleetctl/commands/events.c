@@ -302,7 +302,7 @@ static int continue_history(Printer *printer, Client *client, uint64_t recorded,
         return feed_run(feed, client);
 }
 
-/* Prints the latest events: from the store alone if the leader is too old or has history disabled. */
+/* Prints the latest events: from the store alone if the leader has history disabled. */
 static int run_latest(Printer *printer, Client *client) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         _cleanup_(page_done) Page known = { 0 };
@@ -312,7 +312,7 @@ static int run_latest(Printer *printer, Client *client) {
                 r = machines_read_all(client, &known, &printer->feed.trouble);
                 r = r ?: read_history(printer, client, &known, &page);
         }
-        if (r < 0 && r != -EOPNOTSUPP)
+        if (r < 0)
                 return r;
         if (page.warning)
                 page.recorded = 0;

@@ -127,7 +127,7 @@ static int run_round(Round *round, const char *subcommand) {
 
 static int fail_for_machines(const Round *round, const char *outcome) {
         return cli_fail(
-                "%zu of %zu machines failed; %s. Each needs fleet 2.1.0, and a login by SSH as root, or with sudo without a password. Then run this again.",
+                "%zu of %zu machines failed; %s. Each needs a login by SSH as root, or with sudo without a password. Then run this again.",
                 round->n_failed, round->fan.n_jobs, outcome);
 }
 

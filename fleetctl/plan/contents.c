@@ -108,7 +108,7 @@ int contents_find_scaled(Client *client, const char *set, const Snapshot *cluste
                                 xstrlist_add_once(ret_names, odd.items[k]);
                 }
         }
-        return r == -EOPNOTSUPP ? 0 : r;
+        return r;
 }
 
 const UnitFile *contents_get(const Folder *release, const char *name) {
@@ -165,5 +165,5 @@ int contents_spare_jobs(Client *client, Intent *intent, Diag *diag) {
                 change->has_run |= job && is_changed_job(change) &&
                                    secret_equals_unpinned(job, change->file);
         }
-        return r == -EOPNOTSUPP || r == -ENOENT ? 0 : r;
+        return r == -ENOENT ? 0 : r;
 }

@@ -144,10 +144,9 @@ static void consider_rename(const Intent *intent, const Unit *old, const StrList
 
         xstrlist_add(&change->data_of, old->name);
         /* If a unit becomes several instances, the leader chooses the one that gets the data. */
-        if (intent->is_cluster_old ||
-            (unit_name_is_instance(change->name) && !unit_name_is_instance(old->name)))
+        if (unit_name_is_instance(change->name) && !unit_name_is_instance(old->name))
                 return;
-        /* There is no record under an older leader, or if only the new content makes the data local. */
+        /* There is no record if only the new content makes the data local. */
         if (!record && change->kind == CHANGE_CREATE)
                 change->home = machine;
         guide_peers(intent, change, machine);
@@ -251,7 +250,7 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag) {
                     unit_data_is_local(change->file) && change->data_of.n_items == 0 &&
                     !data_list_find(&intent->data, change->name))
                         consider_other_instances(intent, change);
-        return r == -EOPNOTSUPP ? 0 : r;
+        return r;
 }
 
 static bool is_ordered(const Change *change) {

@@ -43,8 +43,7 @@ void intent_done(Intent *intent) {
 }
 
 void intent_read_updates(Client *client, Intent *intent) {
-        intent->is_cluster_old = updates_list(client, &intent->updates, &(Diag){ 0 }) ==
-                                 -EOPNOTSUPP;
+        (void)updates_list(client, &intent->updates, &(Diag){ 0 });
 }
 
 static int report_faults(const StrList *faults) {
@@ -205,27 +204,6 @@ static int check_flags(const Options *options, bool is_saved) {
         return EXIT_OK;
 }
 
-/* The 2.0.0 preview does not support sets. With such a cluster, warns and continues without a set. */
-static int check_sets(Client *client, Intent *intent, Diag *diag) {
-        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
-        const Page *units = &intent->cluster.units;
-        int r;
-
-        if (!intent->set || !intent->set[0] || units->n_units == 0)
-                return 0;
-        for (size_t i = 0; i < units->n_units; i++)
-                if (units->units[i].set)
-                        return 0;
-
-        r = client_get_versions(client, units->units[0].name, &versions, diag);
-        if (r != -EOPNOTSUPP)
-                return r == -ENOENT ? 0 : r;
-        (void)feature_unsupported(FEATURE_SETS, diag);
-        (void)cli_fail("The set %s is left out: %s", intent->set, diag->message);
-        intent->set = "";
-        return 0;
-}
-
 /* Pins the current versions of secrets. Fails if a saved plan pins other versions, because it would
  * bring back a value that has been replaced since. */
 static int pin_secrets(Client *client, Folder *folder, bool is_saved, Diag *diag) {
@@ -262,10 +240,8 @@ static bool report_unit_file(const char *path) {
 
 static int complete_folder(Client *client, Intent *intent, bool is_saved, Diag *diag) {
         _cleanup_(strlist_done) StrList scaled = { 0 };
-        int r = check_sets(client, intent, diag);
+        int r = pin_secrets(client, &intent->folder, is_saved, diag);
 
-        if (r == 0)
-                r = pin_secrets(client, &intent->folder, is_saved, diag);
         if (r != 0 || is_saved)
                 return r;
 
@@ -284,7 +260,7 @@ static int read_cluster(Client *client, Intent *intent, bool is_saved) {
 
         if (!is_saved && intent->folder.variables.values.n_items > 0 && *intent->set)
                 r = releases_get(client, intent->set, 0, &releases, &diag);
-        if (r == 0 || r == -EOPNOTSUPP)
+        if (r == 0)
                 r = scope_read(client, &intent->folder, &intent->gone, intent->set,
                                &intent->cluster, &diag);
         if (r == 0 && !is_saved && finish_variables(intent, &releases) < 0)

@@ -22,7 +22,6 @@ typedef struct Intent {
         UpdateList updates;    /* the stored updates, read before `cluster` */
         uint64_t kept_from;    /* the release whose deployed values override the folder's, or 0 */
         bool is_partial;       /* deployment: `folder` lacks the units that do not change */
-        bool is_cluster_old;   /* the cluster is too old to store updates */
         StrList kept_by_units; /* "UNIT keeps NAME=VALUE", where that is not the set's value */
         Snapshot cluster;
         bool has_old_states; /* client_await_reports() has failed before `cluster` was read */
@@ -69,7 +68,7 @@ void intent_done(Intent *intent);
 /* Print a warning for each unit that takes port 80 or 443 beside an entry (entry-ports.c). */
 void entry_ports_warn(Client *client, const Intent *intent);
 
-/* Fill in `updates` and `is_cluster_old`. An error leaves the list empty. */
+/* Fill in `updates`. An error leaves the list empty. */
 void intent_read_updates(Client *client, Intent *intent);
 
 /* Read the folder or, if `may_be_saved`, the saved plan that the command's argument names, and the

@@ -132,7 +132,7 @@ int gates_follow_releases(Client *client, const Unit *template, Intent *intent, 
                               : 0;
 
         if (r < 0 || gates.n_releases == 0)
-                return r == -EOPNOTSUPP || r == -ENOENT ? 0 : r;
+                return r == -ENOENT ? 0 : r;
         FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items) {
                 const char *job;
 

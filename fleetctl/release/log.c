@@ -84,7 +84,7 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
         }
         if (r == -ECANCELED)
                 log->why_stopped = diag;
-        if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && r != -ECANCELED && warns)
+        if (r < 0 && r != -EPERM && r != -ECANCELED && warns)
                 (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
                                log->set, diag_cause(&diag, r));
         return r;

@@ -29,7 +29,7 @@ static int list_released(Client *client, const char *set, StrList *ret_names, Di
         for (size_t i = 0; r == 0 && i < record.n_releases; i++)
                 r = add_units(client, set, record.releases[i].number, ret_names, diag);
         strlist_sort(ret_names);
-        return r == -EOPNOTSUPP ? 0 : r;
+        return r;
 }
 
 static bool is_unknown(const Intent *intent, const char *name) {

@@ -283,7 +283,7 @@ int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag) {
         bool has_no_release;
         int r = releases_get(cli->client, options->set, 0, &record, diag);
 
-        if (r < 0 && (r != -EOPNOTSUPP || options->release.is_given))
+        if (r < 0)
                 return r;
         if (!options->release.is_given) {
                 r = sets_get(cli->client, options->set, &last, diag);

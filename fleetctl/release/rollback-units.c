@@ -110,7 +110,7 @@ static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
                 return 0;
         r = releases_get(client, candidate->versions.set, 0, &record, diag);
         if (r < 0)
-                return r == -EOPNOTSUPP ? 0 : r;
+                return r;
         is_open = record.outcome != RELEASE_COMPLETE &&
                   strlist_has(&record.services, candidate->service.text);
         candidate->is_applied = is_open && record.command;

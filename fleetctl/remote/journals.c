@@ -234,8 +234,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                                source->label.text, line->n_bytes);
                 return 0;
         }
-        /* An older daemon ignores `to_ms`, and sends newer entries if the unit has returned. */
-        if (r < 0 || (source->former && entry.wall_us / US_PER_MS > logs.to_ms))
+        if (r < 0)
                 return r;
 
         free_text(source->cursor);

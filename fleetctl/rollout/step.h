@@ -101,7 +101,6 @@ typedef enum StepQuestion {
         QUESTION_NONE,
         QUESTION_MACHINES, /* where the global unit is to run: step_take_machines() */
         QUESTION_FORMER,   /* its former content: step_take_former() */
-        QUESTION_RECORD,   /* whether the daemon keeps two contents: global_take_record() */
 } StepQuestion;
 
 /* Another step that a step waits for. */
@@ -454,6 +453,3 @@ bool global_will_change(const Step *step, const RolloutPolicy *policy, const cha
 /* Check whether the step has copies that are not yet updated; record their current health. */
 bool global_is_observed(const Step *step);
 void global_observe(Step *step, const Page *states);
-
-/* Answer QUESTION_RECORD with the unit as the cluster has it after the first request. */
-void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit);

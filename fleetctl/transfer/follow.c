@@ -50,7 +50,6 @@ static int send_request(Follower *follower, Diag *diag) {
         follower->remind = deadline_begin(REMIND_MS);
         return call_patiently(request->client,
                               (ClientCall){ "PUT", "transfers", follower->id,
-                                            .feature = FEATURE_TRANSFERS,
                                             .sends = { &transfer_record_schema, &request->asked } },
                               diag);
 }

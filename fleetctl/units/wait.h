@@ -128,8 +128,8 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
 void wait_print_failed(const WaitResult *result);
 
 /* Wait until it is known which machines will run a global unit, and add their IDs. If there are none,
- * the reason is printed, but the call succeeds: machines that fit may join. A fleetd of the 2.0.0
- * preview never names any. Returns as wait_for_units(). */
+ * the reason is printed, but the call succeeds: machines that fit may join. Returns as
+ * wait_for_units(). */
 int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
                        StrList *ret_machines, Diag *diag);
 

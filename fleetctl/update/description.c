@@ -192,7 +192,6 @@ static int describe_units(Update *update, const Intent *intent, UpdateDescriptio
                         continue;
                 description->units[description->n_units++] = describe_unit(intent, change, before);
                 before = change;
-                description->has_renames |= change_has_local_data(change);
                 if (!change_brings_content(change))
                         continue;
                 changed[n_changed++].options = change->file;

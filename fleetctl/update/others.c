@@ -13,20 +13,10 @@ enum {
         STOP_ATTEMPTS_MAX = 5,
 };
 
-/* A cluster that is too old has no updates. */
-static int list_updates(Client *client, UpdateList *ret_list, Diag *diag) {
-        const int r = updates_list(client, ret_list, diag);
-
-        if (r != -EOPNOTSUPP)
-                return r;
-        *diag = (Diag){ 0 };
-        return 0;
-}
-
 /* Returns -ECANCELED if an update has ended or changed its owner meanwhile. */
 static int stop_once(Client *client, const char *service, const UpdateRecord *later, Diag *diag) {
         _cleanup_(update_list_done) UpdateList list = { 0 };
-        int r = list_updates(client, &list, diag);
+        int r = updates_list(client, &list, diag);
 
         FOREACH_IN_ARRAY (UpdateRecord, record, list.items, list.n_items) {
                 if (r < 0 || record->state != UPDATE_RUNNING || record->kind == UPDATE_DEPLOY ||
@@ -64,7 +54,7 @@ static int await_all(Client *client,
                      const UpdateRecord *own, Diag *diag) {
         for (uint32_t announced = 0;; sleep_ms(POLL_MS)) {
                 _cleanup_(update_list_done) UpdateList list = { 0 };
-                const int r = client_waits(client, diag) ?: list_updates(client, &list, diag);
+                const int r = client_waits(client, diag) ?: updates_list(client, &list, diag);
                 const UpdateRecord *awaited = NULL;
 
                 FOREACH_IN_ARRAY (const UpdateRecord, other, list.items, list.n_items)

@@ -94,7 +94,7 @@ static int store(Update *update, const Intent *intent, const char *secret, Diag 
         update->was_joined |= r == 0 && !was_stored && record->term > 1;
         if (r == 0 || was_stored || is_transient(r) || r == -ESTALE)
                 return r;
-        if (r != -EOPNOTSUPP && r != -EPERM)
+        if (r != -EPERM)
                 cli_warn("the cluster cannot finish this update without fleetctl: %s",
                          diag->message);
         *diag = (Diag){ 0 };
@@ -128,9 +128,8 @@ int update_begin(Update *update, Intent *intent) {
                 record->progress.release = intent->release;
         }
         /* An update that changes nothing is stored only to stop another. */
-        if (!intent->is_cluster_old &&
-            (is_stored(update) || record->services.n_items > 0 ||
-             is_in_way_of_any(&intent->updates, update_is_notable, record)))
+        if (is_stored(update) || record->services.n_items > 0 ||
+            is_in_way_of_any(&intent->updates, update_is_notable, record))
                 r = store(update, intent, NULL, &diag);
         if (r < 0)
                 return update_fail(update, "Nothing was changed", r, &diag);

@@ -228,23 +228,10 @@ static int find_listed(Client *client, const char *word, Evidence *evidence, Dia
         return r == -ENXIO ? 0 : r;
 }
 
-/* Drops other machines' states: a fleetd of the 2.0.0 preview ignores the filter. */
-static void keep_states_on(Page *page, const char *id) {
-        size_t n_kept = 0;
-
-        for (size_t i = 0; i < page->n_states; i++)
-                if (streq_optional(page->states[i].machine_id, id))
-                        page->states[n_kept++] = page->states[i];
-                else
-                        unit_state_done(&page->states[i]);
-        page->n_states = n_kept;
-}
-
 static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
         const Machine *machine = page_find_machine(&evidence->machines, evidence->name);
         const StrList ids = { &evidence->name, 1 };
         HistoryQuery query = { .machines = &ids, .kinds = WHY_MACHINE_KINDS, .limit = OTHERS_MAX };
-        int r;
 
         read_history(client, &query, evidence);
         query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_PLACED);
@@ -257,10 +244,8 @@ static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
                                           &(OperationSpec){ OPERATION_DRAIN, machine->id },
                                           &evidence->drain, &(Diag){ 0 });
         client_want_facts(client);
-        r = client_list(client, LIST_STATES, (ListScope){ .machines = &ids }, &evidence->states,
-                        diag);
-        keep_states_on(&evidence->states, machine->id);
-        return r;
+        return client_list(client, LIST_STATES, (ListScope){ .machines = &ids }, &evidence->states,
+                           diag);
 }
 
 int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {

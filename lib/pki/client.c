@@ -10,7 +10,6 @@
 
 #include "lib/base/address.h"
 #include "lib/base/env.h"
-#include "lib/base/revoked.h"
 #include "lib/base/text.h"
 #include "lib/pki/channel.h"
 #include "lib/pki/sign.h"
@@ -189,14 +188,10 @@ static bool is_complete(const Client *client, PkiGrant *grant) {
                pki_name_is_valid(grant->issued.name);
 }
 
-/* An older authority sends no code, so its message has to be examined instead. */
-static int refusal_error(const char *code, const char *message) {
-        const bool is_revoked = code ? streq(code, PKI_CODE_REVOKED)
-                                     : refusal_is_revocation(message);
-
+static int refusal_error(const char *code) {
         if (streq_optional(code, PKI_CODE_SAME_ID))
                 return -ENOTUNIQ;
-        return is_revoked ? -EKEYREVOKED : -EKEYREJECTED;
+        return streq_optional(code, PKI_CODE_REVOKED) ? -EKEYREVOKED : -EKEYREJECTED;
 }
 
 static int read_reply(const Client *client, const Server *server, PkiGrant *grant, Diag *diag) {
@@ -205,8 +200,7 @@ static int read_reply(const Client *client, const Server *server, PkiGrant *gran
         uint64_t now_s = env_system_wall_s(), then_s;
 
         if (refused)
-                return pass_on(server,
-                               refusal_error(pki_message_get(&grant->reply, "code"), refused),
+                return pass_on(server, refusal_error(pki_message_get(&grant->reply, "code")),
                                refused, diag);
         if (busy)
                 return pass_on(server, -EAGAIN, busy, diag);

@@ -284,13 +284,6 @@ const char *quadlet_alias(const UnitFile *file, const char *name, QuadletName *r
         return quadlet_is_same_service(room->text, name) ? NULL : room->text;
 }
 
-bool quadlet_has_service_name(const UnitFile *file) {
-        for (QuadletKind kind = QUADLET_CONTAINER; kind < _QUADLET_KIND_MAX; kind++)
-                if (unit_file_get(file, kinds[kind].section, "ServiceName"))
-                        return true;
-        return false;
-}
-
 /* References to other Quadlet files */
 
 bool quadlet_option_can_name(const UnitOption *option) {

@@ -77,9 +77,6 @@ bool quadlet_says(const UnitFile *file, const char *section, const char *name, c
  * none. With ServiceName=b@, the alias of a@1.container is b@1.service. */
 const char *quadlet_alias(const UnitFile *file, const char *name, QuadletName *room);
 
-/* Does the file set ServiceName= in any of Quadlet's sections? */
-bool quadlet_has_service_name(const UnitFile *file);
-
 /* Can this option refer to another Quadlet file? */
 bool quadlet_option_can_name(const UnitOption *option);
 

@@ -92,7 +92,7 @@ static int add_domains(Client *client, EndpointList *list, Diag *diag) {
         const int r = client_domains(client, &all, diag);
 
         if (r < 0)
-                return r == -EOPNOTSUPP ? 0 : r;
+                return r;
         FOREACH_IN_ARRAY (const DomainClaim, claim, all.claims.items, all.claims.n_items)
                 FOREACH_IN_ARRAY (EndpointEntry, entry, list->items, list->n_items)
                         if (streq(entry->unit, claim->unit))

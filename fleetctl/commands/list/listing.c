@@ -425,8 +425,6 @@ static int print_table(ListRun *run, Diag *diag) {
 }
 
 static int report_error(const ListRun *run, int error, const Diag *diag) {
-        if (error == -EOPNOTSUPP)
-                return cli_fail("%s", diag->message);
         if (run->listing->kind != LIST_MACHINES) {
                 (void)cli_fail_because("Error retrieving list of units from repository", error,
                                        diag);

@@ -57,7 +57,7 @@ static void add_known(Remove *self, const char *id, const char *hostname) {
         maintenance_add_recorded(&self->maintenance, &machine);
 }
 
-/* Adds the members of the replicated store. Errors are ignored: an older fleetd cannot list them. */
+/* Adds the members of the replicated store. Errors are ignored: the list only helps to find a name. */
 static void add_store_members(Remove *self) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
 

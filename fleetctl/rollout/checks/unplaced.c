@@ -181,14 +181,13 @@ static int check_other_folders(const Changes *changes, const Change *change, con
         return 0;
 }
 
-/* Only a daemon that is too old to have the record may leave this open. */
 static int read_restore(Client *client, Restore *ret_restore, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         Diag why = { 0 };
         const int r = client_get_cluster(client, &cluster, &why);
 
         *ret_restore = RESTORE_NONE;
-        if (r < 0 && r != -ENOENT && r != -EOPNOTSUPP)
+        if (r < 0 && r != -ENOENT)
                 return diag_set(diag, r, "cannot find out whether the store was restored: %s",
                                 diag_cause(&why, r));
         if (r == 0 && cluster_record_is_just_restored(&cluster, env_system_wall_s()))
@@ -265,7 +264,7 @@ int unplaced_check(Client *client, const Changes *changes, const Snapshot *snaps
                 if (r == 0 && is_unconfirmed(record, snapshot, restore))
                         r = check_unconfirmed(record, change->name, restore, &awaited, diag);
         }
-        return r == -EOPNOTSUPP ? 0 : r;
+        return r;
 }
 
 /* The caller has read the record before read_awaited(). */

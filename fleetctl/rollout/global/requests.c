@@ -87,24 +87,11 @@ void global_begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->phase = GLOBAL_BEGUN;
         global->n_reached = n_reached;
         global->n_kept = 0;
-        step->question = QUESTION_RECORD;
+        if (step->change->may_move || step->change->current->former)
+                step->question = QUESTION_MACHINES;
         step_note_requested(step);
         requests_add(requests, step, global_is_revert(step) ? REQUEST_REVERT : REQUEST_OTHER,
                      &unit);
-}
-
-void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit) {
-        const Change *change = step->change;
-
-        assert(step->question == QUESTION_RECORD);
-
-        step->question = QUESTION_NONE;
-        if (!unit->former) {
-                /* A 2.0.0 preview daemon ignores `former`, and has updated all machines at once. */
-                step->global.phase = GLOBAL_ENDED;
-                step_await(step, policy, 0, step_count_machines(step));
-        } else if (change->may_move || change->current->former)
-                step->question = QUESTION_MACHINES;
 }
 
 void global_request_end(Step *step, const char *set, Requests *requests) {

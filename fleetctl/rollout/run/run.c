@@ -49,15 +49,6 @@ static void run_done(Run *run) {
 
 /* --- the steps' questions --- */
 
-static int answer_record(Run *run, Step *step, Diag *diag) {
-        _cleanup_(unit_done) Unit unit = { 0 };
-        int r = client_get_unit(run->cli->client, step->change->name, &unit, diag);
-
-        if (r == 0)
-                global_take_record(step, run->rollout.policy, &unit);
-        return r;
-}
-
 /* Returns the unit's last content that passed, if the one that this command found has not; or NULL. */
 static UnitFile *read_former(const Run *run, Step *step) {
         const Change *change = step->change;
@@ -128,8 +119,6 @@ static int answer_questions(Run *run, Diag *diag) {
                 int r = 0;
 
                 any |= step->question != QUESTION_NONE;
-                if (step->question == QUESTION_RECORD)
-                        r = answer_record(run, step, diag);
                 if (step->question == QUESTION_MACHINES && step->global.phase == GLOBAL_NEW)
                         run_read_left_down(run);
                 if (r == 0 && step->question == QUESTION_MACHINES)
@@ -142,28 +131,6 @@ static int answer_questions(Run *run, Diag *diag) {
                         return r;
         }
         return any;
-}
-
-/* Tied units depend on each other and share a request. But with fleet 2.2.0 or earlier, the start of
- * one would cancel the stop of another. So they are updated one after the other on such a machine, and
- * also if the machines cannot be read. */
-static void run_check_ties(Run *run) {
-        _cleanup_(strlist_done) StrList ids = { 0 };
-        _cleanup_(page_done) Page machines = { 0 };
-
-        FOREACH_STEP (step, &run->rollout)
-                if (step->has_ties)
-                        xstrlist_add_once(&ids, step->change->current->machine_id);
-        if (ids.n_items == 0)
-                return;
-        (void)client_list(run->cli->client, LIST_MACHINES_AND_FACTS,
-                          (ListScope){ .machines = &ids }, &machines, &(Diag){ 0 });
-        FOREACH_IN_ARRAY (const Machine, machine, machines.machines, machines.n_machines)
-                if (machine->id && machine->level >= LEVEL_2_3)
-                        strlist_remove(&ids, machine->id);
-        FOREACH_STEP (step, &run->rollout)
-                if (step->has_ties && strlist_has(&ids, step->change->current->machine_id))
-                        step->has_ties = false;
 }
 
 /* --- the loop --- */
@@ -384,7 +351,6 @@ static bool bring_back(Run *first, bool has_pruned) {
 
         unwatched_find_changes(&names, &activators, &first->snapshot->states, &snapshot, &changes);
         if (rollout_make(&changes, &policy, &run.rollout) == 0) {
-                run_check_ties(&run);
                 FOREACH_STEP (step, &run.rollout)
                         if (!policy.block_attempts.is_given)
                                 step->timeout_ms = step->change->options.timeout_ms;
@@ -692,7 +658,6 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
 
         trace_begin(cli);
         if (r == 0) {
-                run_check_ties(&run);
                 run_mark_bad_versions(&run);
                 run_find_unsteady(&run);
                 find_users(&run);

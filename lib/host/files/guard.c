@@ -161,23 +161,12 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
         return r ?: drop_in_set(link_directory, list_name, name, NULL);
 }
 
-bool guard_is_needed(const char *name, const UnitFile *file) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-
-        return requirements_new(&requirements, file, name) < 0 || requirements->exclusive;
-}
-
 bool guard_has_drop_in(const char *link_directory, const char *name) {
         return drop_in_exists(link_directory, name, drop_in_name);
 }
 
 bool guard_is_bound(const char *link_directory, const char *name) {
         return guard_has_drop_in(link_directory, name) ||
-               drop_in_exists(link_directory, list_name, name);
-}
-
-bool guard_is_complete(const char *link_directory, const char *name) {
-        return drop_in_exists(link_directory, name, last_name) &&
                drop_in_exists(link_directory, list_name, name);
 }
 

@@ -27,16 +27,10 @@ int guard_read(const char *path, uint64_t *ret_until_us);
  * Exclusive unit has no `link_directory` for the drop-in. */
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file);
 
-/* Does this content make the unit Exclusive? True if that cannot be found out. */
-bool guard_is_needed(const char *name, const UnitFile *file);
-
-/* Has the unit been bound to the guard, possibly by an older fleetd? And does it still have the drop-in
+/* Has the unit been bound to the guard? And does it still have the drop-in
  * for that, which somebody may have removed? */
 bool guard_is_bound(const char *link_directory, const char *name);
 bool guard_has_drop_in(const char *link_directory, const char *name);
-
-/* Does the unit have all that this version's guard_bind() writes? */
-bool guard_is_complete(const char *link_directory, const char *name);
 
 /* Call `fn` with each unit that guard_bind() has bound, until it fails. Returns 0, or that error. */
 int guard_scan(const char *link_directory, int (*fn)(const char *name, void *userdata),

@@ -395,38 +395,15 @@ int systemd_checks_admit(const char *name, const char *text, Diag *why) {
         return check_print_drop_in(name, text, &drop_in, why) == -EINVAL ? HOST_E_LOAD : 0;
 }
 
-/* Rewrites a drop-in from fleet 2.2 or earlier, in which a unit with PermissionsStartOnly= ran
- * fleet-await as root. Returns whether the drop-in has changed. */
-static bool renew_drop_in(HostSystemd *host, const char *name) {
-        _cleanup_(buf_done) Buf drop_in = buf_make(UNIT_FILE_MAX_BYTES);
-        _cleanup_(freep) char *text = NULL;
-        char path[PATH_MAX];
-
-        (void)drop_in_locate(host->link_directory, name, check_drop_in_name, path);
-        return unit_directory_read(&host->directory, name, &text, NULL) == 0 &&
-               strstr(text, "PermissionsStartOnly") &&
-               check_print_drop_in(name, text, &drop_in, NULL) == 0 && drop_in.data &&
-               !file_has_text(path, drop_in.data) && systemd_checks_bind(host, name, text) == 0;
-}
-
 int systemd_checks_adopt(HostSystemd *host) {
-        bool is_changed = false;
         int r = 0;
 
         if (!host->checks_directory || access(host->checks_directory, F_OK) < 0)
                 return 0;
         FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                 if (r == 0 &&
-                    drop_in_exists(host->link_directory, entry->unit.name, check_drop_in_name)) {
-                        is_changed |= renew_drop_in(host, entry->unit.name);
+                    drop_in_exists(host->link_directory, entry->unit.name, check_drop_in_name))
                         r = checked_add(host, entry->unit.name)
                                     ?: checked_read_spec(host, entry->unit.name);
-                }
-        if (!is_changed)
-                return r;
-
-        FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
-                (void)systemd_after_renew(host, entry->unit.name);
-        (void)unit_directory_set_stale(&host->directory, true);
         return r;
 }

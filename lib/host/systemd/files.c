@@ -250,52 +250,6 @@ void systemd_files_clear(HostSystemd *host) {
 
 /* Adopting the files found at startup */
 
-/* Does the unit have a link? Without one, systemd cannot have loaded it. */
-static bool is_linked(const HostSystemd *host, const char *name) {
-        char path[PATH_MAX];
-        struct stat st;
-
-        (void)snprintf(path, sizeof(path), "%s/%s", host->link_directory, name);
-        return lstat(path, &st) >= 0;
-}
-
-/* Adds the drop-in of lib/host/files/isolation.c to units that the 2.0.0 preview loaded without it. One
- * reload then makes systemd read them all. */
-static void adopt_isolation(HostSystemd *host, const char *name) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        if (!host->link_directory || isolation_is_set(host->link_directory, name))
-                return;
-        if (unit_directory_parse(&host->directory, name, &file) >= 0 &&
-            isolation_set(host->link_directory, name, file) > 0 && is_linked(host, name))
-                (void)unit_directory_set_stale(&host->directory, true);
-}
-
-/* Rewrites the guard's drop-in from an older fleetd, which lacks the settings for killing the unit. One
- * that was removed stays so: the guard may have ended, and systemd would then stop the unit. A complete
- * one stays as it is, since somebody may have edited the file. */
-static void adopt_guard(HostSystemd *host, const char *name) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        if (!guard_is_bound(host->link_directory, name) ||
-            guard_is_complete(host->link_directory, name) ||
-            unit_directory_parse(&host->directory, name, &file) < 0)
-                return;
-        if (!guard_has_drop_in(host->link_directory, name) && guard_is_needed(name, file))
-                return;
-        if (guard_bind(host->link_directory, name, file) > 0)
-                (void)unit_directory_set_stale(&host->directory, true);
-}
-
-/* `systemctl revert` removes all drop-ins, whereas an older fleetd that makes a unit an ordinary one
- * leaves that for isolation. Only the next load, whose content is verified, may undo the rest. */
-static bool is_reverted_exclusive(const HostSystemd *host, const char *name) {
-        const char *directory = host->link_directory;
-
-        return guard_is_bound(directory, name) && !guard_has_drop_in(directory, name) &&
-               !isolation_is_set(directory, name);
-}
-
 static int adopt(const char *name, void *userdata) {
         HostSystemd *host = userdata;
         char hash[UNIT_HASH_BYTES];
@@ -309,12 +263,7 @@ static int adopt(const char *name, void *userdata) {
         r = host_entry_add(&host->base, name, &entry);
         if (r == 0) {
                 memcpy(entry->unit.hash, hash, UNIT_HASH_BYTES);
-                if (!is_reverted_exclusive(host, name)) {
-                        adopt_isolation(host, name);
-                        adopt_guard(host, name);
-                }
-                if (systemd_outcome_adopt(host, name))
-                        (void)unit_directory_set_stale(&host->directory, true);
+                systemd_outcome_adopt(host, name);
         }
         return r;
 }

@@ -27,9 +27,6 @@
 #include "lib/unit/unit-name.h"
 
 static const char drop_in_name[] = "50-fleet-finish.conf";
-/* Up to fleet 2.2, a drop-in of this name ran rm(1) as root. The name differs so that, after a
- * downgrade, fleetd leaves no marker for a program that is no longer installed. */
-static const char rm_drop_in_name[] = "50-fleet-job.conf";
 static const char marker_name[] = "fleet-unfinished";
 static const char skip_drop_in_name[] = "50-fleet-skip.conf";
 static const char skip_marker_name[] = "fleet-has-just-run";
@@ -121,15 +118,13 @@ static bool can_add_command(const UnitFile *file) {
 void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file) {
         const bool is_oneshot = file && unit_runs_once(file) && !unit_name_is_template(name);
         char text[2 * PATH_MAX];
-        bool had_rm;
 
         if (!host->link_directory)
                 return;
         skip_bind(host, name, is_oneshot,
                   file && unit_is_remaining_oneshot(file) && !unit_name_is_template(name));
-        had_rm = drop_in_remove(host->link_directory, name, rm_drop_in_name) > 0;
         if (!is_oneshot || !can_add_command(file)) {
-                if (drop_in_remove(host->link_directory, name, drop_in_name) > 0 || had_rm)
+                if (drop_in_remove(host->link_directory, name, drop_in_name) > 0)
                         (void)drop_in_remove(host->link_directory, name, marker_name);
                 return;
         }
@@ -141,17 +136,10 @@ void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitF
         (void)drop_in_write(host->link_directory, name, drop_in_name, text);
 }
 
-bool systemd_outcome_adopt(HostSystemd *host, const char *name) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
+void systemd_outcome_adopt(HostSystemd *host, const char *name) {
         /* An earlier daemon may have ended between skip_commands() and the reload. */
         if (drop_in_exists(host->link_directory, name, skip_drop_in_name))
                 (void)mark_if_remaining(host, name);
-        if (!drop_in_exists(host->link_directory, name, rm_drop_in_name))
-                return false;
-        (void)unit_directory_parse(&host->directory, name, &file);
-        systemd_outcome_bind(host, name, file);
-        return true;
 }
 
 void systemd_outcome_begin(HostSystemd *host, const char *name) {

@@ -26,8 +26,8 @@ void systemd_refresh_clear(HostSystemd *host);
  * gone. The unit can run without it, so failures are ignored. */
 void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file);
 
-/* Replace a drop-in of fleet 2.2 or earlier. Returns true if systemd must reload for that. */
-bool systemd_outcome_adopt(HostSystemd *host, const char *name);
+/* Take over a unit that an earlier run of the daemon has loaded. */
+void systemd_outcome_adopt(HostSystemd *host, const char *name);
 
 /* See HostVtable.skip_starts. */
 void systemd_outcome_skip(Host *base, const char *name, bool skips);

@@ -13,23 +13,6 @@ static const Field refusal_fields[] = {
 };
 static const Schema refusal_schema = { SCHEMA(Refusal, refusal_fields), "a refusal" };
 
-/* fleetd 2.0.0 neither writes nor reads "level": it uses "quadlet":true to mean LEVEL_2_0. */
-static int quadlet_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        FeatureLevel *level = value;
-        bool has_quadlet = false;
-        int r = json_in_get_bool(object, key, &has_quadlet, diag);
-
-        if (has_quadlet && *level == LEVEL_BASE)
-                *level = LEVEL_2_0;
-        return r;
-}
-
-static void quadlet_write(JsonOut *out, const char *key, const void *level) {
-        json_out_true(out, key, *(const FeatureLevel *)level >= LEVEL_2_0);
-}
-
-static const FieldOps quadlet_ops = { quadlet_read, quadlet_write };
-
 static const Field machine_fields[] = {
         { "address", MEMBER(MachineRecord, address) },
         { "api", MEMBER(MachineRecord, api) },
@@ -43,7 +26,6 @@ static const Field machine_fields[] = {
         { "level", MEMBER(MachineRecord, level) },
         { "metadata", MEMBER(MachineRecord, metadata) },
         { "noStandby", MEMBER(MachineRecord, declines_standby) },
-        { "quadlet", offsetof(MachineRecord, level) },
         { "refused", MEMBER_ARRAY(MachineRecord, refused.entries, refused.n_entries),
           .max = REFUSALS_MAX },
         { "store", MEMBER(MachineRecord, has_store) },
@@ -56,7 +38,6 @@ static const Field machine_fields[] = {
 };
 const Schema machine_record_schema = { SCHEMA(MachineRecord, machine_fields),
                                        LINKS({ "found", .element = &refusal_schema },
-                                             { "quadlet", .ops = &quadlet_ops },
                                              { "refused", .element = &refusal_schema },
                                              { "unstarted", .element = &refusal_schema }) };
 

@@ -114,7 +114,6 @@ static const Field description_fields[] = {
         { "defaulted", MEMBER(UpdateDescription, variables.defaulted) },
         { "deployable", MEMBER(UpdateDescription, variables.deployable) },
         { "flags", MEMBER(UpdateDescription, flags) },
-        { "renames", MEMBER(UpdateDescription, has_renames) },
         { "secret", MEMBER(UpdateDescription, secret) },
         { "source", MEMBER(UpdateDescription, source) },
         { "units", MEMBER_ARRAY(UpdateDescription, units, n_units) },

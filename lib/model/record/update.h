@@ -173,7 +173,6 @@ typedef struct UpdateDescription {
         const char *commit; /* as in Release */
         const char *secret; /* with UPDATE_SECRET: the secret's name */
         Variables variables;
-        bool has_renames; /* its client knows `data_of`, so a unit without that is no rename */
 } UpdateDescription;
 DECLARE_ENTITY(UpdateDescription, update_description)
 

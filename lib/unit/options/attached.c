@@ -88,13 +88,6 @@ int attached_check(const UnitFile *file, Diag *diag) {
         return 0;
 }
 
-bool attached_has_paths(const UnitFile *file) {
-        FOREACH_OPTION (option, file, "X-Fleet", "File")
-                if (*option->value == '.' || strchr(option->value, '/'))
-                        return true;
-        return false;
-}
-
 void attached_path_to_name(char *path) {
         char *rest = path, *end = path;
         const char *part;

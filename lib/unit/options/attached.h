@@ -43,9 +43,6 @@ int attached_check(const UnitFile *file, Diag *diag);
  * part may be ".", "..", or ".HASH", the name under which a machine stores a file's content. */
 bool attached_name_is_valid(const char *name, size_t n_bytes);
 
-/* Does the name of any attached file have a folder or a leading dot? */
-bool attached_has_paths(const UnitFile *file);
-
 /* Turn a relative path into a file's name, in place: drop all up to the last "..", and each ".". */
 void attached_path_to_name(char *path);
 

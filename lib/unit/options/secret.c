@@ -371,16 +371,6 @@ bool secret_has_login(const UnitFile *file) {
         return forms_of(file, NULL) & (1U << SECRET_LOGIN);
 }
 
-bool secret_has_dotted_variable(const UnitFile *file) {
-        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
-
-        (void)secret_uses_read(file, &uses, NULL);
-        FOREACH_IN_ARRAY (const SecretUse, use, uses.items, uses.n_items)
-                if (use->form == SECRET_CONTAINER_VARIABLE && strpbrk(use->target, ".-"))
-                        return true;
-        return false;
-}
-
 bool secret_pins_login(const UnitFile *file, const UnitOption *option) {
         SecretPin pin;
 
@@ -403,10 +393,9 @@ static int check(const UnitFile *file, bool needs_pins, Diag *diag) {
         r = secret_uses_read(file, &uses, diag);
         for (size_t i = 0; r == 0 && needs_pins && i < uses.n_items; i++)
                 if (uses.items[i].version == 0)
-                        r = diag_set(
-                                diag, -EINVAL,
-                                "Secret=%s has no version; let fleetctl 2.1.0 or later submit the unit",
-                                uses.items[i].name);
+                        r = diag_set(diag, -EINVAL,
+                                     "Secret=%s has no version; let fleetctl submit the unit",
+                                     uses.items[i].name);
         return r;
 }
 

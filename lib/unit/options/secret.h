@@ -81,9 +81,6 @@ bool secret_is_used(const UnitFile *file);
 /* Does the file use a secret as registry login (SECRET_LOGIN)? */
 bool secret_has_login(const UnitFile *file);
 
-/* Does a container get a secret in a variable whose name has "." or "-"? */
-bool secret_has_dotted_variable(const UnitFile *file);
-
 /* Is this option the pin of a secret that the file uses only as SECRET_LOGIN? */
 bool secret_pins_login(const UnitFile *file, const UnitOption *option);
 

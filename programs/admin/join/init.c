@@ -209,7 +209,7 @@ static int check_cluster(Setup *setup, const Init *init, Diag *diag) {
         if (init->store != INIT_STORE_OWN && !service_is_active("fleet.service"))
                 r = service_do("start", "fleet.service", diag);
         if (r == 0 && init->store != INIT_STORE_OWN)
-                r = secure_check_members(setup, diag);
+                r = service_await_member(setup, diag);
         return r < 0 || init->store != INIT_STORE_ETCD ? r : check_first(setup, diag);
 }
 

@@ -123,36 +123,14 @@ void awaited_format(const StrList *awaited, char *ret_text, size_t n_bytes) {
                                awaited->n_items - SHOWN_MAX);
 }
 
-/* Updates the list as awaited_note() does, for all machines or only for those that are too old to
- * join. */
-static int survey(StrList *awaited, const KeyList *keys, bool only_old, Diag *diag) {
+/* Updates the list as awaited_note() does, for all machines. */
+static int survey(StrList *awaited, const KeyList *keys, Diag *diag) {
         _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(diag);
         int r = 0;
 
         for (const Machine *machine; r == 0 && (machine = machine_walk_next(&walk, diag));)
-                if (!only_old || machine->level < feature_level(FEATURE_ACCESS))
-                        r = awaited_note(awaited, machine, keys);
+                r = awaited_note(awaited, machine, keys);
         return r ?: walk.error;
-}
-
-int secure_check_members(const Setup *setup, Diag *diag) {
-        _cleanup_(strlist_done) StrList awaited = { 0 };
-        char names[NAMES_BYTES];
-        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
-        int r = service_await_member(setup, diag);
-
-        if (r < 0)
-                return r;
-        do
-                r = survey(&awaited, &(KeyList){ 0 }, true, diag);
-        while (r == -EAGAIN && retry_pause(&retry));
-        if (r < 0 || awaited.n_items == 0)
-                return r;
-        awaited_format(&awaited, names, sizeof(names));
-        return diag_set(
-                diag, -EPROTONOSUPPORT,
-                "all members need fleet %s or later to join: upgrade and restart it on %s, which touches no unit. Nothing was changed",
-                feature_release(FEATURE_ACCESS), names);
 }
 
 /* Writes the names of the machines that have not joined yet; "" if all have. */
@@ -166,7 +144,7 @@ static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], 
                 return 0;
         r = state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
         r = r ?: service_get("keys", &key_list_schema, &keys, diag);
-        r = r ?: survey(&awaited, &keys, false, diag);
+        r = r ?: survey(&awaited, &keys, diag);
         r = r ?: state_write_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
         awaited_format(&awaited, ret_names, NAMES_BYTES);
         return r;

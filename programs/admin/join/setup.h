@@ -196,9 +196,6 @@ bool secure_is_pending(void);
 /* Is `fleetd replace-authorities` under way? That command also uses STATE_AUTHORITY_ONLY_TOKENS. */
 bool secure_is_replacing(void);
 
-/* Refuse if a member's fleetd is too old to join. */
-int secure_check_members(const Setup *setup, Diag *diag);
-
 /* Create the file STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority
  * accepts only the tokens that it lists. */
 int secure_begin(Diag *diag);

@@ -58,7 +58,7 @@ static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
 }
 
 /* fleet.socket may be configured with another path, so fleetd leaves a link to the socket in its
- * runtime directory. Its children inherit $RUNTIME_DIRECTORY. An older fleetd leaves no link. */
+ * runtime directory. Its children inherit $RUNTIME_DIRECTORY. */
 static void find_socket(struct sockaddr_un *address) {
         const char *const directories[] = { getenv("RUNTIME_DIRECTORY") ?: "/run/fleet",
                                             "/run/fleet" };

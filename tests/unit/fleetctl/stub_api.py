@@ -44,23 +44,19 @@ class Cluster:
     """The stub's data. Tests read and change it directly."""
 
     def __init__(self):
-        self.endpoints = None  # as a server without the route
-        self.history = None  # likewise; or a function from the query to the events
+        self.endpoints = []
+        self.history = lambda query: []  # a function from the query to the events
         self.lock = threading.Lock()
         self.units = {}
         self.former = {}  # options by name
         self.versions = {}
-        self.knows_new_secrets = True
         self.secrets = {}  # name -> its version, the former one, and the values by version
         self.on_change = {}  # unit -> what to do once a request has changed it
         self.machines = [dict(m) for m in MACHINES]
         self.states = None
-        self.knows_prefixes = True  # earlier versions ignore them
         self.page_size = 2
         self.requests = []
         self.connections = 0
-        self.knows_machines = True  # does a wait say where a global unit shall be?
-        self.knows_rollouts = True  # can a global unit have two contents?
         self.refuse = {}  # (method, path) -> (status, message)
         self.replies = {}  # (method, path) -> the body of a reply that the stub does not know by itself
         # (method, path) -> what happens to the next requests there, in order:
@@ -128,7 +124,7 @@ class Cluster:
             if u.get("restart"):
                 u = dict(u, desiredState="launched")
             unit = self.units.setdefault(u["name"], {"name": u["name"]})
-            if "former" in u and self.knows_rollouts:
+            if "former" in u:
                 self.move(unit, u)
                 continue
             if u.get("options"):
@@ -262,16 +258,26 @@ class Handler(http.server.BaseHTTPRequestHandler):
             with cluster.lock:
                 status, message = cluster.set_units(body["units"])
             return self.reply(204) if status == 204 else self.fail(status, message)
-        if path == "/fleet/v1/endpoints" and cluster.endpoints is not None:
+        if path == "/fleet/v1/endpoints":
             return self.reply(200, {"endpoints": cluster.endpoints})
-        if path == "/fleet/v1/history" and cluster.history:
+        if path == "/fleet/v1/history":
             return self.reply(200, {"events": cluster.history(query)})
-        if path.startswith("/fleet/v1/secrets") or (path.startswith("/fleet/v1/new-secrets/") and cluster.knows_new_secrets):
+        if path.startswith(("/fleet/v1/secrets", "/fleet/v1/new-secrets/")):
             return self.secret(cluster.secrets, parts[-1], body)
         if path.startswith("/fleet/v1/versions/"):
             return self.history(cluster, parts[-1])
         if path.startswith("/fleet/v1/units/"):
             return self.one(cluster, parts[-1])
+        return self.answer_unkept(parts[3] if path.startswith("/fleet/v1/") else None)
+
+    def answer_unkept(self, route):
+        """The routes whose records the stub does not keep: it has none, forgets what it is sent, and lets no client store an update."""
+        if route == "sets" and self.command == "GET":
+            return self.fail(404, "no apply of the set is recorded")
+        if route == "updates" and self.command == "POST":
+            return self.fail(403, "this role may not store updates")
+        if route in ("cluster", "data", "domains", "members", "releases", "sets", "updates"):
+            return self.reply(200, {}) if self.command == "GET" else self.reply(204)
         return self.fail(404, "")
 
     def be_in_trouble(self, cluster, trouble, body):
@@ -340,11 +346,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if kind == "state" and parameter in query:
                 rows = [row for row in rows if row[member] == query[parameter][0]]
         for parameter, member in (("unitPrefix", "name"), ("machinePrefix", "id" if kind == "machines" else "machineID")):
-            if cluster.knows_prefixes and parameter in query:
+            if parameter in query:
                 rows = [row for row in rows if (row.get(member) or "").startswith(query[parameter][0])]
         start = int(query.get("nextPageToken", ["0"])[0])
         page = rows[start:start + cluster.page_size]
-        if cluster.knows_prefixes and query.get("states") == ["false"]:
+        if query.get("states") == ["false"]:
             page = [{key: value for key, value in row.items() if key != "currentState" or "machineID" not in row} for row in page]
         body = {}
         if page:
@@ -442,7 +448,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def wait_for_machines(self, cluster, name, outcome):
         is_nowhere = outcome == "unplaced"
-        for machine in cluster.machines if cluster.knows_machines and not is_nowhere else []:
+        for machine in cluster.machines if not is_nowhere else []:
             self.line(name=name, outcome="scheduled", machineID=machine["id"], primaryIP=machine.get("primaryIP"))
         self.line(name=name, outcome="reached", why=WHY_UNPLACED if is_nowhere else None)
         return True

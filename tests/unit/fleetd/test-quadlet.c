@@ -204,7 +204,6 @@ START_TEST(test_a_service_name_means_the_service_on_the_machine) {
         ck_assert_int_eq(adapt_source(&task, task.sources, file), 0);
         ck_assert_str_eq(file->options->value, task.sources[1].service.text);
         ck_assert_str_eq(unit_file_get_last(file, "Container", "Exec"), "x");
-        ck_assert(!quadlet_has_service_name(file));
 }
 END_TEST
 
