@@ -185,6 +185,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 agent_adopt_lock(unit, record);
         else if (agent_adopt_state(unit, record)) {
                 agent_provisional_adopt(unit, &record->state);
+                agent_announce_adopt(unit, &record->state);
                 agent_stop_note_adopt(unit, &record->state);
         }
 }

@@ -23,6 +23,18 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
 
+/* Is the unit up, with its healthy period still to be completed? */
+bool agent_is_provisional(const AgentUnit *unit);
+
+/* A run that the daemon's earlier run has announced stays so, whether or not its ports listen. */
+void agent_announce_adopt(AgentUnit *unit, const StateRecord *state);
+
+/* Does the unit's healthy period wait for a port to listen? The unit is marked when one does. */
+bool agent_awaits_ports(const AgentUnit *unit);
+
+/* Ask the kernel again about those ports. */
+void agent_renew_ports(AgentUnit *unit);
+
 /* The step is about to stop another unit. In an update, list those that stop with it (excluded.c). */
 void agent_excluded_watch_stop(AgentOp *op);
 

@@ -229,6 +229,7 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = text_digest(digest, &state->is_stuck, state->is_stuck);
         digest = text_digest(digest, &state->is_differing, state->is_differing);
         digest = text_digest(digest, &state->is_stopped, state->is_stopped);
+        digest = digest_string(digest, state->is_unready ? "unready" : NULL);
         digest = text_digest(digest, &state->stop_cause, sizeof(state->stop_cause));
         digest = text_digest(digest, &state->secrets.at_s, state->secrets.at_s > 0);
         digest = digest_string(digest, state->fell ? "fell" : NULL);
@@ -272,6 +273,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         free(TAKE(unit->why));
         if (state->why && !state->is_data_missing &&
             !begins_with(state->why, HEALTH_CHECK_REASON) &&
+            !begins_with(state->why, ENDPOINT_PORT_REASON) &&
             !begins_with(state->why, ENDPOINT_REASON) && !begins_with(state->why, NAMES_REASON))
                 unit->why = strdup(state->why);
         unit->is_unprepared = state->facts.is_unprepared;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The agent: reports that a start, or the end of a healthy period, is waiting for the unit's health
- * check. It does so only if the check is slow to pass, so most checks cost no write. */
+ * check. It does so only if the check is slow to pass, so most checks cost no write. No start waits
+ * for a container's own check, so that wait is reported for as long as it lasts. */
 
 #include "agent/feature-table.h"
 #include "lib/base/text.h"
@@ -55,18 +56,26 @@ static void check_wait_begin(AgentUnit *unit) {
         timer_set_in(unit->agent->loop, &wait->timer, CHECK_WAIT_FIRST_US);
 }
 
+static bool has_never_passed(const HostUnit *host_unit) {
+        return host_unit &&
+               (host_unit->check == HOST_CHECK_PENDING || host_unit->check == HOST_CHECK_SPARED);
+}
+
 static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        if (host_unit->check != HOST_CHECK_UNKNOWN ||
+        if ((host_unit->check != HOST_CHECK_UNKNOWN && !has_never_passed(host_unit)) ||
             (!active_state_is_up(host_unit->active) && !streq(host_unit->sub, "start-post")))
                 check_wait_free(unit);
         else if (!wait_of(unit))
                 check_wait_begin(unit);
 }
 
-/* Report the wait only while the unit is starting or in its healthy period. */
 static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+        const bool is_up = active_state_is_up(state->active);
+
+        state->is_unready |= is_up && host_unit->check == HOST_CHECK_PENDING;
         if (wait_of(unit) && wait_of(unit)->generation == unit->assignment.generation &&
-            !state->waits && (state->is_provisional || !active_state_is_up(state->active)))
+            !state->waits && (state->is_provisional || !is_up || has_never_passed(host_unit)))
                 state->waits = wait_of(unit)->text;
 }
 

@@ -4,8 +4,9 @@
  * until the unit has been up for that long without a pause. The report that follows says that this
  * machine is alive and the unit still up.
  *
- *   up --healthy_ms--> ping systemd, and probe --it has answered, and a probe has passed--> report
+ *   ready --healthy_ms--> ping systemd, and probe --it has answered, and a probe has passed--> report
  *
+ * A unit is ready when it is up, its ports listen (units/announce.c), and its check has passed once.
  * Units with one ScheduleRecord.trial_group, a service and its sidecars, are confirmed together.
  *
  * A systemd that hangs does not report units that end, so without its answer nothing is reported. The
@@ -38,7 +39,7 @@ static bool is_up(const AgentUnit *unit) {
         return active_state_is_up(agent_unit_active(unit));
 }
 
-static bool is_provisional(const AgentUnit *unit) {
+bool agent_is_provisional(const AgentUnit *unit) {
         return state_of(unit)->owes_period && is_up(unit);
 }
 
@@ -61,8 +62,9 @@ static void unit_confirm(AgentUnit *unit) {
 static bool awaits_check(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
-        return host_unit && host_unit->check != HOST_CHECK_NONE &&
-               host_unit->check != HOST_CHECK_PASSING;
+        return (host_unit && host_unit->check != HOST_CHECK_NONE &&
+                host_unit->check != HOST_CHECK_PASSING) ||
+               agent_awaits_ports(unit);
 }
 
 static bool are_tried_together(const AgentUnit *unit, const AgentUnit *other) {
@@ -113,6 +115,7 @@ static void on_timer(LoopTimer *timer) {
         if (period->wait_us == 0) {
                 host_ping(agent->host);
                 host_renew_check(agent->host, period->unit->name);
+                agent_renew_ports(period->unit);
                 period->wait_us = PING_WAIT_MIN_US;
         } else if (host_is_ready(agent->host) && host_silence_us(agent->host) == 0 &&
                    !awaits_check(period->unit)) {
@@ -147,11 +150,12 @@ static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *host_unit)
                 period_free(unit);
 }
 
-/* Starts the period if the unit is up and owes one. Returns false if out of memory. */
+/* Starts the period if the unit is ready and owes one. Returns false if out of memory. */
 static bool period_start(AgentUnit *unit) {
         AgentPeriod *period;
 
-        if (state_of(unit)->period || !is_provisional(unit))
+        if (state_of(unit)->period || !agent_is_provisional(unit) ||
+            agent_host_unit(unit)->check == HOST_CHECK_PENDING || agent_awaits_ports(unit))
                 return true;
 
         period = state_of(unit)->period = malloc(sizeof(*period));
@@ -192,7 +196,7 @@ static void provisional_report(const AgentUnit *unit, StateRecord *state) {
         const AgentPeriod *period = state_of(unit)->period;
         const AgentUnit *awaited = period && period->has_passed ? find_awaited(unit) : NULL;
 
-        state->is_provisional = is_provisional(unit);
+        state->is_provisional = agent_is_provisional(unit);
         if (awaited && has_failed(awaited))
                 state->why =
                         state->why

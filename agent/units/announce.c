@@ -3,6 +3,9 @@
 /* The agent: announces a unit with Port= while the unit is up, its check is not failing, and other
  * machines can reach it. state.c writes the endpoint's record together with the unit's state.
  *
+ * A run of the unit is announced from when one of its TCP ports listens, and its healthy period
+ * begins when all do. A pod's ports are opened by its containers, so those wait for them, too.
+ *
  * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
  * it, and gives their clients time to notice:
  *
@@ -20,24 +23,28 @@
 #include <arpa/inet.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "agent/core/state.h"
+#include "agent/feature-table.h"
 #include "agent/units/units.h"
 #include "lib/base/address.h"
-#include "lib/base/backoff.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/unit/active-state.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/update.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 
 enum {
         WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before the notice */
         WITHDRAW_POLL_US = 100 * US_PER_MS,
         ANNOUNCE_REREAD_US = US_PER_S, /* delay after the unit file could not be read */
-        POLL_MIN_US = 25 * US_PER_MS,  /* between polls of ports that are not open to others yet */
+        POLL_MIN_US = 50 * US_PER_MS,  /* between polls of ports that are not open to others yet */
         POLL_MAX_US = 10 * US_PER_S,
-        ADDRESS_POLLS = 7, /* polls for a container's address before a warning is logged */
+        POLL_SHARE = 32,         /* polling lengthens a start by at most one part in this many */
+        QUIET_US = 3 * US_PER_S, /* a shorter wait for a port or an address is not mentioned */
 };
 
 typedef enum Withdrawal {
@@ -49,6 +56,14 @@ typedef enum Withdrawal {
         WITHDRAWAL_OVER,
 } Withdrawal;
 
+/* Which of the unit's TCP ports listen? With PortCheck=false, all count as listening. */
+typedef enum Listens {
+        LISTENS_NONE,
+        LISTENS_LOCALLY, /* some do, but not for other machines */
+        LISTENS_SOME,
+        LISTENS_ALL,
+} Listens;
+
 /* Can other machines reach the unit's ports? One that nothing listens on yet counts as reachable. */
 typedef enum Reach {
         REACH_ALL,     /* all ports are reachable, or that cannot be checked */
@@ -56,6 +71,13 @@ typedef enum Reach {
         REACH_SOME,
         REACH_NONE,
 } Reach;
+
+/* What the kernel says about a unit's ports. */
+typedef struct Survey {
+        Reach reach;
+        Listens listens;
+        uint16_t missing; /* unless LISTENS_ALL: the first TCP port that others cannot connect to */
+} Survey;
 
 /* A unit with Port=. */
 typedef struct Announcement {
@@ -76,9 +98,14 @@ typedef struct Announcement {
         bool is_on_fleet_network;
         bool is_on_bridge; /* `ports.address` is valid only on this machine */
         Forwards forwards;
-        Reach reach;
-        unsigned n_polls; /* polls since the unit last changed */
-        char *reason;     /* owned: why some port is unreachable, or NULL */
+        bool checks_ports;
+        bool has_listened;         /* all ports have, at some time in this run */
+        bool has_warned;           /* of a missing address, in this run */
+        uint64_t since_us;         /* when the wait for the ports began; 0 while the unit is down */
+        uint64_t start_timeout_us; /* the limit of that wait in a healthy period; 0 = none */
+        Survey survey;
+        char *reason; /* owned: why some port is unreachable, or NULL */
+        char *fault;  /* owned: the same once that limit has passed, or NULL */
         AgentObject object;
 } Announcement;
 
@@ -90,6 +117,8 @@ typedef struct Announcer {
 } Announcer;
 
 DEFINE_AGENT_STATE(announcer_of, Announcer, announce_feature)
+/* May this run be announced? One port has listened, or an earlier daemon has announced it. */
+DEFINE_UNIT_STATE(has_begun_of, bool, announce_feature)
 DEFINE_UNIT_OBJECT(announcement, Announcement, announce_feature)
 
 /* Announcing */
@@ -125,7 +154,7 @@ static const char *address_of(const Announcement *announcement) {
 
 static bool is_serving(const HostUnit *host_unit) {
         return host_unit && active_state_is_up(host_unit->active) &&
-               host_unit->check != HOST_CHECK_FAILING;
+               host_unit->check != HOST_CHECK_FAILING && host_unit->check != HOST_CHECK_PENDING;
 }
 
 bool agent_knows_down(const Agent *agent, const char *name) {
@@ -134,7 +163,8 @@ bool agent_knows_down(const Agent *agent, const char *name) {
 
 static bool can_announce(const Announcement *announcement) {
         return announcement && announcement->ports.n_items > 0 && *address_of(announcement) &&
-               announcement->reach != REACH_NONE && is_serving(agent_host_unit(announcement->unit));
+               *has_begun_of(announcement->unit) && announcement->survey.reach != REACH_NONE &&
+               is_serving(agent_host_unit(announcement->unit));
 }
 
 /* Other machines find a container on a bridge at the ports that fleet-forward has for it, if any. */
@@ -200,6 +230,10 @@ static bool awaits_address(const Announcement *announcement) {
         return announcement->ports.place == ENDPOINT_IN_CONTAINER && !*announcement->ports.address;
 }
 
+static uint64_t waited_us(const Announcement *announcement) {
+        return loop_now_us(announcement->unit->agent->loop) - announcement->since_us;
+}
+
 /* A container gets another address at each start, which may be recorded a moment after it. */
 static void read_address(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
@@ -214,12 +248,15 @@ static void read_address(Announcement *announcement) {
                                               !announcement->is_on_fleet_network);
         }
         /* The machine's address is known once it has joined. */
-        if (ports->n_items > 0 && !*address_of(announcement) && unit->agent->was_member &&
-            announcement->n_polls == (awaits_address(announcement) ? ADDRESS_POLLS : 0))
-                log_unit(LOG_WARNING, unit->name, "%s is not announced: %s", unit->name,
-                         ports->place == ENDPOINT_IN_CONTAINER
-                                 ? "it has no address of its own; publish its ports"
-                                 : "this machine knows no IP address of its own; set public_ip");
+        if (ports->n_items == 0 || *address_of(announcement) || !unit->agent->was_member ||
+            announcement->has_warned ||
+            (awaits_address(announcement) && waited_us(announcement) < QUIET_US))
+                return;
+        announcement->has_warned = true;
+        log_unit(LOG_WARNING, unit->name, "%s is not announced: %s", unit->name,
+                 ports->place == ENDPOINT_IN_CONTAINER
+                         ? "it has no address of its own; publish its ports"
+                         : "this machine knows no IP address of its own; set public_ip");
 }
 
 static const char *describe_opening(HostListening listening, int family) {
@@ -228,83 +265,165 @@ static const char *describe_opening(HostListening listening, int family) {
         return family == AF_INET ? "for IPv6" : "for IPv4";
 }
 
-/* With REACH_SOME and REACH_NONE, `ret_reason` says what to change. A socket counts as unreachable
- * only if it is bound to the loopback or has the wrong address family: any other address may be the
- * target of a NAT. */
-static Reach reach_find(const Announcement *announcement, Diag *ret_reason) {
-        const char *address = address_of(announcement), *own_network = announcement->own_network;
-        const EndpointPorts *ports = &announcement->ports;
-        const Host *host = announcement->unit->agent->host;
-        const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
-        HostListening cause = HOST_LISTENING_UNKNOWN;
-        const EndpointPort *closed = NULL;
-        size_t n_open = 0;
-
-        if (ports->place != ENDPOINT_ON_MACHINE || !*address || begins_with(address, "127.") ||
-            streq(address, "::1"))
-                return REACH_ALL;
-        FOREACH_IN_ARRAY (const EndpointPort, port, ports->items, ports->n_items) {
-                const HostListening found = host_find_listener(host, family, port->number,
-                                                               port->is_udp);
-
-                n_open += found == HOST_LISTENING_OUTSIDE || found == HOST_LISTENING_UNKNOWN;
-                if (!closed &&
-                    (found == HOST_LISTENING_LOOPBACK || found == HOST_LISTENING_OTHER_FAMILY ||
-                     (found == HOST_LISTENING_NOWHERE && own_network))) {
-                        closed = port;
-                        cause = found;
-                }
-        }
-        if (!closed)
-                return n_open == ports->n_items ? REACH_ALL : REACH_PENDING;
-
-        if (cause == HOST_LISTENING_NOWHERE)
-                (void)diag_set(
-                        ret_reason, 0,
-                        "port %u is in a network of its own; remove %s=, or let a socket unit listen for it",
-                        closed->number, own_network);
-        else
-                (void)diag_set(
-                        ret_reason, 0,
-                        "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
-                        closed->number, describe_opening(cause, family), address);
-        /* Whoever set up a NetworkNamespacePath= may also have forwarded the port into it. */
-        return n_open > 0 || (cause == HOST_LISTENING_NOWHERE &&
-                              streq(own_network, "NetworkNamespacePath"))
-                       ? REACH_SOME
-                       : REACH_NONE;
+static int family_of(const Announcement *announcement) {
+        return strchr(address_of(announcement), ':') ? AF_INET6 : AF_INET;
 }
 
-/* Unreachable ports are a failure only if the unit has a health check. Without one, it may still be
- * setting itself up, as databases do on the loopback. */
+/* A socket counts as unreachable only if it is bound to the loopback or has the wrong address family:
+ * any other address may be the target of a NAT. */
+static HostListening find_listener(const Announcement *announcement, const EndpointPort *port) {
+        const AgentUnit *unit = announcement->unit;
+        const char *address = address_of(announcement);
+        HostListening found;
+
+        /* On the machine, podman holds a published port whether or not the program listens. */
+        if (announcement->ports.place != ENDPOINT_ON_MACHINE)
+                return port->is_udp || !announcement->checks_ports
+                               ? HOST_LISTENING_UNKNOWN
+                               : host_find_inner_listener(unit->agent->host, unit->name,
+                                                          port->inner);
+        found = host_find_listener(unit->agent->host, family_of(announcement), port->number,
+                                   port->is_udp);
+        if (found > HOST_LISTENING_NOWHERE &&
+            (!*address || begins_with(address, "127.") || streq(address, "::1")))
+                return HOST_LISTENING_OUTSIDE;
+        return found;
+}
+
+static void explain_closed(const Announcement *announcement, const EndpointPort *port,
+                           HostListening cause, Diag *ret_hint) {
+        if (cause == HOST_LISTENING_NOWHERE)
+                (void)diag_set(
+                        ret_hint, 0,
+                        "port %u is in a network of its own; remove %s=, or let a socket unit listen for it",
+                        port->number, announcement->own_network);
+        else if (announcement->ports.place != ENDPOINT_ON_MACHINE)
+                (void)diag_set(
+                        ret_hint, 0,
+                        "port %u is open on the container's loopback only; set the program's bind or listen address to all addresses",
+                        port->inner);
+        else
+                (void)diag_set(
+                        ret_hint, 0,
+                        "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
+                        port->number, describe_opening(cause, family_of(announcement)),
+                        address_of(announcement));
+}
+
+/* With REACH_SOME and REACH_NONE, `ret_hint` says what to change. */
+static Survey survey_ports(const Announcement *announcement, Diag *ret_hint) {
+        const EndpointPorts *ports = &announcement->ports;
+        Survey survey = { .listens = LISTENS_NONE };
+        size_t n_open = 0, n_maybe = 0;
+
+        FOREACH_IN_ARRAY (const EndpointPort, port, ports->items, ports->n_items) {
+                const HostListening found = find_listener(announcement, port);
+                const bool is_open = found == HOST_LISTENING_OUTSIDE ||
+                                     found == HOST_LISTENING_UNKNOWN;
+                /* Whoever set up a NetworkNamespacePath= may have forwarded the port into it. */
+                const bool may_be_open = found == HOST_LISTENING_NOWHERE &&
+                                         streq_optional(announcement->own_network,
+                                                        "NetworkNamespacePath");
+
+                n_open += is_open;
+                n_maybe += may_be_open;
+                if (!is_open && !*ret_hint->message &&
+                    (found != HOST_LISTENING_NOWHERE || announcement->own_network))
+                        explain_closed(announcement, port, found, ret_hint);
+                if (port->is_udp || !announcement->checks_ports)
+                        continue;
+                if (is_open || may_be_open)
+                        survey.listens = LISTENS_SOME;
+                else
+                        survey.missing = survey.missing ?: port->inner;
+                if (survey.listens == LISTENS_NONE && found != HOST_LISTENING_NOWHERE)
+                        survey.listens = LISTENS_LOCALLY;
+        }
+        if (survey.missing == 0)
+                survey.listens = LISTENS_ALL;
+        if (*ret_hint->message)
+                survey.reach = n_open + n_maybe > 0 ? REACH_SOME : REACH_NONE;
+        else
+                survey.reach = n_open == ports->n_items ? REACH_ALL : REACH_PENDING;
+        return survey;
+}
+
+/* Unreachable ports are a failure at once only if the unit's health check has passed. Otherwise it may
+ * still be setting itself up, as databases do on the loopback. */
 static bool has_failed(const Announcement *announcement) {
-        return announcement->reach == REACH_NONE &&
-               agent_host_unit(announcement->unit)->check != HOST_CHECK_NONE;
+        const HostUnit *host_unit = agent_host_unit(announcement->unit);
+
+        return announcement->survey.reach == REACH_NONE && is_serving(host_unit) &&
+               host_unit->check != HOST_CHECK_NONE;
 }
 
 static const char *reason_prefix(const Announcement *announcement) {
         if (has_failed(announcement))
                 return ENDPOINT_REASON;
-        if (announcement->reach == REACH_NONE)
+        if (announcement->survey.reach == REACH_NONE)
                 return "waits to be announced";
         return "waits for a port that is announced";
 }
 
+/* Sets `reason` and `fault`. Without memory, the wait only lacks its text and its limit. */
+static void describe_survey(Announcement *announcement, const char *hint) {
+        static const char advice[] =
+                "raise that if it needs longer, take the port out of Port=, or set PortCheck=false";
+        const uint64_t limit_us = announcement->start_timeout_us;
+        const uint16_t missing = announcement->survey.missing;
+        const char *name = announcement->unit->name;
+        char *reason = NULL;
+
+        if (*hint)
+                reason = text_format("%s: %s", reason_prefix(announcement), hint);
+        else if (missing > 0 && waited_us(announcement) >= QUIET_US)
+                reason = text_format("waits for its program to listen on port %u (Port=)", missing);
+        if (*hint && reason && !streq_optional(reason, announcement->reason))
+                log_unit(LOG_WARNING, name, "%s: %s", name, reason);
+        free(announcement->reason);
+        announcement->reason = reason;
+
+        free(TAKE(announcement->fault));
+        if (missing > 0 && limit_us > 0 && waited_us(announcement) >= limit_us)
+                announcement->fault = text_format(ENDPOINT_PORT_REASON
+                                                  "%u in time (TimeoutStartSec=): %s",
+                                                  missing, *hint ? hint : advice);
+}
+
+/* Whose healthy period depends on these ports? The unit's own, and those of a pod's containers. */
+static void mark_concerned(AgentUnit *unit) {
+        agent_mark_work(unit);
+        agent_mark_state(unit);
+        if (quadlet_kind(unit->name) != QUADLET_POD)
+                return;
+        FOREACH_IN_MAP (AgentUnit, other, &unit->agent->units, node)
+                if (agent_is_in_pod(other, unit)) {
+                        agent_mark_work(other);
+                        agent_mark_state(other);
+                }
+}
+
 /* Checks the ports, and polls until all are reachable: a program may open them at any time. */
 static void poll_ports(Announcement *announcement) {
-        const AgentUnit *unit = announcement->unit;
-        Diag reason = { 0 };
+        AgentUnit *unit = announcement->unit;
+        const Survey former = announcement->survey, *survey = &announcement->survey;
+        const bool had_fault = announcement->fault, had_reason = announcement->reason;
+        Diag hint = { 0 };
 
-        announcement->reach = reach_find(announcement, &reason);
-        if (*reason.message)
-                (void)diag_wrap(&reason, 0, "%s", reason_prefix(announcement));
-        if (*reason.message && !streq_optional(reason.message, announcement->reason))
-                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, reason.message);
-        free(announcement->reason);
-        announcement->reason = *reason.message ? strdup(reason.message) : NULL;
-        if (announcement->reach != REACH_ALL || awaits_address(announcement))
-                timer_set_in(unit->agent->loop, &announcement->reread,
-                             backoff_us(++announcement->n_polls, POLL_MIN_US, POLL_MAX_US));
+        announcement->since_us = announcement->since_us ?: loop_now_us(unit->agent->loop);
+        read_address(announcement);
+        announcement->survey = survey_ports(announcement, &hint);
+        *has_begun_of(unit) |= survey->listens >= LISTENS_SOME;
+        announcement->has_listened |= survey->listens == LISTENS_ALL;
+        describe_survey(announcement, hint.message);
+        if (former.missing != survey->missing || had_fault != !!announcement->fault ||
+            had_reason != !!announcement->reason)
+                mark_concerned(unit);
+        if (survey->reach != REACH_ALL || awaits_address(announcement)) {
+                const uint64_t us = MAX(waited_us(announcement) / POLL_SHARE, POLL_MIN_US);
+
+                timer_set_in(unit->agent->loop, &announcement->reread, MIN(us, POLL_MAX_US));
+        }
 }
 
 static void on_reread(LoopTimer *timer);
@@ -333,10 +452,22 @@ static int take_options(Announcement *announcement, const UnitFile *file) {
         announcement->routes = routes;
         routes = (DomainClaims){ 0 };
         announcement->own_network = sandbox_own_network(file);
+        announcement->checks_ports = endpoint_checks_ports(file);
+        announcement->start_timeout_us = unit_start_timeout_ms(file) * US_PER_MS;
         announcement->has_own_domain = domain_is_of_instance(file);
         announcement->delay = stop_delay_read(file);
         announcement->is_on_fleet_network = forward_is_on_fleet_network(file);
         return 0;
+}
+
+static void forget_run(AgentUnit *unit) {
+        Announcement *announcement = announcement_of(unit);
+
+        *has_begun_of(unit) = false;
+        if (!announcement)
+                return;
+        announcement->has_listened = announcement->has_warned = false;
+        announcement->since_us = 0;
 }
 
 /* A unit whose file was removed by hand keeps its ports. */
@@ -349,8 +480,6 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         if (!active_state_is_up(host_unit->active) || !*host_unit->hash)
                 return;
         if (announcement && streq(announcement->hash, host_unit->hash)) {
-                if (announcement->n_polls == 0 || awaits_address(announcement))
-                        read_address(announcement);
                 poll_ports(announcement);
                 return;
         }
@@ -365,26 +494,106 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         else if (r < 0 || take_options(announcement, file) < 0)
                 timer_set_in(unit->agent->loop, &announcement->reread, ANNOUNCE_REREAD_US);
         else {
+                if (*announcement->hash && !endpoint_ports_are_same(&announcement->ports, &ports))
+                        forget_run(unit);
                 announcement->ports = ports;
                 memcpy(announcement->hash, host_unit->hash, sizeof(announcement->hash));
                 announcement->is_on_bridge = false;
-                read_address(announcement);
                 poll_ports(announcement);
         }
 }
 
 static void announce_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        if (announcement_of(unit))
-                announcement_of(unit)->n_polls = 0;
+        if (*host_unit->active && !active_state_is_up(host_unit->active))
+                forget_run(unit);
         read_announcement(unit, host_unit);
 }
 
-static void on_reread(LoopTimer *timer) {
-        AgentUnit *unit = container_of(timer, Announcement, reread)->unit;
-
-        if (agent_host_unit(unit))
-                read_announcement(unit, agent_host_unit(unit));
+/* Takes NULL. */
+static void reread(AgentUnit *unit) {
+        if (!unit || !announcement_of(unit) || !agent_host_unit(unit))
+                return;
+        read_announcement(unit, agent_host_unit(unit));
         agent_mark_state(unit);
+}
+
+static void on_reread(LoopTimer *timer) {
+        reread(container_of(timer, Announcement, reread)->unit);
+}
+
+/* The host may report a quick restart as no change of state. */
+static bool announce_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        if (step == AGENT_STEP_RESTART && outcome == AGENT_SUCCEEDED) {
+                forget_run(unit);
+                reread(unit);
+        }
+        return false;
+}
+
+void agent_announce_adopt(AgentUnit *unit, const StateRecord *state) {
+        *has_begun_of(unit) |= state->endpoint != 0 && !agent_knows_down(unit->agent, unit->name);
+}
+
+/* The ports in a healthy period */
+
+/* The pod with Port= that the unit is a container of, or NULL. */
+static AgentUnit *find_pod(const AgentUnit *unit) {
+        if (quadlet_kind(unit->name) != QUADLET_CONTAINER)
+                return NULL;
+        FOREACH_IN_MAP (AgentUnit, pod, &unit->agent->units, node)
+                if (announcement_of(pod) && agent_is_in_pod(unit, pod))
+                        return pod;
+        return NULL;
+}
+
+static bool has_container(const AgentUnit *pod, bool is_down) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &pod->agent->units, node)
+                if (agent_is_in_pod(unit, pod) && agent_unit_is_to_run(unit) &&
+                    (!is_down || !agent_unit_is_running(unit)))
+                        return true;
+        return false;
+}
+
+/* An update may start the container that listens only after the pod, or another container, has passed.
+ * So a pod waits for its ports only when it moves with its containers, and a container only for ports
+ * that were open before, while none of the others is down. Returns NULL if no port is awaited. */
+static const Announcement *find_awaited(const AgentUnit *unit) {
+        const Announcement *own = announcement_of(unit);
+        const AgentUnit *pod;
+
+        if (own && own->survey.missing > 0 &&
+            (quadlet_kind(unit->name) != QUADLET_POD ||
+             ((unit->assignment.update == 0 || unit->assignment.is_on_trial) &&
+              has_container(unit, false))))
+                return own;
+        pod = find_pod(unit);
+        return pod && announcement_of(pod)->survey.missing > 0 &&
+                               announcement_of(pod)->has_listened && !has_container(pod, true)
+                       ? announcement_of(pod)
+                       : NULL;
+}
+
+bool agent_awaits_ports(const AgentUnit *unit) {
+        return find_awaited(unit);
+}
+
+void agent_renew_ports(AgentUnit *unit) {
+        reread(unit);
+        reread(find_pod(unit));
+}
+
+/* Each healthy period has the whole time limit. */
+static void announce_request_done(AgentUnit *unit) {
+        AgentUnit *pod;
+
+        if (unit->assignment.healthy_ms == 0 || unit->agent->is_closing)
+                return;
+        pod = find_pod(unit);
+        if (pod)
+                announcement_of(pod)->since_us = 0;
+        if (announcement_of(unit))
+                announcement_of(unit)->since_us = 0;
+        agent_renew_ports(unit);
 }
 
 /* Withdrawing */
@@ -580,16 +789,24 @@ static AgentStep announce_filter(AgentUnit *unit, AgentStep step) {
 }
 
 static void announce_report(const AgentUnit *unit, StateRecord *state) {
-        const Announcement *announcement = announcement_of(unit);
+        const Announcement *announcement = announcement_of(unit), *awaited;
 
         if (!state->waits && announcement && announcement->withdrawal >= WITHDRAWAL_WRITING &&
             is_waiting(announcement->withdrawal))
                 state->waits = "waits for its clients to turn to other endpoints before it stops";
-        if (!announcement || !announcement->reason || !is_serving(agent_host_unit(unit)))
+        if (!active_state_is_up(state->active))
                 return;
-        if (has_failed(announcement))
+        if (announcement && !*has_begun_of(unit) && announcement->survey.listens == LISTENS_NONE)
+                state->is_unready = true;
+        awaited = agent_is_provisional(unit) ? find_awaited(unit) : NULL;
+        if (awaited) {
+                state->is_unready = true;
+                state->why = state->why ?: awaited->fault;
+                announcement = awaited;
+        }
+        if (announcement && has_failed(announcement))
                 state->why = state->why ?: announcement->reason;
-        else
+        else if (announcement && agent_unit_is_done(unit))
                 state->waits = state->waits ?: announcement->reason;
 }
 
@@ -619,17 +836,21 @@ static void announce_free(AgentUnit *unit) {
         announce_close(unit);
         announcer_of(unit->agent)->n_units--;
         free(announcement_of(unit)->reason);
+        free(announcement_of(unit)->fault);
         domain_claims_done(&announcement_of(unit)->routes);
         free(announcement_detach(unit));
 }
 
 const AgentFeature announce_feature = {
+        .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(Announcer),
         .on_assignment = announce_on_assignment,
         .on_host_unit = announce_on_host_unit,
         .turn = announce_turn,
         .planned = announce_planned,
         .filter = announce_filter,
+        .ended = announce_ended,
+        .request_done = announce_request_done,
         .report = announce_report,
         .endpoint = announce_endpoint,
         .uses = announce_uses,

@@ -511,14 +511,19 @@ static void dependencies_request_done(AgentUnit *other) {
 
 /* Pods. podman's generator adds no Wants= for a pod's containers here: it never sees them together. */
 
+bool agent_is_in_pod(const AgentUnit *unit, const AgentUnit *pod) {
+        return quadlet_kind(pod->name) == QUADLET_POD &&
+               quadlet_kind(unit->name) == QUADLET_CONTAINER && needs_of(unit) &&
+               unit_is_among(&needs_of(unit)->names.to_start, pod->name);
+}
+
 static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !agent_unit_is_to_run(unit) ||
             is_up(unit) || unit->op || !agent_unit_is_done(unit))
                 return;
         if (!needs_of(unit))
                 (void)agent_needs_read(unit);
-        if (needs_of(unit) && unit->job_kind == AGENT_JOB_NONE &&
-            unit_is_among(&needs_of(unit)->names.to_start, pod->name))
+        if (unit->job_kind == AGENT_JOB_NONE && agent_is_in_pod(unit, pod))
                 needs_begin_again(needs_of(unit));
 }
 

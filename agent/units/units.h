@@ -33,6 +33,9 @@ AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
  * for that; then the unit is decided on again a little later. */
 bool agent_needs_read(AgentUnit *unit);
 
+/* Is `unit` a container, and `pod` a pod that it needs, as far as its needs have been read? */
+bool agent_is_in_pod(const AgentUnit *unit, const AgentUnit *pod);
+
 /* differing.c */
 
 /* Is the assignment from a restored backup, and has the unit since succeeded for a later request? */

@@ -376,6 +376,10 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                         "on machine %s it %s", machine, state->waits);
         else if (wait_for_is_reason(state->waits))
                 findings_add(findings, name, NULL, "on machine %s it %s", machine, state->waits);
+        else if (state->waits && state->is_unready && !state->is_provisional)
+                findings_add(findings, name,
+                             "it is not announced until then; if that lasts, see fleetctl journal",
+                             "on machine %s it %s", machine, state->waits);
         else if (state->waits)
                 findings_add(findings, name, NULL, "machine %s waits: %s", machine, state->waits);
         else if (state->generation != assignment->record.generation)

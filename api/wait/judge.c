@@ -331,6 +331,11 @@ static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char *
                 *ret_why = state->waits;
                 return WAIT_HELD_UP;
         }
+        /* Its healthy period has not begun. */
+        if (state->is_provisional && state->is_unready && !state->is_stale) {
+                unit->up_since_us = 0;
+                return WAIT_PENDING;
+        }
         if (state->is_provisional)
                 return await_report(unit, ret_why);
         return unit->machine_timed_ms >= unit->healthy_ms || has_lasted(unit, unit->healthy_ms)

@@ -19,7 +19,8 @@ static int list_states(Maintenance *maintenance, const char *machine, Page *ret_
 static bool is_up(const UnitState *state, Expectation expectation) {
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
-                                     .fell = state->fell };
+                                     .fell = state->fell,
+                                     .is_unready = state->is_unready };
 
         return health_is_up(health_judge(&record, expectation).health);
 }

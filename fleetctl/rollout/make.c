@@ -91,6 +91,8 @@ UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *option
                                           : UPDATE_HEALTHY_MAX_MS;
         else if (options->has_healthy || has_stakes)
                 pace.healthy_ms = options->healthy_ms;
+        if (pace.healthy_ms == 0 && options->needs_period && has_stakes)
+                pace.healthy_ms = 1;
 
         if (policy->block_attempts.is_given)
                 pace.timeout_ms = policy->block_attempts.value * WAIT_ATTEMPT_MS;

@@ -128,7 +128,8 @@ static StateVerdict judge_health(const UnitState *state, Expectation expectation
                                      .sub = state->sub,
                                      .waits = is_wait(state->why) ? state->why : NULL,
                                      .why = is_wait(state->why) ? NULL : state->why,
-                                     .fell = state->fell };
+                                     .fell = state->fell,
+                                     .is_unready = state->is_unready };
         const HealthVerdict health = health_judge(&record, expectation);
         const bool is_up = health_is_up(health.health);
         const char *word = is_up || (state->active && *state->active) ? state->active : "pending";
@@ -136,6 +137,8 @@ static StateVerdict judge_health(const UnitState *state, Expectation expectation
 
         if (is_up && STREQ_ANY(state->sub, "running", "listening"))
                 word = state->sub;
+        if (health.health == HEALTH_STARTING && state->is_unready)
+                return (StateVerdict){ STATE_WAITING, GROUP_UNSETTLED, "waiting", health.why };
         verdict = verdict_of_health(health, word);
         return (StateVerdict){ kinds[health.health], verdict.health, verdict.word, verdict.why };
 }

@@ -130,7 +130,10 @@ typedef struct HostVtable {
          * if the backend does not support it. */
         char *(*last_failure)(const Host *host, const char *name);
         void (*renew_check)(Host *host, const char *name);
-        HostListening (*find_listener)(int family, uint16_t port, bool is_udp);
+        HostListening (*find_listener)(const Host *host, int family, uint16_t port, bool is_udp);
+
+        /* See host_find_inner_listener(). May be NULL. */
+        HostListening (*find_inner_listener)(const Host *host, const char *name, uint16_t port);
 
         /* See host_check_facts(). NULL if the backend cannot find out. */
         void (*check_facts)(Host *host);
@@ -260,4 +263,7 @@ void host_set_ready(Host *host, bool is_ready, const char *why);
 
 /* HostVtable.find_listener for this machine. It never blocks: the kernel's reply is ready as soon as
  * the request has been sent. */
-HostListening listener_find(int family, uint16_t port, bool is_udp);
+HostListening listener_find(const Host *host, int family, uint16_t port, bool is_udp);
+
+/* Where a TCP port listens in the network of a process, whose /proc/PID/net is `directory`. */
+HostListening listener_find_in(const char *directory, uint16_t port);

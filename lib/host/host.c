@@ -678,8 +678,14 @@ void host_renew_check(Host *host, const char *name) {
 }
 
 HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp) {
-        return host->vtable->find_listener ? host->vtable->find_listener(family, port, is_udp)
+        return host->vtable->find_listener ? host->vtable->find_listener(host, family, port, is_udp)
                                            : HOST_LISTENING_UNKNOWN;
+}
+
+HostListening host_find_inner_listener(const Host *host, const char *name, uint16_t port) {
+        return host->vtable->find_inner_listener
+                       ? host->vtable->find_inner_listener(host, name, port)
+                       : HOST_LISTENING_UNKNOWN;
 }
 
 int host_read(const Host *host, const char *name, UnitFile **ret_file) {

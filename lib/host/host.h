@@ -63,12 +63,14 @@ struct HostRequest {
         LoopDeferred completion; /* calls `done` */
 };
 
-/* The result of a unit's health check (HealthCheck=). */
+/* The result of a unit's health check: HealthCheck=, or else a container's HealthCmd=. */
 typedef enum HostCheck {
         HOST_CHECK_NONE,    /* the unit has no check */
         HOST_CHECK_UNKNOWN, /* there is no result yet, or the checker does not work */
         HOST_CHECK_PASSING,
         HOST_CHECK_FAILING, /* also during the restart that this causes, until the check passes */
+        HOST_CHECK_PENDING, /* HealthCmd=, for which no start waits, has yet to pass in this run */
+        HOST_CHECK_SPARED,  /* the same, in a run that began before fleet followed that check */
 } HostCheck;
 
 /* How a unit depends on other units of the host, according to the service manager. */
@@ -102,8 +104,9 @@ struct HostUnit {
         /* A timer that stopped with the drop-in of systemd/timer.c, so a start by systemd would count
          * from the previous activation. Cleared by host_unit_start() or host_unit_restart(). */
         bool has_old_times;
-        bool is_outdated; /* host_prepare() has generated a service that differs from the loaded one */
-        HostCheck check : 2;
+        /* host_prepare() has generated a service that differs from the loaded one. */
+        bool is_outdated : 1;
+        HostCheck check : 3;
         bool is_hopeless : 1; /* its check is failing, and several restarts have not helped */
         /* host_unit_reload() was interrupted, and no load has followed. The running service may have
          * read other attached files than those that its unit file names. */
@@ -196,6 +199,9 @@ typedef enum HostListening {
 
 /* Ask the kernel where a port is open for clients of this family: AF_INET or AF_INET6. */
 HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp);
+
+/* The same for a TCP port in the network of a running container or pod that has Port=. */
+HostListening host_find_inner_listener(const Host *host, const char *name, uint16_t port);
 
 /* Get the own IP address of a running container or pod that has Port= or HealthCheck=. Returns 0, or a
  * negative errno (-ENOENT if it has none) with `ret_address` empty. */

@@ -66,6 +66,8 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
                         state->fell ?: "it has ended, and systemd will start it again"
                 };
 
+        if (active_state_is_up(active) && state->is_unready)
+                return (HealthVerdict){ HEALTH_STARTING, state->waits };
         /* Checked before `waits`: an old copy that waits for its replacement is still up. */
         if (active_state_is_up(active) && state->fell)
                 return (HealthVerdict){ HEALTH_RECOVERED, state->fell };

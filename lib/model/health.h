@@ -40,7 +40,7 @@ typedef enum Expectation {
 typedef enum Health {
         HEALTH_IDLE,     /* it does not run, and need not */
         HEALTH_WAITING,  /* its machine waits for something before it acts */
-        HEALTH_STARTING, /* includes a job that is running */
+        HEALTH_STARTING, /* includes a job that is running, and a service that does not serve yet */
         HEALTH_STOPPING,
         HEALTH_PROVISIONAL, /* it is up, but its healthy period has not ended yet */
         HEALTH_UP,
@@ -57,8 +57,8 @@ typedef struct HealthVerdict {
         const char *why; /* static, or borrowed from the state; never NULL for HEALTH_FAILED */
 } HealthVerdict;
 
-/* Classify a state by its `active`, `sub`, `waits`, `why`, `fell`, `is_provisional`, `is_stopped` and
- * `facts`; each string may be NULL. The caller checks that the state has the right generation. */
+/* Classify a state by its `active`, `sub`, `waits`, `why`, `fell`, `is_provisional`, `is_unready`,
+ * `is_stopped` and `facts`; each string may be NULL. The caller checks the state's generation. */
 HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
 
 /* Is systemd starting the copy although its request has failed, as in a later run of a job? Reads the

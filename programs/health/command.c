@@ -200,6 +200,9 @@ void command_on_job(Checked *unit, uint32_t id, const char *result) {
                                result);
         if (probe->exit_code == CLD_EXITED && probe->exit_status == 0)
                 end(unit, PROBE_IDLE, PROBE_PASSED, what);
+        else if (unit->spec.check.kind == HEALTH_CHECK_PODMAN && probe->exit_code == CLD_EXITED &&
+                 probe->exit_status == CONTAINER_EXIT_UNKNOWN)
+                end(unit, PROBE_IDLE, PROBE_VOID, "podman cannot run the command");
         else
                 end(unit, PROBE_IDLE,
                     probe->exit_code != 0 && streq(result, "failed") ? PROBE_FAILED : PROBE_VOID,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* fleet-health DIRECTORY: runs the health checks of this machine's units. DIRECTORY is the service
- * manager's runtime directory, /run. With a unit as the second argument, see after.c.
+ * manager's runtime directory, /run. With a unit as the second argument, see after.c; with
+ * --container, container.c.
  *
  * It needs neither fleetd nor the store. systemd says which services run, their drop-ins say what to
  * check, and the results go to files (lib/host/files/check.h). Those files hold all lasting state, so
@@ -163,6 +164,8 @@ int main(int argc, char *argv[]) {
         static Notify notify;
         int r;
 
+        if (argc > 3 && STREQ_ANY(argv[1], "--container", "--awaited-container"))
+                return container_run(argv[2], argv + 3, !streq(argv[1], "--container"));
         if (argc != 2 && argc != 3) {
                 (void)fprintf(stderr, "usage: %s DIRECTORY [UNIT]\n", argv[0]);
                 return EXIT_FAILURE;

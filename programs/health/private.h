@@ -187,6 +187,14 @@ pid_t process_find_child(pid_t parent);
  * command in a container is. Returns whether there were any. Reads all of /proc. */
 bool process_kill_escaped(const char *service);
 
+/* container.c */
+
+enum { CONTAINER_EXIT_UNKNOWN = 125 /* podman's own status for its errors */ };
+
+/* Run the health command of the container `name` once, and return the exit status. `podman` is the
+ * program and its global options, and ends with NULL. With `is_awaited`, podman learns of a pass. */
+int container_run(const char *name, char *const *podman, bool is_awaited);
+
 /* main.c and after.c */
 
 /* Connect to systemd's private socket, which gets all signals and needs no message bus. Returns 0 or

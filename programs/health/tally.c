@@ -32,7 +32,7 @@ void tally_pass(Tally *tally, uint64_t now_us) {
         tally->passed_us = now_us;
 }
 
-static void become_failing(Tally *tally, uint64_t now_us) {
+void tally_give_up(Tally *tally, uint64_t now_us) {
         if (!tally_is_failing(tally))
                 tally->since_us = now_us;
         if (tally->verdict != CHECK_HOPELESS)
@@ -55,7 +55,7 @@ void tally_fail(Tally *tally, const HealthCheck *check, bool has_timed_out, uint
                 tally->n_failures = check->n_failures;
         if (tally->n_failures >= check->n_failures ||
             (has_timed_out && now_us + TALLY_TIMEOUT_MIN_US > limit_us(tally, check)))
-                become_failing(tally, now_us);
+                tally_give_up(tally, now_us);
 }
 
 bool tally_set_reloading(Tally *tally, bool is_reloading, uint64_t now_us) {
@@ -86,7 +86,7 @@ uint64_t tally_fall(Tally *tally, uint64_t now_us) {
         const uint64_t us = pause_us(tally);
 
         if (us > 0)
-                become_failing(tally, now_us);
+                tally_give_up(tally, now_us);
         tally_restart(tally, now_us);
         return us;
 }

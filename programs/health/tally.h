@@ -38,6 +38,9 @@ void tally_renew(Tally *tally, uint64_t now_us);
  * interval, so the verdict depends on how long they have failed, and not on their number. */
 void tally_fail(Tally *tally, const HealthCheck *check, bool has_timed_out, uint64_t now_us);
 
+/* Count the unit as failing, whatever the number of failed probes. */
+void tally_give_up(Tally *tally, uint64_t now_us);
+
 /* Note whether the unit is reloading. Failures are ignored during a reload, which TimeoutStartSec=
  * limits. Returns true if a reload has just ended. */
 bool tally_set_reloading(Tally *tally, bool is_reloading, uint64_t now_us);

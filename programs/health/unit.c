@@ -5,6 +5,9 @@
  *   STARTING   often, until the first pass, which lets fleet-await or fleetd end the start
  *   UP         at its interval; the results are counted (tally.h)
  *
+ * No start waits for a container's own check. Such a unit is UP before its first pass, and is probed
+ * often until then. It counts as failing if that takes longer than HealthCheck.grace_ms.
+ *
  * After a reload, a change of the check, or when fleetd resets the result, earlier passes do not count:
  * a probe begins at once, and probes are as frequent as in a start until one passes. A timer that fires
  * late shows that this process did not run; that time does not count against the unit. */
@@ -24,6 +27,7 @@ enum {
         RETRY_US = 100 * US_PER_MS,       /* while systemd is late, or a command is being killed */
         STARTING_MIN_US = 25 * US_PER_MS, /* between probes of a starting unit */
         STARTING_MAX_US = US_PER_S,
+        EAGER_US = 300 * US_PER_S, /* a container is probed often for this long beyond its grace */
         LINGER_US = 5 * US_PER_S, /* keep a unit that is down for this long: it may be restarting */
         TEXTS_PER_MINUTE = 6,     /* each new text is a write to the store, and output may vary */
 };
@@ -45,6 +49,28 @@ static bool is_probing(const Checked *unit) {
         const ProbeStep step = unit->probe.step;
 
         return step != PROBE_IDLE && step != PROBE_DRAINING && step != PROBE_KILLING;
+}
+
+static bool is_podmans(const Checked *unit) {
+        return unit->spec.check.kind == HEALTH_CHECK_PODMAN;
+}
+
+static bool runs_command(const Checked *unit) {
+        return unit->spec.check.kind == HEALTH_CHECK_EXEC || is_podmans(unit);
+}
+
+static bool has_passed(const Checked *unit) {
+        return check_has_passed(unit->checker->directory, unit->checker->link_directory,
+                                unit->name);
+}
+
+static bool awaits_first_pass(const Checked *unit) {
+        return is_podmans(unit) && !has_passed(unit);
+}
+
+static bool is_past_grace(const Checked *unit, uint64_t more_us) {
+        return now_of(unit) - unit->start_us >=
+               (uint64_t)unit->spec.check.grace_ms * US_PER_MS + more_us;
 }
 
 /* Files */
@@ -171,20 +197,28 @@ static void begin_anew(Checked *unit) {
 static uint64_t next_probe_us(const Checked *unit) {
         const uint64_t interval_us = (uint64_t)unit->spec.check.interval_ms * US_PER_MS;
         uint64_t us = STARTING_MIN_US + (now_of(unit) - unit->start_us) / 4;
+        bool is_settled = unit->tally.verdict == CHECK_PASSING ||
+                          (unit->phase == UNIT_UP && tally_is_failing(&unit->tally));
 
-        if (unit->tally.verdict == CHECK_PASSING ||
-            (unit->phase == UNIT_UP && tally_is_failing(&unit->tally)))
+        if (awaits_first_pass(unit))
+                is_settled = is_past_grace(unit, EAGER_US);
+        if (is_settled)
                 return unit->began_us + interval_us;
-        if (unit->spec.check.kind == HEALTH_CHECK_EXEC)
+        if (runs_command(unit))
                 us *= 2;
         if (us > STARTING_MAX_US)
                 us = STARTING_MAX_US;
         return now_of(unit) + (us < interval_us ? us : interval_us);
 }
 
-static bool has_passed(const Checked *unit) {
-        return check_has_passed(unit->checker->directory, unit->checker->link_directory,
-                                unit->name);
+static void count_failure(Checked *unit, ProbeOutcome outcome) {
+        if (!awaits_first_pass(unit))
+                tally_fail(&unit->tally, &unit->spec.check, outcome == PROBE_TIMED_OUT,
+                           now_of(unit));
+        else if (unit->spec.check.grace_ms > 0 && is_past_grace(unit, 0) &&
+                 !check_is_spared(unit->checker->directory, unit->checker->link_directory,
+                                  unit->name))
+                tally_give_up(&unit->tally, now_of(unit));
 }
 
 /* For a unit with CheckSpec.is_active_early, systemd does not enforce TimeoutStartSec= on the check. So
@@ -203,7 +237,8 @@ static void tell_of_end(Checked *unit) {
         char text[sizeof(unit->invocation) + sizeof(check_ended_suffix)];
 
         if (!unit->has_main_ended || unit->outlives_main || unit->phase != UNIT_STARTING ||
-            unit->spec.is_active_early || !*unit->invocation || has_passed(unit))
+            unit->spec.is_active_early || is_podmans(unit) || !*unit->invocation ||
+            has_passed(unit))
                 return;
         (void)snprintf(text, sizeof(text), "%s%s", unit->invocation, check_ended_suffix);
         put_file(unit, check_passed_folder, text);
@@ -226,6 +261,11 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
                 wake_at(unit, 0);
                 return;
         }
+        /* podman has yet to create the container. */
+        if (outcome == PROBE_VOID && is_podmans(unit) && unit->phase == UNIT_STARTING) {
+                wake_at(unit, next_probe_us(unit));
+                return;
+        }
         if (outcome == PROBE_PASSED)
                 tally_pass(&unit->tally, now_us);
         else if (outcome == PROBE_VOID) {
@@ -237,11 +277,13 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         } else if (was_frozen(unit, now_us))
                 unit->tally.passed_us = now_us;
         else if (unit->phase == UNIT_UP)
-                tally_fail(&unit->tally, &unit->spec.check, outcome == PROBE_TIMED_OUT, now_us);
+                count_failure(unit, outcome);
         set_text(unit, outcome == PROBE_PASSED ? NULL : text);
 
         if (unit->spec.is_active_early)
                 follow_early_start(unit, outcome);
+        else if (outcome == PROBE_PASSED && awaits_first_pass(unit))
+                put_file(unit, check_passed_folder, unit->invocation);
         /* Write the result before the pass, so that fleetd finds it by the time the unit is active. */
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
@@ -268,10 +310,10 @@ static void probe_begin(Checked *unit) {
         const HealthCheck *check = &unit->spec.check;
 
         unit->began_us = now_of(unit);
-        wake_at(unit, unit->phase == UNIT_UP
+        wake_at(unit, unit->phase == UNIT_UP && !is_podmans(unit)
                               ? tally_deadline_us(&unit->tally, check, unit->began_us)
                               : unit->began_us + (uint64_t)check->timeout_ms * US_PER_MS);
-        if (check->kind == HEALTH_CHECK_EXEC)
+        if (runs_command(unit))
                 command_begin(unit);
         else
                 network_begin(unit);
@@ -343,7 +385,7 @@ static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *re
         unit->began_us = now_of(unit);
         if (!unit->has_modes)
                 unit->tally.passed_us = now_of(unit);
-        if (unit->spec.check.kind == HEALTH_CHECK_EXEC && command_prepare(unit, reply, &diag) < 0) {
+        if (runs_command(unit) && command_prepare(unit, reply, &diag) < 0) {
                 probe_report(unit, PROBE_VOID, "%s", diag.message);
                 return 0;
         }
@@ -475,7 +517,8 @@ static UnitPhase early_phase_of(const Checked *unit, UnitPhase phase) {
 
 static void begin_invocation(Checked *unit) {
         recall(unit);
-        if (unit->phase == UNIT_STARTING && unit->tally.verdict == CHECK_PASSING)
+        if ((unit->phase == UNIT_STARTING || awaits_first_pass(unit)) &&
+            unit->tally.verdict == CHECK_PASSING)
                 unit->tally.verdict = CHECK_STARTING;
         unit->start_us = now_of(unit);
         publish(unit);
@@ -520,16 +563,19 @@ void checked_on_result(Checked *unit) {
 
 void checked_on_states(Checker *checker, const char *name, const char *active, const char *sub) {
         UnitPhase phase = phase_of(active, sub);
+        const bool is_in_start = streq(sub, "start");
         Checked *unit = checked_find(checker, name);
         UnitPhase former;
 
-        if (!unit && phase != UNIT_DOWN && phase != UNIT_CHANGING)
+        if (!unit && phase != UNIT_DOWN && (phase != UNIT_CHANGING || is_in_start))
                 unit = checked_new(checker, name);
         if (!unit)
                 return;
         follow_reload(unit, active);
-        if (!is_probed(unit) && (phase == UNIT_STARTING || phase == UNIT_UP))
+        if (!is_probed(unit) && (phase == UNIT_STARTING || phase == UNIT_UP || is_in_start))
                 (void)renew_spec(unit);
+        if (is_in_start && unit->spec.is_awaited_by_podman)
+                phase = UNIT_STARTING;
         if (unit->spec.is_active_early)
                 phase = early_phase_of(unit, phase);
         if (unit->phase == phase)
@@ -537,7 +583,7 @@ void checked_on_states(Checker *checker, const char *name, const char *active, c
 
         former = unit->phase;
         unit->phase = phase;
-        if (former == UNIT_STARTING)
+        if (former == UNIT_STARTING && !is_podmans(unit))
                 remove_file(unit, check_passed_folder);
         /* A pause applies to one start only, and not to a later start or restart by hand. */
         if (former == UNIT_PAUSED)

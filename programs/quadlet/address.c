@@ -179,16 +179,26 @@ static int forward_ports(const Started *started, char ret_ports[FORWARDS_TEXT_BY
         return r;
 }
 
+/* Through this link, fleetd sees which ports listen in the container. */
+static int link_network(const Started *started) {
+        char path[PATH_MAX], target[PATH_MAX];
+
+        (void)path_format(path, "%.*s", (int)(started->service - started->path), started->path);
+        (void)mkdir(path, 0755);
+        (void)chmod(path, 0755); /* whatever the unit's UMask= */
+
+        (void)path_format(path, "%s" ENDPOINT_NETWORK_SUFFIX, started->path);
+        (void)path_format(target, "/proc/%s/net", started->pid);
+        (void)unlink(path);
+        return symlink(target, path) < 0 ? -errno : 0;
+}
+
 /* Readers take the address as the sign that all is recorded, so it comes last. */
 static int write_files(const Started *started) {
         char text[PATH_MAX], ports[FORWARDS_TEXT_BYTES] = "";
         int r = 0;
 
-        (void)path_format(text, "%.*s", (int)(started->service - started->path), started->path);
-        (void)mkdir(text, 0755);
-        (void)chmod(text, 0755); /* whatever the unit's UMask= */
         (void)umask(022);
-
         (void)path_format(text, "%s" FORWARDS_SUFFIX, started->path);
         (void)unlink(text);
         if (is_on_bridge(started))
@@ -216,5 +226,6 @@ int address_record(const char *path, const char *kind, const char *name, const c
         rest = lines.data;
         started.pid = strsep(&rest, "\n");
         started.address = choose_address(rest, network, &started.network);
-        return started.address ? write_files(&started) : 0;
+        r = link_network(&started);
+        return r == 0 && started.address ? write_files(&started) : r;
 }

@@ -7,7 +7,7 @@ import subprocess
 from harness import TOP, service, wait_for
 from podman import PodmanTest, podman, write
 
-DB = service(fleet_lines=["Port=5432"])
+DB = service(fleet_lines=["Port=5432", "PortCheck=false"])
 RESOLVE = r"""#include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>

@@ -226,7 +226,8 @@ class QuadletChanges(QuadletTest):
         sick = self.registry.push("web:sick", script=f"echo no database; {WEB_SERVER}")
         home = self.cluster.placed_on("web@1.container")  # no other machine can read its journal here
         self.assert_fails(self.apply(folder(sick, "[Service]", "TimeoutStartSec=3"), home),
-                          r"did not become healthy.*; see: fleetctl journal web@1.container\nLast lines of web@1.container on m\d:\n    .*: no database\nNot")
+                          r"did not (become healthy|pass) in time.*; see: fleetctl journal web@1.container\n"
+                          r"Last lines of web@1.container on m\d:\n    .*: no database\nNot")
         after = self.all_containers()
         self.assertEqual(after["systemd-web_1"][0], self.good)
         self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])

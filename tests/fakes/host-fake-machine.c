@@ -124,6 +124,15 @@ void fake_machine_set_check(FakeMachine *machine, const char *name, HostCheck ch
         fake_machine_publish(machine, unit);
 }
 
+void fake_machine_set_listening(FakeMachine *machine, uint16_t port, HostListening where) {
+        size_t i = 0;
+
+        while (machine->ports[i].number != 0 && machine->ports[i].number != port)
+                if (++i == ELEMENTSOF(machine->ports))
+                        abort();
+        machine->ports[i] = (FakePort){ port, where };
+}
+
 void fake_machine_give_up_check(FakeMachine *machine, const char *name) {
         FakeUnit *unit = fake_machine_find(machine, name);
 

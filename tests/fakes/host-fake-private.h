@@ -78,6 +78,12 @@ typedef struct FakeStamp {
         uint64_t wall_us;
 } FakeStamp;
 
+/* See fake_machine_set_listening(). */
+typedef struct FakePort {
+        uint16_t number; /* 0 = unused */
+        HostListening where;
+} FakePort;
+
 /* The machine. */
 struct FakeMachine {
         Loop *loop;                /* borrowed */
@@ -86,6 +92,7 @@ struct FakeMachine {
         LoopTimer guard;           /* set while Exclusive units may run */
         uint64_t guarded_until_us; /* 0 = never set since the boot */
         FakeStamp stamps[4];       /* on its disk */
+        FakePort ports[4];
         bool is_connected;
         const char *taken; /* borrowed: name that the machine uses itself, or NULL */
         bool is_full;

@@ -413,6 +413,22 @@ static int host_fake_address(const Host *base, const char *name,
         return 0;
 }
 
+static HostListening host_fake_inner_listener(const Host *base, const char *name, uint16_t port) {
+        const FakeMachine *machine = container_of(base, const FakeHost, base)->machine;
+
+        (void)name;
+        for (size_t i = 0; i < ELEMENTSOF(machine->ports); i++)
+                if (machine->ports[i].number == port)
+                        return machine->ports[i].where;
+        return HOST_LISTENING_UNKNOWN;
+}
+
+static HostListening host_fake_listener(const Host *base, int family, uint16_t port, bool is_udp) {
+        (void)family;
+        (void)is_udp;
+        return host_fake_inner_listener(base, NULL, port);
+}
+
 static const HostVtable host_fake_vtable = {
         .op_bytes = sizeof(FakeOp),
         .entry_bytes = sizeof(HostEntry),
@@ -427,6 +443,8 @@ static const HostVtable host_fake_vtable = {
         .guarded_until_us = host_fake_guarded_until_us,
         .check_reason = host_fake_check_reason,
         .address = host_fake_address,
+        .find_listener = host_fake_listener,
+        .find_inner_listener = host_fake_inner_listener,
         .stamp_us = host_fake_stamp_us,
         .set_stamp = host_fake_set_stamp,
         .ask_end = host_fake_ask_end,

@@ -123,6 +123,10 @@ void fake_machine_unit_stop(FakeMachine *machine, const char *name);
  * a unit with HealthCheck= passes while that is active, and is unknown otherwise. */
 void fake_machine_set_check(FakeMachine *machine, const char *name, HostCheck check);
 
+/* Set where a port listens, on the machine and in all its containers. By itself that is unknown, which
+ * counts as open. */
+void fake_machine_set_listening(FakeMachine *machine, uint16_t port, HostListening where);
+
 /* Let its check fail, with HostUnit.is_hopeless, for as long. */
 void fake_machine_give_up_check(FakeMachine *machine, const char *name);
 

@@ -16,7 +16,7 @@ CONNECT = "import socket; print(socket.create_connection(('127.0.0.1', 7007)).re
 
 STARTED = {
     "all.service": service(fleet_lines=["Global=true"]),
-    "db.service": service(fleet_lines=[PINNED, "File=db.conf", "Secret=pw", "Port=5432", "HealthCheck=exec /bin/true"]),
+    "db.service": service(fleet_lines=[PINNED, "File=db.conf", "Secret=pw", "Port=5432", "PortCheck=false", "HealthCheck=exec /bin/true"]),
     "web.service": service(fleet_lines=[PINNED, "WaitFor=db.service"]),
     "echo.socket": f"[Socket]\nListenStream=7007\nAccept=yes\n[X-Fleet]\n{PINNED}\n",
 }

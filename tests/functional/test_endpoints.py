@@ -18,7 +18,7 @@ class Endpoints(ClusterTest):
 
     def test_endpoints_outlast_the_daemon_and_end_with_their_units(self):
         machine = self.machines[0]
-        self.cluster.put_unit("web@.service", service(fleet_lines=["Port=http:808%i"]))
+        self.cluster.put_unit("web@.service", service(fleet_lines=["Port=http:808%i", "PortCheck=false"]))
         self.cluster.fleetctl("start", "web@{1..3}").ok()
         wait_for(lambda: len(self.listed()) == 6, 30)
         self.cluster.wait_still()
@@ -48,7 +48,7 @@ class Endpoints(ClusterTest):
         machine.exec("tee", "/etc/fleet/access.conf", stdin="cert:prometheus view\n").ok()
         machine.configure("api_listen=127.0.0.1:4443", "api_keyfile=/etc/fleet/user.key", "api_certfile=/etc/fleet/user.pem", "api_cafile=/etc/fleet/user.pem",
                           ttl_s=self.ttl_s)
-        self.cluster.start({"shop.service": service(fleet_lines=["Port=http:8080 metrics:9100"])}).ok()
+        self.cluster.start({"shop.service": service(fleet_lines=["Port=http:8080 metrics:9100", "PortCheck=false"])}).ok()
 
         config = (TOP / "units/examples/monitoring/services.yml").read_text().replace("10.0.0.1", "127.0.0.1").replace("10s", "1s")
         machine.exec("tee", "/etc/fleet/services.yml", stdin=config).ok()

@@ -293,6 +293,28 @@ class Health(ClusterTest):
         self.cluster.start({"jail.service": service(service_lines=lines, fleet_lines=["HealthCheck=exec test -e /prepared"])}).ok()
         self.assertTrue((self.machine.root / "srv/jail/prepared").exists())
 
+    def test_an_update_waits_for_the_ports_without_a_check(self):
+        def version(command, *service_lines):
+            return {"web@.service": service(f"/bin/sh -c '{command}'", service_lines=service_lines,
+                                            fleet_lines=["Instances=2", "Port=808%i", "HealthyFor=0", "StopDelay=0"])}
+
+        def announced():
+            return [self.cluster.record(f"endpoint/web/{self.machine.id}/web@{n}.service") is not None for n in (1, 2)]
+
+        serve = "until test -e /run/go; do sleep 0.1; done; exec python3 -S -m http.server --bind :: 808%i"
+        self.apply(version(serve)).ok()
+        self.assertEqual(announced(), [False, False])
+        self.assertEqual(self.cluster.fleetctl("list-services", "--no-legend", "--fields=running,healthy").ok().split(), ["2", "0"])
+        self.put("run/go", "")
+        wait_for(lambda: all(announced()), 60)
+
+        pid = self.machine.main_pid("web@2.service")
+        done = self.apply(version("exec sleep infinity", "TimeoutStartSec=2"))
+        self.assertEqual(done.rc, 1, str(done))
+        self.assertIn("it did not listen on port 8081 in time", done.err)
+        self.assertEqual(self.machine.main_pid("web@2.service"), pid)
+        wait_for(lambda: all(announced()), 60)
+
     def test_what_cannot_be_reached_is_not_announced(self):
         port = "ListenStream=127.0.0.1:8093\nAccept=yes\n[X-Fleet]\nPort=8093\n"
         done = self.apply({"lo.socket": f"[Socket]\n{port}", "lo@.service": service("/bin/true"),

@@ -17,8 +17,8 @@ class WithoutTheStore(JoinedTest):
             lookup = machine.exec("nsenter", "--mount", "--target", machine.main_pid("web.service"), "getent", "ahostsv4", f"{name}.fleet.internal")
             return home.address in lookup.out
 
-        self.cluster.start({"far.service": service(fleet_lines=[f"MachineID={lost.id}", "Port=5432"]),
-                            "near.service": service(fleet_lines=[f"MachineID={machine.id}", "Port=5432"]),
+        self.cluster.start({"far.service": service(fleet_lines=[f"MachineID={lost.id}", "Port=5432", "PortCheck=false"]),
+                            "near.service": service(fleet_lines=[f"MachineID={machine.id}", "Port=5432", "PortCheck=false"]),
                             "web.service": service(fleet_lines=[f"MachineID={machine.id}", "Names=true"])}).ok()
         (machine.root / "etc/fleet/access.conf").write_text("user:nobody view\n")
         folder = machine.root / "etc/systemd/system/fleet.socket.d"

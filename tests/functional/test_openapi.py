@@ -67,7 +67,7 @@ class OpenApi(JoinedTest):
         return reply
 
     def use_units(self):
-        web = {"desiredState": "launched", "set": "site", "options": options_of(service() + "[X-Fleet]\nPort=http:8080\nDomain=web.test\n")}
+        web = {"desiredState": "launched", "set": "site", "options": options_of(service() + "[X-Fleet]\nPort=http:8080\nPortCheck=false\nDomain=web.test\n")}
         failing = {"name": "bad.service", "desiredState": "launched", "options": options_of("[Service]\nType=exec\nExecStart=/none\n")}
         self.ask("PUT", "/units/web.service", web)
         self.ask("POST", "/units", {"units": [failing]})

@@ -171,7 +171,7 @@ class Overviews(Watching):
         folder = home.root / "root/units/shop"
         folder.mkdir(parents=True)
         (folder / "fleet.set").write_text("shop\nPROGRAM=\n")
-        (folder / "web@.service").write_text(service("{{PROGRAM}} infinity", fleet_lines=["Instances=2", "Port=800%i", "Domain=shop.test"]))
+        (folder / "web@.service").write_text(service("{{PROGRAM}} infinity", fleet_lines=["Instances=2", "Port=800%i", "PortCheck=false", "Domain=shop.test"]))
 
         def screen():
             return home.exec("tmux", "-L", "sets", "capture-pane", "-p").ok()
@@ -206,7 +206,7 @@ class Overviews(Watching):
         # A domain is a filter, and goes with the last instance that has it.
         home.exec("tmux", "-L", "sets", "send-keys", "/shop.test", "Enter").ok()
         wait_for(lambda: "web@*" in (text := screen()) and "other.service" not in text, what="only the domain's set is shown")
-        (folder / "web@.service").write_text(service(fleet_lines=["Instances=2", "Port=800%i", "Domain=n%i.shop.test"]))
+        (folder / "web@.service").write_text(service(fleet_lines=["Instances=2", "Port=800%i", "PortCheck=false", "Domain=n%i.shop.test"]))
         home.fleetctl("apply", "--var", "PROGRAM=none", "shop").ok()
         wait_match(screen, r"^set shop .*n2.shop.test")
         home.fleetctl("scale", "web@*=1").ok()

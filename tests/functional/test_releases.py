@@ -153,16 +153,16 @@ class WaysBack(UpdateTest):
             self.assertEqual(self.runs_of("web"), [1])
 
     def test_a_new_unit_gives_its_port_back_to_a_revert(self):
-        self.deploy({"app.service": pinned(1, self.here, "Port=80")})
-        files = {"app.service": pinned(2, self.here, "Port=8080", fault=EXITS_1_SOON), "front.service": pinned(2, self.here, "Port=80"),
-                 "other.service": server(2)}
+        self.deploy({"app.service": pinned(1, self.here, "Port=80", "PortCheck=false")})
+        files = {"app.service": pinned(2, self.here, "Port=8080", "PortCheck=false", fault=EXITS_1_SOON),
+                 "front.service": pinned(2, self.here, "Port=80", "PortCheck=false"), "other.service": server(2)}
         for _ in range(2):
             self.assertIn("front.service was unloaded, to make room for the former version of app.service", self.apply(files, code=1))
             self.assert_alive([("app", 1), ("other", 2)])
 
     def test_a_rollback_stops_nothing_that_it_cannot_start(self):
-        self.deploy({"app.service": pinned(1, self.here, "Port=80")})
-        self.deploy({"app.service": pinned(2, self.here, "Port=8080"), "front.service": pinned(2, self.here, "Port=80")})
+        self.deploy({"app.service": pinned(1, self.here, "Port=80", "PortCheck=false")})
+        self.deploy({"app.service": pinned(2, self.here, "Port=8080", "PortCheck=false"), "front.service": pinned(2, self.here, "Port=80", "PortCheck=false")})
         before = self.assert_alive([("app", 2), ("front", 2)])
         for flags in ["--dry-run"], []:
             self.assertIn("is taken by front.service", self.fleetctl("rollback", "--set=site", *flags, code=1))

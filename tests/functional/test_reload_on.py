@@ -49,7 +49,7 @@ class ReloadOn(UpdateTest):
 
     def test_a_global_unit_survives_failed_and_interrupted_reloads(self):
         def single(conf):
-            return site(conf, "one.service", ["Global=true", "Port=8080"])
+            return site(conf, "one.service", ["Global=true", "Port=8080", "PortCheck=false"])
 
         self.deploy(single(": one"))
         processes = self.assert_alive([("one", 1)], timeout_s=20)

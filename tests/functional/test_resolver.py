@@ -31,7 +31,7 @@ class Resolver(ClusterTest):
             shutil.copy(TOP / "tests/functional/dns_tool.py", f"{machine.root}{TOOL}")
         self.use_servers("127.0.0.77")
         client = "[Unit]\nWants=fleet-dns.service\nAfter=fleet-dns.service\n" + service(fleet_lines=[f"MachineID={self.here.id}"])
-        web = service(fleet_lines=[f"MachineID={self.there.id}", "Port=http:808%i"])
+        web = service(fleet_lines=[f"MachineID={self.there.id}", "Port=http:808%i", "PortCheck=false"])
         self.cluster.start({"client.service": client, "web@1.service": web, "web@2.service": web}).ok()
         self.address = self.cluster.record(f"machine/{self.there.id}")["address"]
         self.found = f"NOERROR {self.address}"

@@ -6,7 +6,7 @@ import shutil
 from doctor import beside_open_store
 from harness import TOP, ClusterTest, service, wait_for
 
-DB = service(fleet_lines=["Port=5432"])
+DB = service(fleet_lines=["Port=5432", "PortCheck=false"])
 LOOKUP = "getent ahostsv4 db.fleet.internal"
 
 

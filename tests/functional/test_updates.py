@@ -424,7 +424,7 @@ class AcrossMachines(UpdateTest):
 
     def test_several_services_all_start_first(self):
         """Each machine has an old copy; or, with one port, only one machine is free."""
-        for names, lines in ("abc", []), ("de", ["Port=http:8080", "StopDelay=0"]):
+        for names, lines in ("abc", []), ("de", ["Port=http:8080", "PortCheck=false", "StopDelay=0"]):
             def files(version, fault="true"):
                 return {f"{name}.service": server(version, fault, fleet=["UpdateOrder=start-first", "HealthyFor=1s", *lines]) for name in names}
 

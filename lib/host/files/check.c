@@ -92,20 +92,52 @@ static int print_restarts(const UnitFile *service, const UnitFile *source, Buf *
         return r;
 }
 
-/* podman's generator leaves the container's options in the service, under another header. */
-int check_print_container(const UnitFile *service, Buf *out) {
-        _cleanup_(freep) char *container = NULL;
+/* Appends the podman command of the generated service, with its global options. */
+static int print_podman(const UnitFile *service, Buf *out) {
         const char *start = service_value(service, "ExecStart") ?: "",
                    *run = strstr(start, " run ");
-        int r = quadlet_get(service, "X-Container", "ContainerName", &container);
 
-        if (r < 0)
-                return r;
+        return buf_printf(out, "%.*s --events-backend=none",
+                          run ? (int)(run - start) : (int)strlen("podman"), run ? start : "podman");
+}
+
+/* podman's generator leaves the container's options in the service, under another header. */
+static int print_container_name(const UnitFile *service, Buf *out) {
+        _cleanup_(freep) char *container = NULL;
+        const int r = quadlet_get(service, "X-Container", "ContainerName", &container);
+
+        return r ?: buf_printf(out, " %s", container ?: "systemd-%N");
+}
+
+int check_print_container(const UnitFile *service, Buf *out) {
+        int r = print_podman(service, out) ?: buf_append_string(out, " exec");
+
+        if (r == 0)
+                r = print_container_name(service, out);
         /* fleet-env, the container's init, sets the variables of Secret=. */
-        return buf_printf(out, "%.*s --events-backend=none exec %s%s",
-                          run ? (int)(run - start) : (int)strlen("podman"), run ? start : "podman",
-                          container ?: "systemd-%N",
-                          strstr(start, ":/run/fleet-env/") ? " /run/podman-init --" : "");
+        if (r == 0 && strstr(service_value(service, "ExecStart") ?: "", ":/run/fleet-env/"))
+                r = buf_append_string(out, " /run/podman-init --");
+        return r;
+}
+
+/* This drop-in changes nothing about how the service starts or restarts. The command is that of
+ * programs/health/container.c. With a startup check, podman has its own pace. */
+static int print_podman_drop_in(const HealthCheck *check, const UnitFile *service,
+                                const UnitFile *source, Buf *out) {
+        const bool is_awaited = quadlet_awaits_health(source) &&
+                                !unit_file_get_last(source, "Container", "HealthStartupCmd");
+        int r = buf_printf(out,
+                           "# Written by fleet: the container has a health check (fleet.unit(5)).\n"
+                           "[Unit]\nWants=fleet-health.service\n"
+                           "[%s]\nKind=%u\nIntervalMs=%u\nTimeoutMs=%u\nFailures=%u\nGraceMs=%u\n"
+                           "Awaited=%d\nContainer=" FLEET_HEALTH " %s",
+                           spec_section, check->kind, check->interval_ms, check->timeout_ms,
+                           check->n_failures, check->grace_ms, is_awaited,
+                           is_awaited ? "--awaited-container" : "--container");
+
+        if (r == 0)
+                r = print_container_name(service, out) ?: buf_append_string(out, "\nArgument=");
+        return r ?: print_podman(service, out) ?: buf_append_string(out, "\n");
 }
 
 static int print_drop_in(const HealthCheck *check, const UnitFile *service, const UnitFile *source,
@@ -163,13 +195,15 @@ int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag
         int r;
 
         /* A template's drop-in would apply to instances that fleet does not know. */
-        if (!strstr(text, "HealthCheck") || unit_name_is_template(name))
+        if ((!strstr(text, "Health") && !strstr(text, "healthy")) || unit_name_is_template(name))
                 return 0;
         r = unit_file_parse(text, strlen(text), &service, NULL);
         if (r == 0)
                 r = find_source(name, text, &origin, &source);
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
+        if (source && health_check_read_podman(source, origin, &check))
+                return print_podman_drop_in(&check, service, source, out);
         if (!health_check_is_set(source ?: service))
                 return 0;
         r = health_check_read(source ?: service, origin ?: name, &check, diag);
@@ -195,17 +229,19 @@ static int spec_take(const UnitFile *file, CheckSpec *spec) {
                                 .interval_ms = spec_number(file, "IntervalMs"),
                                 .timeout_ms = spec_number(file, "TimeoutMs"),
                                 .n_failures = spec_number(file, "Failures"),
-                                .restarts = spec_number(file, "Restarts") > 0 };
+                                .restarts = spec_number(file, "Restarts") > 0,
+                                .grace_ms = spec_number(file, "GraceMs") };
         (void)snprintf(check->address, sizeof(check->address), "%s",
                        unit_file_get_last(file, spec_section, "Address") ?: "");
         (void)snprintf(check->host, sizeof(check->host), "%s",
                        unit_file_get_last(file, spec_section, "Host") ?: "");
         spec->is_active_early = spec_number(file, "ActiveEarly") > 0;
+        spec->is_awaited_by_podman = spec_number(file, "Awaited") > 0;
         spec->container = container ? strdup(container) : NULL;
         spec->obstacle = obstacle ? strdup(obstacle) : NULL;
         if (!check->argument || (container && !spec->container))
                 return -ENOMEM;
-        return check->kind == HEALTH_CHECK_NONE || check->kind > HEALTH_CHECK_EXEC ||
+        return check->kind == HEALTH_CHECK_NONE || check->kind > HEALTH_CHECK_PODMAN ||
                                check->interval_ms == 0 || check->timeout_ms == 0
                        ? -EBADMSG
                        : 0;
@@ -232,16 +268,44 @@ void check_spec_done(CheckSpec *spec) {
         free(TAKE(spec->obstacle));
 }
 
-/* Compares the invocation that has passed with the current one, which systemd keeps as a link. */
-bool check_has_passed(const char *directory, const char *link_directory, const char *name) {
-        _cleanup_(freep) char *passed = NULL;
-        char path[PATH_MAX], invocation[INVOCATION_BYTES + 1] = "";
+/* systemd keeps the current invocation as a link. Returns false if there is none. */
+static bool read_invocation(const char *link_directory, const char *name,
+                            char ret_invocation[INVOCATION_BYTES + 1]) {
+        char path[PATH_MAX];
 
-        return readlink(check_path(link_directory, "../units/invocation:", name, path), invocation,
-                        INVOCATION_BYTES) > 0 &&
-               file_read(check_path(directory, check_passed_folder, name, path), sizeof(invocation),
-                         &passed, NULL) == 0 &&
-               streq(passed, invocation);
+        memset(ret_invocation, 0, INVOCATION_BYTES + 1);
+        return readlink(check_path(link_directory, "../units/invocation:", name, path),
+                        ret_invocation, INVOCATION_BYTES) > 0;
+}
+
+static bool names_invocation(const char *directory, const char *folder, const char *link_directory,
+                             const char *name) {
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX], invocation[INVOCATION_BYTES + 1];
+
+        return read_invocation(link_directory, name, invocation) &&
+               file_read(check_path(directory, folder, name, path), sizeof(invocation), &text,
+                         NULL) == 0 &&
+               streq(text, invocation);
+}
+
+bool check_has_passed(const char *directory, const char *link_directory, const char *name) {
+        return names_invocation(directory, check_passed_folder, link_directory, name);
+}
+
+void check_spare(const char *directory, const char *link_directory, const char *name) {
+        char path[PATH_MAX], invocation[INVOCATION_BYTES + 1];
+
+        if (!read_invocation(link_directory, name, invocation))
+                return;
+        (void)mkdir(directory, 0755);
+        (void)mkdir(check_path(directory, check_spared_folder, "", path), 0755);
+        (void)file_write(check_path(directory, check_spared_folder, name, path), invocation,
+                         strlen(invocation), 0644);
+}
+
+bool check_is_spared(const char *directory, const char *link_directory, const char *name) {
+        return names_invocation(directory, check_spared_folder, link_directory, name);
 }
 
 /* Results: "VERDICT RESTARTS TEXT". The usual one, of a unit that has always passed, is an empty file,

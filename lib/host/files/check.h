@@ -15,6 +15,8 @@
  *   <runtime>/checks/passed/NAME        fleet-health: the invocation that has passed; with
  *                                       fleet-await, only until the unit is active. Followed by
  *                                       check_ended_suffix if the main process has ended instead
+ *   <runtime>/checks/spared/NAME        fleetd: the invocation that ran before it had the drop-in.
+ *                                       Its check does not count as failing before it has passed
  *   <runtime>/checks/pause/NAME         fleet-health: the time (env_now_us()) before which the unit
  *                                       must not start, and how long one command may wait for that
  *   <runtime>/checks/output/NAME        fleet-health: a FIFO for the output of the check's command
@@ -34,6 +36,7 @@ static const char check_running_name[] = "running";
 static const char check_domain_folder[] = "domain/";
 static const char check_passed_folder[] = "passed/";
 static const char check_ended_suffix[] = " ended";
+static const char check_spared_folder[] = "spared/";
 static const char check_pause_folder[] = "pause/";
 static const char check_output_folder[] = "output/";
 static const char check_frozen_folder[] = "frozen/";
@@ -61,6 +64,7 @@ typedef struct CheckSpec {
         /* The service has no fleet-await in ExecStartPost=. So systemd reports it as active at once,
          * while fleetd and fleet-health treat it as starting until check_has_passed(). */
         bool is_active_early;
+        bool is_awaited_by_podman; /* Notify=healthy: it is probed while podman holds up its start */
 } CheckSpec;
 
 /* Append the drop-in for the service `name`, whose file has this text; nothing if it has no check.
@@ -74,8 +78,13 @@ int check_spec_read(const char *link_directory, const char *name, CheckSpec *ret
 /* Free and zero. */
 void check_spec_done(CheckSpec *spec);
 
-/* Has the check passed since systemd last started the service? Only for CheckSpec.is_active_early. */
+/* Has the check passed since systemd last started the service? Only for CheckSpec.is_active_early,
+ * and HEALTH_CHECK_PODMAN. */
 bool check_has_passed(const char *directory, const char *link_directory, const char *name);
+
+/* Mark the service's current run, if it has one, as spared; and ask whether it is. */
+void check_spare(const char *directory, const char *link_directory, const char *name);
+bool check_is_spared(const char *directory, const char *link_directory, const char *name);
 
 /* The verdict on a unit's probes so far. The numbers are in files that outlive an upgrade. */
 typedef enum CheckVerdict {

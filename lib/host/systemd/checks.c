@@ -12,6 +12,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
+#include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/active-state.h"
 #include "lib/unit/quadlet.h"
@@ -22,6 +23,7 @@ typedef struct CheckedUnit {
         char *reason;        /* owned; why the check is failing, else NULL */
         uint32_t n_restarts; /* CheckResult.n_restarts, as read last */
         bool is_active_early;
+        bool is_podmans; /* HEALTH_CHECK_PODMAN */
         /* Interned; systemd's real states while we show the unit as starting, or else NULL. */
         const char *early_active, *early_sub;
 } CheckedUnit;
@@ -44,6 +46,8 @@ static bool has_passed(const HostSystemd *host, const char *name) {
         return check_has_passed(host->checks_directory, host->link_directory, name);
 }
 
+static void checked_read(HostSystemd *host, CheckedUnit *checked);
+
 /* A unit that is already up is never shown as starting again, for example when it gets a check. */
 void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
                                 const char **sub) {
@@ -51,6 +55,9 @@ void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const c
 
         if (!checked || !*active || !*sub)
                 return;
+        /* The result may be that of the former run. */
+        if (checked->is_podmans && !streq(*active, unit->active))
+                checked_read(host, checked);
         checked->early_active = checked->early_sub = NULL;
         if (!checked->is_active_early || !active_state_is_up(*active) ||
             active_state_is_up(unit->active) || has_passed(host, unit->name))
@@ -116,6 +123,12 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
             check_of(host, CHECK_FAILING) == HOST_CHECK_FAILING)
                 return;
         check = check_of(host, result.verdict);
+        if (checked->is_podmans && check != HOST_CHECK_FAILING &&
+            !has_passed(host, checked->node.key))
+                check = check_is_spared(host->checks_directory, host->link_directory,
+                                        checked->node.key)
+                                ? HOST_CHECK_SPARED
+                                : HOST_CHECK_PENDING;
         is_hopeless = check == HOST_CHECK_FAILING && result.verdict == CHECK_HOPELESS;
         if (check == HOST_CHECK_FAILING)
                 reason = text_format(HEALTH_CHECK_REASON "%s", result.text);
@@ -296,14 +309,18 @@ void host_systemd_set_address(Host *base, const char *address) {
 
 /* Adding and removing the checks of units */
 
-/* Reads `is_active_early` from the drop-in, which must exist. Call checked_add() first. */
+/* Reads the kind of check from the drop-in, which must exist. Call checked_add() first. */
 static int checked_read_spec(HostSystemd *host, const char *name) {
         _cleanup_(check_spec_done) CheckSpec spec = { 0 };
         const int r = check_spec_read(host->link_directory, name, &spec);
+        CheckedUnit *checked = checked_find(host, name);
 
-        if (r == 0)
-                checked_find(host, name)->is_active_early = spec.is_active_early;
-        return r == -ENOMEM ? r : 0;
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        checked->is_active_early = spec.is_active_early;
+        checked->is_podmans = spec.check.kind == HEALTH_CHECK_PODMAN;
+        checked_read(host, checked);
+        return 0;
 }
 
 static int checked_add(HostSystemd *host, const char *name) {
@@ -356,6 +373,7 @@ static int checks_unbind(HostSystemd *host, const char *name) {
 
         systemd_checks_reset(host, name, false);
         (void)unlink(check_path(host->checks_directory, check_passed_folder, name, path));
+        (void)unlink(check_path(host->checks_directory, check_spared_folder, name, path));
         (void)unlink(check_path(host->checks_directory, check_domain_folder, name, path));
         (void)unlink(check_path(host->checks_directory, check_output_folder, name, path));
         (void)unlink(check_path(host->link_directory, check_companion_prefix, name, path));
@@ -387,6 +405,48 @@ int systemd_checks_bind(HostSystemd *host, const char *name, const char *text) {
         if (r >= 0)
                 systemd_checks_renew(&host->base, name);
         return r;
+}
+
+/* fleet 2.4.0 gave a container with HealthCmd= no drop-in. */
+static void adopt_container(HostSystemd *host, const char *name) {
+        _cleanup_(buf_done) Buf drop_in = buf_make(UNIT_FILE_MAX_BYTES);
+        _cleanup_(freep) char *text = NULL;
+
+        if (!host_origin_of(&host->base, name) ||
+            drop_in_exists(host->link_directory, name, check_drop_in_name) ||
+            unit_directory_read(&host->directory, name, &text, NULL) < 0 ||
+            check_print_drop_in(name, text, &drop_in, NULL) < 0 || drop_in.n_bytes == 0)
+                return;
+        check_spare(host->checks_directory, host->link_directory, name);
+        (void)unit_directory_set_stale(&host->directory, true);
+        (void)systemd_checks_bind(host, name, text);
+}
+
+void systemd_checks_adopt_containers(HostSystemd *host) {
+        if (!host->checks_directory)
+                return;
+        FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                adopt_container(host, entry->unit.name);
+}
+
+/* fleet-health learns of a service when that starts, or when it starts itself. */
+void systemd_checks_connect(HostSystemd *host) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        char path[PATH_MAX];
+
+        if (!host->checks)
+                return;
+        FOREACH_IN_MAP (const CheckedUnit, checked, &host->checks->units, node) {
+                const HostUnit *unit = host_entry_unit(&host->base, checked->node.key);
+
+                if (!unit || unit->check != HOST_CHECK_SPARED ||
+                    access(check_path(host->checks_directory, "", unit->name, path), F_OK) == 0)
+                        continue;
+                if (systemd_manager_call(host, &call, "RestartUnit", "ss", "fleet-health.service",
+                                         "fail") >= 0)
+                        (void)sd_bus_send(host->bus, call, NULL);
+                return;
+        }
 }
 
 int systemd_checks_admit(const char *name, const char *text, Diag *why) {

@@ -9,6 +9,7 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/backoff.h"
@@ -66,13 +67,30 @@ static void note_need(const HostSystemd *host, HostEntry *entry, const char *gen
                           : drop_in_exists(host->link_directory, entry->unit.name, names_drop_in);
 }
 
+/* The service of a container or pod writes its address into the folder "addresses", which is next
+ * to the folder of attached files. */
+static int locate_recorded(const HostSystemd *host, const char *name, const char *suffix,
+                           char ret_path[PATH_MAX]) {
+        const char *files = host->files_directory;
+        const char *last = files ? strrchr(files, '/') : NULL;
+        QuadletName room;
+
+        if (!last || path_format(ret_path, "%.*s/addresses/%s%s", (int)(last - files), files,
+                                 quadlet_service(name, &room), suffix) < 0)
+                return -ENOENT;
+        return 0;
+}
+
 int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,
                        const UnitFile *file) {
         const char *generated = text && generated_is_of(text, NULL) ? text : NULL;
         HostEntry *entry = host_entry_find(&host->base, name);
         const char *drop_in = NULL;
+        char path[PATH_MAX];
         int r;
 
+        if (!text && locate_recorded(host, name, ENDPOINT_NETWORK_SUFFIX, path) == 0)
+                (void)unlink(path);
         if (host->use_user_manager)
                 return 0;
         if (file && !generated && streq_optional(strrchr(name, '.'), ".service") &&
@@ -84,18 +102,22 @@ int systemd_names_bind(const HostSystemd *host, const char *name, const char *te
         return r;
 }
 
-/* The service of a container or pod writes its address into the folder "addresses", which is next
- * to the folder of attached files. */
 static int read_recorded(const Host *base, const char *name, const char *suffix, char **ret_text) {
-        const char *files = systemd_of(base)->files_directory;
-        const char *last = files ? strrchr(files, '/') : NULL;
         char path[PATH_MAX];
-        QuadletName room;
 
-        if (!last || path_format(path, "%.*s/addresses/%s%s", (int)(last - files), files,
-                                 quadlet_service(name, &room), suffix) < 0)
-                return -ENOENT;
-        return file_read(path, FORWARDS_TEXT_BYTES, ret_text, NULL);
+        return locate_recorded(systemd_of(base), name, suffix, path)
+                       ?: file_read(path, FORWARDS_TEXT_BYTES, ret_text, NULL);
+}
+
+/* The link is made before the address is recorded. A start under fleet 2.4.0 has left none. */
+HostListening systemd_names_listener(const Host *base, const char *name, uint16_t port) {
+        char path[PATH_MAX], address[INET6_ADDRSTRLEN];
+        struct stat status;
+
+        if (locate_recorded(systemd_of(base), name, ENDPOINT_NETWORK_SUFFIX, path) < 0 ||
+            (systemd_names_address(base, name, address) == 0 && lstat(path, &status) < 0))
+                return HOST_LISTENING_UNKNOWN;
+        return listener_find_in(path, port);
 }
 
 int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards) {

@@ -118,6 +118,12 @@ enum { CHECK_POLL_US = 50 * US_PER_MS };
 /* Find the units that an earlier daemon has given a check. Returns 0 or -ENOMEM. */
 int systemd_checks_adopt(HostSystemd *host);
 
+/* After that: bind the containers that have a check of their own, but no drop-in for it yet. */
+void systemd_checks_adopt_containers(HostSystemd *host);
+
+/* Once connected: have fleet-health take up the containers that got their check while they ran. */
+void systemd_checks_connect(HostSystemd *host);
+
 /* Returns 0, or HOST_E_LOAD with a message if the check in this text is invalid. */
 int systemd_checks_admit(const char *name, const char *text, Diag *why);
 
@@ -226,6 +232,9 @@ void systemd_names_on_job(HostSystemd *host, const char *name, const char *resul
 
 /* See HostVtable. */
 int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]);
+
+/* See host_find_inner_listener(). */
+HostListening systemd_names_listener(const Host *base, const char *name, uint16_t port);
 
 /* See host_unit_bridge(). Returns 0, or -ENOENT if it is on no such bridge. */
 int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards);

@@ -60,6 +60,7 @@ static void connection_ready(HostSystemd *host) {
                 FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                         host_entry_changed(&host->base, entry);
         systemd_names_connect(host);
+        systemd_checks_connect(host);
         if (!host->is_adopted)
                 systemd_data_inspect_images(host);
         systemd_relations_renew_all(host);
@@ -361,6 +362,7 @@ static int host_systemd_start(Host *base) {
         if (r < 0)
                 return r;
 
+        systemd_checks_adopt_containers(host);
         systemd_reset_stop_timeout(host);
         systemd_reload_unit_adopt(host);
         systemd_slices_adopt(host);
@@ -513,6 +515,7 @@ static const HostVtable host_systemd_vtable = {
         .set_domain_check = systemd_checks_set_domain,
         .renew_check = systemd_checks_renew,
         .find_listener = listener_find,
+        .find_inner_listener = systemd_names_listener,
         .check_facts = systemd_facts_check,
         .stamp_us = systemd_timer_stamp_us,
         .set_stamp = systemd_timer_set_stamp,

@@ -149,6 +149,7 @@ typedef struct UnitState {
         bool is_differing;    /* our addition ("differs"): as in StateRecord */
         bool is_stale;        /* our addition ("stale"): as in StateRecord */
         bool is_stopped;      /* our addition ("stopped"): as in StateRecord */
+        bool is_unready;      /* our addition ("unready"): as in StateRecord */
         StopCause stop_cause; /* our addition ("stopCause"): as in StateRecord */
         const char *excluded; /* our addition ("excluded"): as in StateRecord */
         /* our addition ("dataWarning"): as in StateRecord */

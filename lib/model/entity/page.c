@@ -39,6 +39,7 @@ static const Field state_fields[] = {
         { "secretsAt", MEMBER(UnitState, secrets.at_s) },
         { "stale", MEMBER(UnitState, is_stale) },
         { "stopped", MEMBER(UnitState, is_stopped) },
+        { "unready", MEMBER(UnitState, is_unready) },
         { "stopCause", MEMBER_WORD(UnitState, stop_cause) },
         { "excluded", MEMBER(UnitState, excluded) },
         { "since", offsetof(UnitState, facts) },

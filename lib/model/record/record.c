@@ -175,6 +175,7 @@ static const Field state_fields[] = {
         { "stopped", MEMBER(StateRecord, is_stopped) },
         { "stuck", MEMBER(StateRecord, is_stuck) },
         { "sub", MEMBER(StateRecord, sub), FIELD_NOT_NULL },
+        { "unready", MEMBER(StateRecord, is_unready) },
         { "waits", MEMBER(StateRecord, waits) },
         { "why", MEMBER(StateRecord, why) },
 };

@@ -127,9 +127,10 @@ typedef struct StateRecord {
         const char *why;     /* why the request failed (e.g. systemd's error), or NULL */
         bool is_stuck;       /* it must leave the machine, but cannot be stopped; see `why` */
         bool is_provisional; /* not yet up for the assignment's `healthy_ms`; a report follows */
-        bool is_differing;   /* it runs newer content than the restored store has */
-        bool is_stale;       /* its systemd does not answer: this is the last known state */
-        bool is_stopped;     /* it is launched, but was stopped by hand or with another unit */
+        bool is_unready; /* it is up, but its ports or its check have yet to show that it serves */
+        bool is_differing;    /* it runs newer content than the restored store has */
+        bool is_stale;        /* its systemd does not answer: this is the last known state */
+        bool is_stopped;      /* it is launched, but was stopped by hand or with another unit */
         bool is_data_missing; /* its start waits for its local data; `why` says for which */
         StopCause stop_cause;
         const char

@@ -2,6 +2,7 @@
 
 #include "lib/unit/options/endpoint.h"
 
+#include "lib/base/text.h"
 #include "lib/unit/options/ports.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -39,6 +40,27 @@ bool endpoint_labels(const char *unit, EndpointLabels *ret_labels) {
 
 bool endpoint_has_ports(const UnitFile *file) {
         return unit_file_get_last(file, "X-Fleet", "Port");
+}
+
+static int port_check_value(const UnitFile *file) {
+        return boolean_parse(unit_file_get_last(file, "X-Fleet", "PortCheck") ?: "true");
+}
+
+bool endpoint_checks_ports(const UnitFile *file) {
+        return port_check_value(file) != 0;
+}
+
+int endpoint_check_option(const UnitFile *file, Diag *diag) {
+        return port_check_value(file) < 0
+                       ? diag_set(diag, -EINVAL, "PortCheck= must be true or false")
+                       : 0;
+}
+
+bool endpoint_ports_are_same(const EndpointPorts *a, const EndpointPorts *b) {
+        for (size_t i = 0; i < a->n_items && i < b->n_items; i++)
+                if (a->items[i].inner != b->items[i].inner)
+                        return false;
+        return a->n_items == b->n_items;
 }
 
 static bool parse_name(const char *text, size_t n_bytes, EndpointPort *port) {

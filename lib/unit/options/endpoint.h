@@ -16,6 +16,12 @@
  * daemon recognises such a reason by this prefix. */
 #define ENDPOINT_REASON "it is not announced"
 
+/* The same for a unit that has not opened a port in time; the port's number follows. */
+#define ENDPOINT_PORT_REASON "it did not listen on port "
+
+/* Ends the name of the link to a container's /proc/PID/net, beside the file with its address. */
+#define ENDPOINT_NETWORK_SUFFIX ".net"
+
 enum {
         ENDPOINT_LABEL_BYTES = 64,     /* a DNS label, with its NUL */
         ENDPOINT_PORT_NAME_BYTES = 16, /* a service name of RFC 6335, with its NUL */
@@ -67,6 +73,15 @@ int endpoint_ports_read(const UnitFile *file, const char *name, EndpointPorts *r
 
 /* Check Port=, and that a unit of this name can have it. Returns as endpoint_ports_read(). */
 int endpoint_check(const UnitFile *file, const char *name, Diag *diag);
+
+/* Do the two have the same port numbers, in the same order? */
+bool endpoint_ports_are_same(const EndpointPorts *a, const EndpointPorts *b);
+
+/* Must the unit's TCP ports listen before it is announced and passes? Only PortCheck=false says no. */
+bool endpoint_checks_ports(const UnitFile *file);
+
+/* Check PortCheck=. Returns 0, or -EINVAL with the reason. */
+int endpoint_check_option(const UnitFile *file, Diag *diag);
 
 /* Does the file have Port=, valid or not? */
 bool endpoint_has_ports(const UnitFile *file);

@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
@@ -17,6 +18,7 @@
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/ports.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
@@ -28,6 +30,8 @@ enum {
         TIME_MIN_MS = 100,
         TIME_MAX_MS = 3600 * 1000,
         FAILURES_MAX = 1000,
+        PODMAN_DEFAULT_MS = 30 * 1000, /* of HealthInterval= and HealthTimeout= */
+        PODMAN_SLACK_MS = 5000,        /* for podman to start the command */
 };
 
 static const char blanks[] = " \t\r\n";
@@ -286,6 +290,41 @@ int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_c
                 return r;
         return read_check(file, name && !unit_name_is_template(name) ? name : NULL, ret_check,
                           diag);
+}
+
+/* podman judges these values. One that is no time span, such as "disable", gives `default_ms`. */
+static uint32_t podman_time_ms(const UnitFile *file, const char *name, uint32_t default_ms) {
+        _cleanup_(freep) char *value = NULL;
+        uint64_t us;
+
+        if (quadlet_get(file, "Container", name, &value) < 0 || !value ||
+            timespan_parse(value, &us) < 0 || us / US_PER_MS < TIME_MIN_MS)
+                return default_ms;
+        return (uint32_t)MIN(us / US_PER_MS, TIME_MAX_MS);
+}
+
+bool health_check_read_podman(const UnitFile *file, const char *name, HealthCheck *ret_check) {
+        const char *retries = unit_file_get_last(file, "Container", "HealthRetries") ?: "";
+        uint64_t grace_ms;
+
+        if (health_check_is_set(file) || !quadlet_checks_health(file) ||
+            check_unit(file, name, NULL) < 0)
+                return false;
+        *ret_check = (HealthCheck){
+                .kind = HEALTH_CHECK_PODMAN,
+                .interval_ms = podman_time_ms(file, "HealthInterval", PODMAN_DEFAULT_MS),
+                .timeout_ms = podman_time_ms(file, "HealthTimeout", PODMAN_DEFAULT_MS) +
+                              PODMAN_SLACK_MS,
+                .n_failures = parse_count(retries, FAILURES_MAX) ?: FAILURES_DEFAULT,
+        };
+        /* As long as podman takes to call it unhealthy, which a startup check puts off. */
+        grace_ms = podman_time_ms(file, "HealthStartPeriod", 0) +
+                   (uint64_t)ret_check->interval_ms * ret_check->n_failures;
+        grace_ms = MAX(grace_ms, (uint64_t)INTERVAL_DEFAULT_MS * FAILURES_DEFAULT);
+        if (unit_file_get_last(file, "Container", "HealthStartupCmd"))
+                grace_ms = unit_start_timeout_ms(file) ? grace_ms + unit_start_timeout_ms(file) : 0;
+        ret_check->grace_ms = (uint32_t)MIN(grace_ms, UINT32_MAX);
+        return true;
 }
 
 int health_check_validate(const UnitFile *file, const char *name, Diag *diag) {

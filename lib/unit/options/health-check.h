@@ -24,6 +24,7 @@ typedef enum HealthCheckKind {
         HEALTH_CHECK_TCP,
         HEALTH_CHECK_HTTP,
         HEALTH_CHECK_EXEC,
+        HEALTH_CHECK_PODMAN, /* the container's own command, as podman has it */
 } HealthCheckKind;
 
 /* Where a check connects to. */
@@ -45,6 +46,8 @@ typedef struct HealthCheck {
         uint32_t timeout_ms;
         uint32_t n_failures; /* failures in a row after which the check counts as failing */
         bool restarts;       /* HealthCheckAction=restart */
+        /* HEALTH_CHECK_PODMAN: how long after its start a container may take to pass; 0 = no limit. */
+        uint32_t grace_ms;
 } HealthCheck;
 
 /* Does the file have HealthCheck=, valid or not? */
@@ -57,6 +60,10 @@ bool health_check_restarts(const UnitFile *file);
  * For a template, or if `name` is NULL, what depends on specifiers is left out. Returns 0, -ENOMEM,
  * or -EINVAL with the reason in `diag` (may be NULL). Call health_check_done() in any case. */
 int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_check, Diag *diag);
+
+/* Read the check that a container has from podman's options. Returns false if it has none, or has
+ * HealthCheck=, which takes its place. `ret_check` owns no memory. */
+bool health_check_read_podman(const UnitFile *file, const char *name, HealthCheck *ret_check);
 
 /* Like health_check_read(), but only validates. */
 int health_check_validate(const UnitFile *file, const char *name, Diag *diag);

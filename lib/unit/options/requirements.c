@@ -195,6 +195,7 @@ static const Key keys[] = {
         { "SecretVersion", .flags = KEY_STAYS },
         { "ReloadOn", KEY_STAYS, .check = reload_on_check },
         { "Port", 0, .check = check_ports },
+        { "PortCheck", KEY_SINGLE | KEY_STAYS, .check = endpoint_check_option },
         { "Domain", KEY_STAYS, .check = check_domains },
         { "WaitFor", KEY_STAYS, .check = wait_for_check },
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },

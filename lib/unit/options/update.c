@@ -8,6 +8,7 @@
 #include "lib/base/macro.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/value.h"
 
 enum {
@@ -123,6 +124,12 @@ int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *
         for (size_t i = 0; i < ELEMENTSOF(readers); i++)
                 if (readers[i](file, ret_options, r < 0 ? NULL : diag) < 0)
                         r = -EINVAL;
+        ret_options->needs_period = (endpoint_has_ports(file) && endpoint_checks_ports(file)) ||
+                                    quadlet_checks_health(file);
+        if (ret_options->needs_period && ret_options->healthy_ms == 0) {
+                ret_options->healthy_ms = 1;
+                ret_options->has_healthy = false; /* so that a first start has none */
+        }
         return r;
 }
 

@@ -22,6 +22,9 @@ typedef struct UpdateOptions {
         uint32_t n_parallel; /* at least 1 */
         uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
         bool starts_first;   /* UpdateOrder=start-first */
+        /* Its ports or its container's check say when a copy serves. Only a healthy period waits for
+         * that, so a copy that replaces another has one of at least 1 ms. */
+        bool needs_period;
 } UpdateOptions;
 
 /* Read the options. The default timeout grows with the unit's own timeouts, and with the time that an

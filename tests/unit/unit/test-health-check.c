@@ -105,8 +105,41 @@ START_TEST(test_only_what_is_checked_needs_a_restart) {
 }
 END_TEST
 
+START_TEST(test_a_container_has_podmans_check) {
+        static const struct {
+                const char *text;
+                uint32_t interval_ms, n_failures, grace_ms; /* all 0 = it has none */
+        } rows[] = {
+                { CONTAINER "HealthCmd=a\n", 30000, 3, 90000 },
+                { CONTAINER "Notify=healthy\n", 30000, 3, 90000 },
+                { CONTAINER "HealthCmd=a\nHealthInterval=1s\nHealthRetries=1\n", 1000, 1, 15000 },
+                { CONTAINER "HealthCmd=a\nHealthInterval=disable\nHealthStartPeriod=1m30s\n", 30000,
+                  3, 180000 },
+                { CONTAINER "HealthCmd=a\nHealthStartupCmd=b\n[Service]\nTimeoutStartSec=10\n",
+                  30000, 3, 100000 },
+                { CONTAINER },
+                { CONTAINER "HealthCmd=none\n" },
+                { CONTAINER "HealthCmd=a\n" CHECK "tcp 80\n" },
+                { CONTAINER "HealthCmd=a\n[Service]\nType=oneshot\n" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse(rows[i].text);
+                HealthCheck check = { 0 };
+
+                ck_assert_int_eq(health_check_read_podman(file, "a.container", &check),
+                                 rows[i].n_failures > 0);
+                ck_assert_uint_eq(check.interval_ms, rows[i].interval_ms);
+                ck_assert_uint_eq(check.n_failures, rows[i].n_failures);
+                ck_assert_uint_eq(check.grace_ms, rows[i].grace_ms);
+                ck_assert(!check.restarts);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_valid_checks, test_invalid_checks,
+                                       test_a_container_has_podmans_check,
                                        test_only_what_is_checked_needs_a_restart };
 
         return tests_run("health check", tests, ELEMENTSOF(tests));

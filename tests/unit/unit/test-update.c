@@ -56,6 +56,8 @@ static const struct {
         { FLEET "UpdateTimeout=-1\nUpdateParallel=x\n",
           { 2000, false, 1, DEFAULT_MS },
           "UpdateTimeout= must" },
+        { FLEET "HealthyFor=0\nPort=80\n", { 1, false, 1, DEFAULT_MS } },
+        { FLEET "HealthyFor=0\nPort=80\nPortCheck=no\n", { 0, true, 1, DEFAULT_MS } },
         { FLEET "UpdateParallel=0\n", { 2000, false, 1, DEFAULT_MS }, "UpdateParallel= must" },
         { FLEET "UpdateParallel=50%\n", { 2000, false, 1, DEFAULT_MS }, "UpdateParallel= must" },
         { FLEET "UpdateParallel=1000001\n",
