@@ -278,12 +278,17 @@ static void job_stay_lost(AgentJob *job) {
                 "its run for an update was lost with its machine, and may be half done, so it is not repeated; to run it, repeat the update");
 }
 
-/* For a run that is recorded as begun here: has the machine booted since, or lost the job's lock? */
+/* For a run that is recorded as begun here: has the machine booted since, or lost the job's lock? In a
+ * container the boot ID may stay, but a boot also takes the former lease and the unit's file. */
 static bool job_was_cut_short(const AgentJob *job) {
+        const AgentUnit *unit = job->unit;
+        const Agent *agent = unit->agent;
         const char *boot_id = job->runs.record.boot_id;
 
-        return (job->phase == JOB_ASKING && agent_exclusive_has_lapsed(job->unit)) ||
-               (boot_id && !streq_optional(boot_id, job->unit->agent->boot_id));
+        return (job->phase == JOB_ASKING && agent_exclusive_has_lapsed(unit)) ||
+               (boot_id && !streq_optional(boot_id, agent->boot_id)) ||
+               (agent->earlier_lease == 0 && unit->knows_runs &&
+                job->runs.revision <= agent->first_revision);
 }
 
 static void job_resume(AgentJob *job) {

@@ -92,7 +92,7 @@ int store_check_choice(const Config *config, Diag *diag) {
         for (size_t i = 0; i < ELEMENTSOF(local_ports); i++)
                 if (answers(local_ports[i]))
                         return diag_set(
-                                diag, -EINVAL,
+                                diag, -EBUSY,
                                 "no store is configured, and an etcd seems to run on this machine. To use it, add the line etcd_servers=%s to " CONFIG_DEFAULT_PATH
                                 ". For the built-in store, stop that etcd, or add the line store=builtin",
                                 local_urls[i]);

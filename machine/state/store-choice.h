@@ -42,7 +42,7 @@ bool store_is_configured(const StoreFacts *facts);
 StoreChoice store_choose(const StoreFacts *facts);
 
 /* Refuse to choose a store if none is configured or remembered, and an etcd answers on this machine:
- * only the admin knows whether it has the cluster's records. Returns 0, or -EINVAL with a message.
+ * only the admin knows whether it has the cluster's records. Returns 0, or -EBUSY with a message.
  * Waits up to 0.1 s for each port, far longer than the loopback needs. */
 int store_check_choice(const Config *config, Diag *diag);
 
