@@ -153,7 +153,7 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
 }
 
 /* Lists the unit states, which is expensive, only if the store may have been restored. */
-void maintenance_warn_of_newer(Maintenance *maintenance) {
+int maintenance_check_newer(Maintenance *maintenance) {
         _cleanup_(page_done) Page page = { 0 };
         const StrList *chosen = &maintenance->chosen;
         Client *client = maintenance->operations.client;
@@ -162,13 +162,15 @@ void maintenance_warn_of_newer(Maintenance *maintenance) {
         if (!client_may_be_restored(client) ||
             client_list(client, LIST_STATES, (ListScope){ .machines = chosen }, &page, &ignored) <
                     0)
-                return;
+                return 0;
         FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
                 if (unit_state_is_newer(state) && state->name && state->machine_id &&
                     (chosen->n_items == 0 || strlist_has(chosen, state->machine_id)))
-                        cli_warn(
-                                "%s is newer than the restored store. If it moves or its machine boots, it gets the backup's content and secrets; see: fleetctl doctor",
+                        return diag_set(
+                                &maintenance->diag, -ESTALE,
+                                "%s is newer than the restored store, and would get the backup's content and secrets if it moved or its machine booted. Apply the content that you want first; see: fleetctl doctor",
                                 state->name);
+        return 0;
 }
 
 MachineName maintenance_name(const Maintenance *maintenance, const char *id) {

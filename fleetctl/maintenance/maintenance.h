@@ -40,10 +40,11 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 /* As client_list(), with retries. Frees what `page` held before. */
 int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page);
 
-/* Warn of units that differ from a restored store, on the chosen machines or, if none, on all. */
-void maintenance_warn_of_newer(Maintenance *maintenance);
+/* Returns -ESTALE with a message if a unit is newer than a restored store, on the chosen machines or,
+ * if none, on any; else 0. */
+int maintenance_check_newer(Maintenance *maintenance);
 
-/* data.c: likewise, warn of units that can move and have data that their files do not declare. */
+/* data.c: warn of units there that can move and have data that their files do not declare. */
 void maintenance_warn_of_data(Maintenance *maintenance);
 
 /* Add a machine that only a record names, such as its drain or its key, unless it is listed already.

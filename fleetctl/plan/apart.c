@@ -40,6 +40,8 @@ typedef struct Graph {
         HashMap nodes;
         HashNode **sorted; /* owned: the nodes by name, except those added later for a mere name */
         size_t n_sorted;
+        const Changes *changes; /* borrowed */
+        StrList *splits;        /* borrowed; see apart_find() */
         StrList *warnings;
         bool has_cluster;
         bool is_part; /* the snapshot has only some of the cluster's units */
@@ -274,6 +276,13 @@ static Diag advise(Node *unit, Node *other, bool by_instance) {
         return advice;
 }
 
+/* The list for a finding by which a move can take from the unit something that it needs. */
+static StrList *splits_of(const Graph *graph, const Node *unit) {
+        const Change *change = changes_get(graph->changes, unit->name);
+
+        return change && change_brings_content(change) ? graph->splits : graph->warnings;
+}
+
 static void check_activated(Graph *graph, Node *unit) {
         Node *other = unit->activated;
         QuadletName room;
@@ -281,7 +290,7 @@ static void check_activated(Graph *graph, Node *unit) {
         if (!other || !unit->path || !unit->needs_machine || !other->needs_machine ||
             root_of(other) == root_of(unit))
                 return;
-        faults_add(graph->warnings, unit->path,
+        faults_add(splits_of(graph, unit), unit->path,
                    "it activates %s only on the same machine, but they may be apart: %s",
                    name_for(unit, other, true, &room), advise(unit, other, true).message);
 }
@@ -343,7 +352,7 @@ static void check_dependency(Graph *graph, Node *unit, const char *key, const ch
                         other->name, (int)(strlen(other->name) - strlen(".service")), key);
         else
                 advice = advise(unit, other, strchr(word, '%'));
-        faults_add(graph->warnings, unit->path,
+        faults_add(splits_of(graph, unit), unit->path,
                    "%s=%s works only on the same machine, but they may be apart: %s", key, word,
                    advice.message);
 }
@@ -439,7 +448,7 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
                         key, maker->name, streq(key, "Mount") ? "source=" : option, maker->name);
                 return;
         }
-        faults_add(graph->warnings, unit->path,
+        faults_add(splits_of(graph, unit), unit->path,
                    "%s= reaches %s only on the same machine, but they may be apart: %s", key,
                    maker->name, advise(unit, maker, false).message);
 }
@@ -518,6 +527,12 @@ static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
                 (shared == QUADLET_NETWORK || a->requirements->spread.n_items > 0));
 }
 
+/* Do both files say where they go? Then they may well be meant for different machines. */
+static bool are_both_placed(const Node *a, const Node *b) {
+        return unit_file_get_last(a->file, "X-Fleet", "MachineMetadata") &&
+               unit_file_get_last(b->file, "X-Fleet", "MachineMetadata");
+}
+
 static void check_shared(Graph *graph, Node *unit, QuadletKind kind) {
         for (size_t i = 0; unit->path && i < unit->named.n_items; i++) {
                 const Node *resource = find(graph, unit->named.items[i]);
@@ -529,7 +544,10 @@ static void check_shared(Graph *graph, Node *unit, QuadletKind kind) {
                     root_of(other) == root_of(unit) || are_meant_apart(unit, other, kind))
                         continue;
                 faults_add(
-                        graph->warnings, unit->path,
+                        kind == QUADLET_NETWORK && !are_both_placed(unit, other)
+                                ? splits_of(graph, unit)
+                                : graph->warnings,
+                        unit->path,
                         "it shares %s with %s only on the same machine, but they may be apart: %s%s",
                         *resource->name == '/' ? "a named volume"
                                                : name_for(unit, resource, by_instance, &room),
@@ -550,14 +568,16 @@ static void check_networks(Graph *graph, Node *unit) {
 }
 
 void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-                StrList *ret_warnings) {
+                StrList *ret_splits, StrList *ret_warnings) {
         /* The checks go from the strongest evidence to the weakest. */
         static void (*const passes[])(Graph *, Node *) = {
                 check_absent,    add_aliases,        join_peers,     join_activated,
                 check_activated, check_dependencies, check_enabled,  check_podman_names,
                 choose_anchors,  check_volumes,      check_networks, check_templates,
         };
-        _cleanup_(graph_done) Graph graph = { .warnings = ret_warnings,
+        _cleanup_(graph_done) Graph graph = { .changes = changes,
+                                              .splits = ret_splits,
+                                              .warnings = ret_warnings,
                                               .has_cluster = changes->n_items > 0,
                                               .is_part = cluster->is_part };
 

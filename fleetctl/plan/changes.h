@@ -73,12 +73,13 @@ void scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, cons
 void scaled_print(const Folder *folder, const Snapshot *cluster, const char *source, Buf *out);
 
 /* --- apart.c: finds the units of a folder that seem to need another one on their machine, although no
- * option puts them there. Only their author knows what is meant, so these are warnings. Pure. */
+ * option puts them there. Only their author knows what is meant, so fleet does not guess. Pure. */
 
 /* Append "PATH: warning" for each such unit, with the line to add. The needed unit may be in `cluster`,
- * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file. */
+ * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file.
+ * `ret_splits` gets those by which a move could break a unit that `changes` give new content. */
 void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-                StrList *ret_warnings);
+                StrList *ret_splits, StrList *ret_warnings);
 
 /* --- wait-for.c: what is wrong with the WaitFor= of a folder's units. Pure. */
 

@@ -99,14 +99,28 @@ static void check_contents(Client *client, const Changes *changes, StrList *ret_
         }
 }
 
-/* Warns about relations between units. Unchanged units are checked too, because the related unit may be
- * new, or may have moved. */
-static void warn_of_others(Intent *intent) {
-        _cleanup_(strlist_done) StrList warnings = { 0 };
+/* On a single machine, nothing is apart. */
+static bool has_several_machines(Client *client) {
+        _cleanup_(page_done) Page page = { 0 };
 
-        apart_find(&intent->folder, &intent->cluster, &intent->changes, &warnings);
-        linked_find_shared(intent, &warnings);
+        return client_list(client, LIST_MACHINES, (ListScope){ 0 }, &page, &(Diag){ 0 }) < 0 ||
+               page.n_machines > 1;
+}
+
+/* Checks the relations between units. Unchanged units get warnings, because the related unit may be
+ * new, or may have moved. */
+static void check_relations(Client *client, Intent *intent, StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList splits = { 0 }, warnings = { 0 };
+        bool may_split;
+
+        apart_find(&intent->folder, &intent->cluster, &intent->changes, &splits, &warnings);
+        may_split = splits.n_items > 0 && has_several_machines(client);
+        for (size_t i = 0; i < splits.n_items; i++)
+                xstrlist_add(may_split ? ret_faults : &warnings, splits.items[i]);
+        linked_find_shared(intent, ret_faults);
+        entry_ports_check(client, intent, ret_faults, &warnings);
         wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);
+        faults_sort(ret_faults);
         faults_sort(&warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
                 cli_warn("%s", warnings.items[i]);
@@ -179,11 +193,9 @@ static int compare(const Cli *cli, Intent *intent) {
                 entry_rules_check(cli->client, intent, &faults);
         if (faults.n_items == 0)
                 check_contents(cli->client, &intent->changes, &faults);
-        if (faults.n_items > 0)
-                return report_faults(&faults);
-        warn_of_others(intent);
-        entry_ports_warn(cli->client, intent);
-        return 0;
+        if (faults.n_items == 0)
+                check_relations(cli->client, intent, &faults);
+        return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
 /* Returns the exit code. */

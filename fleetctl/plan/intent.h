@@ -65,8 +65,10 @@ typedef struct Intent {
 /* Free everything and zero the struct. */
 void intent_done(Intent *intent);
 
-/* Print a warning for each unit that takes port 80 or 443 beside an entry (entry-ports.c). */
-void entry_ports_warn(Client *client, const Intent *intent);
+/* Append a fault for each unit that the changes would let take port 80 or 443 from an entry on any
+ * machine, and a warning for each other unit with such a port (entry-ports.c). */
+void entry_ports_check(Client *client, const Intent *intent, StrList *ret_faults,
+                       StrList *ret_warnings);
 
 /* Fill in `updates`. An error leaves the list empty. */
 void intent_read_updates(Client *client, Intent *intent);
@@ -105,9 +107,9 @@ int forecast_check_stops(const Changes *changes, Diag *diag);
 
 /* --- linked.c */
 
-/* Append a warning for each unit whose file is a symlink under another name, as in a folder for
+/* Append a fault for each new content whose file is a symlink under another name, as in a folder for
  * staging, but which still uses a secret, a unit or a DNS name of another set. */
-void linked_find_shared(const Intent *intent, StrList *ret_warnings);
+void linked_find_shared(const Intent *intent, StrList *ret_faults);
 
 /* Append a fault if the changes replace an admin's local.cfg of the entry by one without rules, and no
  * flag names LOCAL (entry-rules.c). */

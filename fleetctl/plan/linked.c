@@ -30,7 +30,7 @@ static bool mentions(const UnitFile *file, const char *name) {
         return false;
 }
 
-static void compare(const FolderUnit *unit, const Unit *other, StrList *ret_warnings) {
+static void compare(const FolderUnit *unit, const Unit *other, StrList *ret_faults) {
         _cleanup_(strlist_done) StrList shared = { 0 }, secrets = { 0 };
         _cleanup_(freep) char *host = NULL;
         EndpointLabels labels;
@@ -49,21 +49,24 @@ static void compare(const FolderUnit *unit, const Unit *other, StrList *ret_warn
                 xstrlist_addf(&shared, "the name %s", host);
         for (size_t i = 0; i < shared.n_items; i++)
                 faults_add(
-                        ret_warnings, unit->path,
-                        "it is a link under another name, but still uses %s of the set %s: make that a variable",
+                        ret_faults, unit->path,
+                        "it is a link under another name, but still uses %s of the set %s: make that a variable, or copy the file if they are to share it",
                         shared.items[i], other->set);
 }
 
-void linked_find_shared(const Intent *intent, StrList *ret_warnings) {
+void linked_find_shared(const Intent *intent, StrList *ret_faults) {
         const Page *units = &intent->cluster.units;
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, intent->folder.units, intent->folder.n_units) {
+                const Change *change = changes_get(&intent->changes, unit->name);
+
                 /* Skip instances that were made from a template: their path is the template's. */
-                if (!streq(basename(unit->path), unit->name) || !is_renamed_link(unit->path))
+                if (!change || !change_brings_content(change) ||
+                    !streq(basename(unit->path), unit->name) || !is_renamed_link(unit->path))
                         continue;
                 FOREACH_IN_ARRAY (const Unit, other, units->units, units->n_units)
                         if (other->options && other->set && *other->set &&
                             !streq_optional(other->set, intent->set))
-                                compare(unit, other, ret_warnings);
+                                compare(unit, other, ret_faults);
         }
 }

@@ -194,11 +194,22 @@ static void check_value(const UnitOption *option, StrList *ret_findings) {
                 add(ret_findings, "%.100s=: %s", option->name, fault);
 }
 
+/* systemd ignores an empty boolean, so an author may not expect that fleet takes it for false. */
+static void check_empty_boolean(const UnitFile *file, const char *key, StrList *ret_findings) {
+        bool is_empty = false;
+
+        FOREACH_OPTION (option, file, fleet_section, key)
+                is_empty = !option->value[strspn(option->value, "\" \t")];
+        if (is_empty)
+                add(ret_findings, "an empty %s= turns the option off: write true or false", key);
+}
+
 /* Appends what has no effect: to `ret_mistakes` if the unit would lack something that its author has
  * asked of fleet, and otherwise to `ret_ignored`. The lists may be the same. */
 static void check_spelling(const char *name, const UnitFile *file, StrList *ret_mistakes,
                            StrList *ret_ignored) {
         _cleanup_(strlist_done) StrList keys = { 0 };
+        Diag mistake = { 0 };
 
         must(requirements_unknown_keys(file, &keys));
         for (size_t i = 0; i < keys.n_items; i++)
@@ -218,6 +229,9 @@ static void check_spelling(const char *name, const UnitFile *file, StrList *ret_
                     file->ignored_line);
         FOREACH_OPTION (option, file, fleet_section, NULL)
                 check_value(option, ret_mistakes);
+        check_empty_boolean(file, "Exclusive", ret_mistakes);
+        if (names_are_missed(file, &mistake))
+                add(ret_mistakes, "%s", mistake.message);
 }
 
 /* --- warnings --- */
@@ -441,16 +455,6 @@ static void check_exclusive(const char *name, const UnitFile *file, StrList *ret
                     "RefuseManualStop= has no effect in an Exclusive unit: fleet must be able to stop it");
 }
 
-/* systemd ignores an empty boolean, so an author may not expect that fleet takes it for false. */
-static void check_empty_boolean(const UnitFile *file, const char *key, StrList *ret_warnings) {
-        bool is_empty = false;
-
-        FOREACH_OPTION (option, file, fleet_section, key)
-                is_empty = !option->value[strspn(option->value, "\" \t")];
-        if (is_empty)
-                add(ret_warnings, "an empty %s= turns the option off: write true or false", key);
-}
-
 void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
@@ -465,7 +469,6 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
         check_exclusive(name, file, ret_warnings);
         must(undeclared_data_find(file, name, ret_warnings));
         must(unchecked_data_find(file, name, ret_warnings));
-        check_empty_boolean(file, "Exclusive", ret_warnings);
         check_empty_boolean(file, "Global", ret_warnings);
         check_empty_boolean(file, "TryElsewhere", ret_warnings);
         if (ports_find_unreachable(file, name, &warning) ||
@@ -477,8 +480,6 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
         if (health_check_misses_domain(file, name, &warning))
                 add(ret_warnings, "%s", warning.message);
         if (names_hide_credentials(file, &warning))
-                add(ret_warnings, "%s", warning.message);
-        if (names_are_missed(file, &warning))
                 add(ret_warnings, "%s", warning.message);
         if (kind == QUADLET_NONE)
                 return;

@@ -98,9 +98,10 @@ class Variables(UpdateTest):
                 self.assertIn("the units that need it are down" if stop else "it is no job", self.fleetctl(command, FOLDER))
 
     def test_a_link_that_still_uses_production(self):
-        self.deploy({"db.service": server(1), "web.service": server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"])})
+        web = server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"], fleet=["Names=false"])
+        self.deploy({"db.service": server(1), "web.service": web})
         self.desk.exec("sh", "-ec", f"mkdir -p /root/staging; ln -sf {FOLDER}/web.service /root/staging/staging-web.service").ok()
-        said = self.fleetctl("plan", "--set=staging", "/root/staging")
+        said = self.fleetctl("plan", "--set=staging", "/root/staging", code=1)
         self.assertIn("still uses the unit db.service of the set site", said)
         self.assertIn("still uses the name db.fleet.internal of the set site", said)
 

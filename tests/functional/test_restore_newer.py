@@ -85,7 +85,8 @@ class NewerThanTheBackup(JoinedTest):
             self.assert_refuses("set it again first", *command, "/root/other/other.service")
         self.assert_refuses("would skip the backup's version", "rollback", "--set=app")
 
-        self.assertIn("app@1.service is newer than the restored store", self.admin.fleetctl("rebalance", "--dry-run").err)
+        for command in ["rebalance"], ["drain", "m*"], ["reboot", "m*"]:
+            self.assert_refuses("is newer than the restored store", *command)
 
         self.set_secret("pw", "new").ok()
         self.assertEqual(self.variable("web.service", "PW"), "new")

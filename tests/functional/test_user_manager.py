@@ -36,4 +36,5 @@ class UserManager(ClusterTest):
         other.put_unit("saved.service", service(fleet_lines=[f"MachineID={machine.id}", "DataPath=/srv/saved", "Backup=daily"]))
         self.assertIn("Backup= needs the system's service manager", other.fleetctl("start", "saved.service").err)
         other.fleetctl("destroy", "mine.service", "named.service", "saved.service").ok()
+        other.fleetctl("secret", "remove", "backup-repository").ok()
         wait_for(lambda: not list((machine.root / f"{home.lstrip('/')}/fleet/units").iterdir()), what="its file is gone")

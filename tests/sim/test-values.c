@@ -83,6 +83,7 @@ START_TEST(test_a_mistake_in_a_file_is_refused) {
                 { "[X-Fleet]\nEXCLUSIVE=true\n", "did you mean Exclusive?" },
                 { "[X-Fleet]\nMachineMetadata=a:b\n", "it is not KEY=VALUE" },
                 { "[x-fleet]\nExclusive=true\n", "did you mean [X-Fleet]?" },
+                { "Environment=DB=db.fleet.internal\n", "add Names=true" },
                 { "Exclusive=true\n", "move it to [X-Fleet]" },
                 { "[X-Fleet]\nDataPath=/srv\nBackup=daily\n", "secret set backup-repository" },
         };

@@ -53,7 +53,8 @@ static int run_drain(Cli *cli) {
         if (code != EXIT_OK)
                 return code;
 
-        maintenance_warn_of_newer(&maintenance);
+        if (maintenance_check_newer(&maintenance) < 0)
+                return maintenance_fail(&maintenance, "draining", NULL, -ESTALE);
         maintenance_warn_of_data(&maintenance);
         for (size_t i = 0; i < maintenance.chosen.n_items; i++) {
                 const OperationSpec operation = drain_of(&maintenance, i);
@@ -188,7 +189,9 @@ static int run_rebalance(Cli *cli) {
         if (code != EXIT_OK)
                 return code;
 
-        maintenance_warn_of_newer(&maintenance);
+        if (!streq_optional(cli->options.automatic, "off") &&
+            maintenance_check_newer(&maintenance) < 0)
+                return maintenance_fail(&maintenance, "rebalancing", NULL, -ESTALE);
         maintenance_warn_of_data(&maintenance);
         r = cli->options.automatic ? set_automatic(&maintenance) : rebalance(&maintenance);
         return r < 0 ? maintenance_fail(&maintenance, "rebalancing", NULL, r) : EXIT_OK;

@@ -82,7 +82,8 @@ static int reboot_all(Maintenance *maintenance) {
                                          maintenance_name(maintenance,
                                                           maintenance->chosen.items[i]) };
 
-        maintenance_warn_of_newer(maintenance);
+        if (maintenance_check_newer(maintenance) < 0)
+                return maintenance_fail(maintenance, "rebooting", NULL, -ESTALE);
         maintenance_warn_of_data(maintenance);
         code = ask_all(maintenance, turns, n_turns);
         if (code == EXIT_OK)

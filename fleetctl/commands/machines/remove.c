@@ -322,7 +322,8 @@ static int drain(Remove *self) {
         const OperationSpec spec = { OPERATION_DRAIN, self->id,
                                      maintenance->options->parallel.value };
         MoveTally moves = { 0 };
-        int r = operations_request(&maintenance->operations, &spec, &maintenance->diag);
+        int r = maintenance_check_newer(maintenance)
+                        ?: operations_request(&maintenance->operations, &spec, &maintenance->diag);
 
         /* The API refuses the drain if the machine has just left the cluster. That is no error. */
         if (r == -EREMOTEIO) {
@@ -334,7 +335,6 @@ static int drain(Remove *self) {
         }
         if (r < 0)
                 return r;
-        maintenance_warn_of_newer(maintenance);
         maintenance_warn_of_data(maintenance);
         text_print_line(stdout, "Machine %s is being drained", self->name);
         r = take_out_if_down(self) ?: read_removal(self);

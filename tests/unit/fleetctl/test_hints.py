@@ -34,15 +34,16 @@ class HintTest(RequestTest):
             self.file("d%d/%s" % (self.n_folders, name), text)
         return "d%d" % self.n_folders
 
-    def hints(self, command):
-        """The command succeeds. Returns what it says, without systemd-analyze and podman."""
-        return [line for line in self.do(command, PATH="/nowhere").stderr.splitlines() if "is not installed here" not in line]
+    def hints(self, command, code=0):
+        """Returns what the command says, without systemd-analyze and podman."""
+        return [line for line in self.do(command, code, PATH="/nowhere").stderr.splitlines()
+                if "is not installed here" not in line and line != "Nothing was changed."]
 
-    def expect(self, files, *parts, command="verify"):
+    def expect(self, files, *parts, command="verify", code=0):
         """There is a line for each part, and no other. For verify, the folder gets the networks and volumes that it names."""
         for name, kind in re.findall(r"=([\w@%]+)\.(network|volume)\b", "".join(files.values()) if command == "verify" else ""):
             files = {name.replace("%i", "") + "." + kind: "[%s]\n" % kind.title(), **files}
-        lines = self.hints(command + " " + self.folder(files))
+        lines = self.hints(command + " " + self.folder(files), code)
         self.assertEqual(len(lines), len(parts), (files, lines))
         for line, part in zip(lines, parts):
             self.assertIn(part, line + "\n")
@@ -52,10 +53,17 @@ class Apart(HintTest):
     def test_every_command_gives_the_line(self):
         files = {"web.service": needs("db.service"), "db.container": BOX, "a.container": NET, "b.container": NET,
                  "n.network": "[Network]\nInternal=true\n"}
-        for command in ("verify", "plan", "apply", "plan"):
-            self.expect(files, "/b.container: it shares n.network with a.container only on the same machine, but they may be apart: "
-                        "add MachineOf=a.container to [X-Fleet]\n",
-                        "/web.service: Requires=db.service works only on the same machine, but they may be " + OF_DB + "\n", command=command)
+        lines = ("/b.container: it shares n.network with a.container only on the same machine, but they may be apart: add MachineOf=a.container to [X-Fleet]\n",
+                 "/web.service: Requires=db.service works only on the same machine, but they may be " + OF_DB + "\n")
+        for command, code in ("verify", 0), ("plan", 1), ("apply", 1):
+            self.expect(files, *lines, command=command, code=code)
+        self.assertEqual(self.cluster.units, {})
+
+        # Nothing is apart on one machine, and stored content is not refused.
+        machines, self.cluster.machines = self.cluster.machines, self.cluster.machines[:1]
+        self.expect(files, *lines, command="apply")
+        self.cluster.machines = machines
+        self.expect(files, *lines, command="plan")
 
     def test_dependencies(self):
         for key in ("Requires", "BindsTo", "Requisite"):
@@ -157,7 +165,7 @@ class Apart(HintTest):
                 ("PodmanArgs=--pid=container:db --rm", "db.container", BOX + "ContainerName=%N\n", OF_DB),
                 ("Network=container:systemd-db", "db.container", BOX + fleet("MachineOf=a.container"))):
             for command in ("verify", "plan"):
-                self.expect({"a.container": BOX + line + "\n", name: text}, *parts, command=command)
+                self.expect({"a.container": BOX + line + "\n", name: text}, *parts, command=command, code=int(command == "plan" and OF_DB in parts))
 
     def test_file_that_is_nowhere(self):
         for command in ("plan", "apply"):
@@ -187,7 +195,7 @@ class Apart(HintTest):
         self.hints("submit " + self.folder({"v.volume": "[Volume]\nCopy=true\n"}) + "/v.volume")
         for files in ({"web.service": needs("db.service")}, {"app.container": BOX + "Volume=v.volume:/w\n"}):
             self.expect(files)
-            self.expect(files, OF_DB, command="plan")
+            self.expect(files, OF_DB, command="plan", code=int("web.service" in files))
         self.expect({"app.container": VOLUME}, command="plan --set=s --prune=all")
 
 

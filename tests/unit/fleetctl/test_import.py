@@ -450,8 +450,13 @@ class WrittenByHand(ImportTest):
         self.translate("ports: ['443:8443']")
         self.assertNotIn(warning, self.say("apply app"))
         self.file("entry/entry.service", "[Service]\nExecStart=/bin/true\n")
-        self.assertIn(warning, self.say("apply entry"))
+        self.assertIn(warning, self.say("apply entry", code=1))
+        self.cluster.add("entry.service", "[Service]\nExecStart=/bin/true\n", "launched")
         self.assertIn(warning, self.say("plan app"))
+        self.file("other/a.service", "[Service]\nExecStart=/bin/true\n[X-Fleet]\nPort=80\n")
+        self.assertIn("a.service takes port 80", self.say("apply other", code=1))
+        self.file("other/a.service", "[Service]\nExecStart=/bin/true\n[X-Fleet]\nPort=80\nMachineMetadata=entry=false\n")
+        self.assertIn("a.service takes port 80", self.say("plan other"))
 
 
 if __name__ == "__main__":
