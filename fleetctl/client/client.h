@@ -310,9 +310,6 @@ int client_get_first_instances(Client *client, const char *template, Page *ret_p
  * -ENOENT if there is none. */
 int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
 
-/* Replace the record of the last apply. The server sets `at_s`; `by` defaults to client_author(). */
-int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag);
-
 /* Remove the record of the last apply. It is not an error if there is none. */
 int sets_delete(Client *client, const char *set, Diag *diag);
 

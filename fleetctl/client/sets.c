@@ -25,14 +25,6 @@ int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag)
         return call_run(client, &call, diag);
 }
 
-int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag) {
-        SetRecord sent = *record; /* borrows */
-        ClientCall call = { "PUT", "sets", set, .sends = { &set_record_schema, &sent } };
-
-        sent.by = record->by ?: client->author;
-        return call_run(client, &call, diag);
-}
-
 int sets_delete(Client *client, const char *set, Diag *diag) {
         return call_run(client, &(ClientCall){ "DELETE", "sets", set }, diag);
 }

@@ -272,25 +272,40 @@ static int has_contents(Edit *edit, const Release *release, const Folder *conten
         return r == -ENOENT ? 0 : r;
 }
 
-/* Records what an older fleetctl has applied as a release, so that a rollback can return to it. */
-static int add_inherited(Edit *edit, const SetRecord *last) {
+/* Adds what was there before the set's releases began, so that a rollback can return to it. */
+static int add_inherited(Edit *edit, const SetRecord *undone) {
         const ReleaseLog *log = edit->log;
         ReleasesRecord *record = &edit->record;
-        int r = contents_before(log->cli->client, log->intent, last, &edit->contents, &edit->diag);
+        int r = contents_before(log->cli->client, log->intent, undone, &edit->contents,
+                                &edit->diag);
 
-        if (r == 0 && edit->contents.n_units > 0)
-                r = has_contents(edit, releases_complete(record, 0), &edit->contents, true);
-        if (r == 0 && edit->contents.n_units > 0) {
-                releases_trim(record, 0);
-                must(releases_add(record, &(Release){ .at_s = last->at_s,
-                                                      .by = last->by,
-                                                      .outcome = RELEASE_COMPLETE }));
-                /* The server fills in the release's time. -ESTALE makes change() read the record again.
-                 */
-                r = put(edit) ?: -ESTALE;
-        }
+        if (r == -ENOENT || (r == 0 && edit->contents.n_units == 0))
+                return EDIT_NEEDLESS;
+        r = r ?: has_contents(edit, releases_complete(record, 0), &edit->contents, true);
+        if (r != 0)
+                return r < 0 ? r : EDIT_NEEDLESS;
+        releases_trim(record, 0);
+        must(releases_add(
+                record,
+                &(Release){ .at_s = undone->at_s, .by = undone->by, .outcome = RELEASE_COMPLETE }));
+        return 0;
+}
+
+static int edit_inherited(Edit *edit) {
+        return add_inherited(edit, edit->argument);
+}
+
+bool release_log_inherit(ReleaseLog *log, const SetRecord *undone) {
+        return change(log, edit_inherited, undone, true) >= 0;
+}
+
+/* Before a set's first release, records the units that the cluster has already. */
+static int begin_releases(Edit *edit) {
+        /* The server fills in the release's time. -ESTALE makes change() read the record again. */
+        const int r = add_inherited(edit, &(SetRecord){ 0 }) ?: put(edit) ?: -ESTALE;
+
         folder_done(&edit->contents);
-        return r > 0 || r == -ENOENT ? 0 : r;
+        return r == EDIT_NEEDLESS ? 0 : r;
 }
 
 /* An apply that changes no content adds no release. But it stops an update in progress, which would
@@ -316,7 +331,6 @@ static bool has_other_variables(const Release *release, Variables variables) {
 
 static int edit_apply(Edit *edit) {
         ReleaseLog *log = edit->log;
-        const SetRecord *last = edit->argument;
         const Intent *intent = log->intent;
         ReleasesRecord *record = &edit->record;
         const bool is_open = record->n_releases > 0 &&
@@ -335,8 +349,8 @@ static int edit_apply(Edit *edit) {
                 return give_way(edit);
         if (!is_open && !has_news)
                 return edit_unchanged(edit);
-        if (has_news && (record->n_releases == 0 || (last->at_s > 0 && last->release == 0)))
-                r = add_inherited(edit, last);
+        if (has_news && record->n_releases == 0)
+                r = begin_releases(edit);
         if (r == 0)
                 contents_after(intent, &edit->contents);
         if (r == 0 && is_open && record->releases->number == log->continues)
@@ -373,11 +387,11 @@ static void await_stop(const char *set) {
         sleep_ms((RELEASES_HEARTBEAT_S + 1) * 1000);
 }
 
-ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last) {
+ReleaseBegin release_log_apply(ReleaseLog *log) {
         int r = EDIT_NEEDLESS;
 
         if (log->command && log->set && *log->set)
-                r = change(log, edit_apply, last, true);
+                r = change(log, edit_apply, NULL, true);
         if (r == -ECANCELED) {
                 (void)cli_fail_because("Nothing was changed", r, &log->why_stopped);
                 return RELEASE_GIVES_WAY;

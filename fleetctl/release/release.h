@@ -44,8 +44,12 @@ typedef enum ReleaseBegin {
 } ReleaseBegin;
 
 /* Record the beginning of an apply: a new release if it changes content, or else the continuation
- * of the last release. `last` is the set's record, or zeroed. */
-ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
+ * of the last release. */
+ReleaseBegin release_log_apply(ReleaseLog *log);
+
+/* Record contents_before() as a complete release, with the time and author of `undone`, unless they are
+ * the latest one or are no longer kept. Returns false after a warning. */
+bool release_log_inherit(ReleaseLog *log, const SetRecord *undone);
 
 /* Do the changes need a new release? New versions of secrets, or starting a unit again, do not. */
 bool release_is_needed(const Changes *changes);
@@ -86,30 +90,11 @@ void release_log_set_kept(const Cli *cli, const char *set, const StrList *kept);
 /* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */
 void release_note_unfinished(const ReleasesRecord *record, const char *set);
 
-/* --- set-log.c. Records in the cluster what the last apply of a set has changed, for `rollback --set`
- * in clusters and clients without releases.
- *
- * The record is written before the first change, so that an interrupted apply can be rolled back, too.
- * An apply that finishes it, or its canaries, adds to the same record. */
+/* --- set-log.c. Reads the stored record set/, which says what the last apply of a set has changed. A
+ * set that fleet 2.1.0 has applied has that in place of releases. */
 
-/* The record of one apply. A zeroed SetLog has recorded nothing. */
-typedef struct SetLog {
-        Client *client;  /* borrowed */
-        const char *set; /* borrowed; NULL = nothing is recorded */
-        SetRecord record;
-        SetRecord former; /* the record that the cluster had before */
-        bool has_former;
-} SetLog;
-
-/* Read the set's former record and prepare the new one, if there is a set and any of its units
- * change. A daemon of 2.0.0 records nothing; other errors are only warnings. */
-void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes);
-
-/* Write the new record. `release` is the number of the apply's release, or 0. */
-void set_log_begin(SetLog *log, uint64_t release);
-
-/* The apply has ended. If it has changed nothing after all, the previous record is restored. */
-void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete);
+/* Does the record tell of a later apply than the releases do? */
+bool set_log_is_latest(const SetRecord *record, const ReleasesRecord *releases);
 
 /* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a negative
  * errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(), even after an
@@ -117,13 +102,14 @@ void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete);
 int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
                     Folder *ret_formers, Diag *diag);
 
-/* List the set's units with their contents before this apply or, if the apply in `last` is unfinished,
- * before that one. Includes the units that it takes into the set. Returns as set_log_formers(). */
-int contents_before(Client *client, const Intent *intent, const SetRecord *last,
+/* List the set's units with their contents before this apply, and without the changes in `undone`.
+ * Includes the units that this apply takes into the set. Returns as set_log_formers(). */
+int contents_before(Client *client, const Intent *intent, const SetRecord *undone,
                     Folder *ret_contents, Diag *diag);
 
-/* Free everything. */
-void set_log_done(SetLog *log);
+/* Before an apply that needs a release: if the record is the latest, record the contents before its
+ * apply and after it as releases. Then delete it. Errors are only warnings. */
+void set_log_migrate(ReleaseLog *log);
 
 /* --- pruned.c */
 

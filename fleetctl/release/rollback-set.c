@@ -287,7 +287,7 @@ int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag) {
                 return r;
         if (!options->release.is_given) {
                 r = sets_get(cli->client, options->set, &last, diag);
-                has_no_release = r == 0 && (last.release == 0 || record.n_releases == 0);
+                has_no_release = r == 0 && set_log_is_latest(&last, &record);
                 if (has_no_release && options->exact)
                         return diag_set(
                                 diag, -ENOENT,

@@ -11,7 +11,6 @@
 /* The result of a rollout. */
 typedef struct RolloutResult {
         bool has_asked;     /* the cluster has accepted a request */
-        bool has_changed;   /* a unit has other content than before, or was created or pruned */
         bool has_failed;    /* a unit has failed, as opposed to being left out or interrupted */
         bool has_passed;    /* all succeeded, except copies that were down before and `has_more` */
         bool has_more;      /* only canaries were updated, and other copies remain */

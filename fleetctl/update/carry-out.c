@@ -67,7 +67,7 @@ static void end_release(Update *update, ReleaseLog *release, int code) {
 
 /* --- apply --- */
 
-static ReleaseBegin begin_apply(Update *update, ReleaseLog *release, SetLog *log) {
+static ReleaseBegin begin_apply(Update *update, ReleaseLog *release) {
         UpdateProgress *progress = &update->record.progress;
         ReleaseBegin begin;
 
@@ -75,15 +75,14 @@ static ReleaseBegin begin_apply(Update *update, ReleaseLog *release, SetLog *log
                 release->number = progress->release;
                 return RELEASE_BEGINS;
         }
-        set_log_read(log, update->cli, release->set, &release->intent->changes);
-        begin = release_log_apply(release, &log->former);
+        set_log_migrate(release);
+        begin = release_log_apply(release);
         if (begin != RELEASE_BEGINS)
                 return begin;
         if (progress->release != release->number) {
                 progress->release = release->number;
                 (void)update_save(update, &(Diag){ 0 });
         }
-        set_log_begin(log, release->number);
         return RELEASE_BEGINS;
 }
 
@@ -99,8 +98,7 @@ int carry_out_apply(Update *update, Intent *intent) {
                 .update = policy.update,
                 .is_alone = update->has_stopped_other,
         };
-        _cleanup_(set_log_done) SetLog log = { 0 };
-        const ReleaseBegin begin = begin_apply(update, &release, &log);
+        const ReleaseBegin begin = begin_apply(update, &release);
         int code;
 
         if (begin == RELEASE_READS_AGAIN) {
@@ -118,7 +116,6 @@ int carry_out_apply(Update *update, Intent *intent) {
         code = roll_out(update, intent, &policy, &release);
         if (update_is_handed_over(update))
                 return code;
-        set_log_end(&log, &update->result, code == EXIT_OK && policy.n_canaries == 0);
         end_release(update, &release, code);
         return code;
 }

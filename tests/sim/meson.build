@@ -87,7 +87,7 @@ test('sim update-table',
   executable('test-update-table', 'test-update-table.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: 240)
 
-foreach name, timeout : {'deploy': 240, 'deploy-kept': 480}
+foreach name, timeout : {'deploy': 240, 'deploy-kept': 480, 'set-record': 120}
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', 'deploy.c', c_args: stride, dependencies: [unit_test, sim_ctl], include_directories: root),
     suite: ['sim', 'slow', 'twice'], env: ['CK_FORK=no'], timeout: timeout)

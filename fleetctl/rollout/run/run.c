@@ -415,18 +415,11 @@ static int prune(Run *run) {
         if (n_at_once > 0)
                 ARRAY_SORT(units, n_units, compare_last_first);
 
-        run->result.has_changed |= n_units > 0;
         for (size_t i = 0, n; code == EXIT_OK && i < n_units; i += n) {
                 n = n_at_once > 0 && n_at_once < n_units - i ? n_at_once : n_units - i;
                 code = remove_units(run->cli, units + i, n, timeout_ms);
         }
         return code;
-}
-
-static bool has_changed(const Step *step) {
-        return step_is_accepted(step) && change_brings_content(step->change) &&
-               (step->global.phase != GLOBAL_NONE && !step->former ? step->global.n_reached > 0
-                                                                   : !step->former);
 }
 
 /* A machine that is lost or lacking says nothing about the content. */
@@ -445,7 +438,6 @@ static void make_result(Run *run, bool is_pruned) {
         FOREACH_STEP (step, &run->rollout) {
                 const bool is_paused = step->global.phase == GLOBAL_PAUSED;
 
-                result->has_changed |= has_changed(step);
                 result->has_failed |= step->service->has_failed;
                 result->has_more |= is_paused;
                 if (is_paused || step->state != STEP_DONE)

@@ -39,9 +39,6 @@ START_TEST(test_set_requests) {
         ck_assert_int_eq(sets_get(&server.client, "shop", &record, NULL), 0);
         ck_assert_str_eq(server.request, "GET /fleet/v1/sets/shop ");
         server = (Server){ { &vtable }, 204, "" };
-        ck_assert_int_eq(sets_put(&server.client, "shop", &record, NULL), 0);
-        ck_assert_str_eq(server.request,
-                         "PUT /fleet/v1/sets/shop {\"by\":\"anna\",\"created\":[\"a.service\"]}");
         ck_assert_int_eq(sets_delete(&server.client, "a/b", NULL), 0);
         ck_assert_str_eq(server.request, "DELETE /fleet/v1/sets/a%2Fb ");
 }
@@ -55,10 +52,7 @@ START_TEST(test_set_replies_become_errors) {
                 const char *part;
         } rows[] = {
                 { 404, ERROR("none is recorded"), -ENOENT, "none is recorded" },
-                { 404, ERROR(""), -EOPNOTSUPP,
-                  "too old for rollbacks of sets: it needs fleet 2.1.0" },
-                { 404, "", -EOPNOTSUPP, "too old for rollbacks of sets: it needs fleet 2.1.0" },
-                { 409, ERROR("upgrade web1"), -EOPNOTSUPP, "upgrade web1" },
+                { 409, ERROR("upgrade web1"), -EREMOTEIO, "upgrade web1" },
                 { 403, ERROR("needs the role"), -EREMOTEIO, "needs the role" },
                 { 503, ERROR("no store"), -EAGAIN, "no store" },
                 { 200, "[]", -EBADMSG, "is not what the fleet API sends" },
@@ -72,8 +66,7 @@ START_TEST(test_set_replies_become_errors) {
                 ck_assert_int_eq(sets_get(&server.client, "shop", &record, &diag), rows[i].error);
                 ck_assert_msg(strstr(diag.message, rows[i].part), "%s", diag.message);
                 if (rows[i].status != 200)
-                        ck_assert_int_eq(sets_put(&server.client, "shop", &record, NULL),
-                                         rows[i].error);
+                        ck_assert_int_eq(sets_delete(&server.client, "shop", NULL), rows[i].error);
         }
 }
 END_TEST
