@@ -18,7 +18,7 @@ deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 python3-acme check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
-smoke_packages=("${quick_packages[@]}" git eslint lld haproxy uacme pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
+smoke_packages=("${quick_packages[@]}" git eslint lld haproxy pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
 test_packages=("${smoke_packages[@]}" redis-server "$clang" clang-tidy-22 libclang-rt-22-dev lld-22 chromium musl-tools prometheus keepalived
         tmux postgresql openapi-specification python3-django gunicorn nginx-light strace)
 package_test_packages=(debootstrap lintian)

@@ -129,7 +129,7 @@ fi
 %selinux_relabel_post -s %{selinuxtype}
 
 %files
-%doc NEWS.md SECURITY.md docs/*.md docs/guides docs/internals docs/reference units/examples
+%doc NEWS.md SECURITY.md docs/README.md docs/guides docs/internals docs/reference units/examples
 %dir %{_sysconfdir}/fleet
 %{_sbindir}/fleetd
 %{_sbindir}/fleet-certs

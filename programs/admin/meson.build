@@ -7,5 +7,3 @@ fleet_admin = executable('fleet-admin', 'main.c',
   link_with: [restore_parts, join_parts, members_parts, backup_parts, pki_parts, machine, pki, model, unit, base],
   install: true,
   install_dir: guard_dir)
-# A daemon from before the upgrade runs it by this name until it is restarted.
-install_symlink('fleet-pki', pointing_to: 'fleet-admin', install_dir: guard_dir)

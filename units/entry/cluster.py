@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads the domains and the entry's secrets through this machine's fleetd, and runs a script again when they change."""
 
-import contextlib
 import http.client
 import json
 import math
@@ -9,7 +8,6 @@ import os
 import shutil
 import socket
 import sys
-import time
 from pathlib import Path
 from typing import Any, Callable, NamedTuple, Optional
 
@@ -19,7 +17,6 @@ SOCKET = "/run/fleet.sock"
 TIMEOUT_S = 30  # fleetd waits 20 s for the store
 NO_DIGEST = "none"  # differs from every digest, so the next turn comes as soon as fleetd answers
 REST_S = 600  # the longest pause, in case the clock is set
-POLL_S = 3
 
 
 class Listing(NamedTuple):
@@ -72,9 +69,4 @@ def run_on_changes(turn: Callable[[], Next], runtime: Path, *flags: str) -> None
         replace_file(runtime / "next", f"{following.digest} {max(0, math.ceil(following.pause_s))}\n".encode())
         return
     watch = Path(shutil.which("fleetd") or "/usr/sbin/fleetd").resolve().parents[1] / "lib/fleet/fleet-entry-watch"
-    while True:
-        with contextlib.suppress(FileNotFoundError):
-            os.execv(watch, [str(watch), *flags, sys.executable, "-BSu", sys.argv[0], "--once"])
-        # A machine with fleet 2.3 lacks the program until it is upgraded.
-        turn()
-        time.sleep(POLL_S)
+    os.execv(watch, [str(watch), *flags, sys.executable, "-BSu", sys.argv[0], "--once"])

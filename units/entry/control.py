@@ -87,8 +87,7 @@ def stop() -> None:
         return
 
     def is_idle() -> bool:
-        # A proxy of fleet 2.3 has no master socket. It exits with its last connection.
-        return not any(map(has_requests, workers)) if workers else not os.path.exists(f"/proc/{current}")
+        return not any(map(has_requests, workers))
 
     if current in workers and hand_over(current):
         os.kill(current, signal.SIGUSR1)
@@ -103,7 +102,7 @@ def stop() -> None:
     with contextlib.suppress(ProcessLookupError):
         os.kill(current, signal.SIGUSR1)
     time.sleep(3 * PAUSE_S)  # for connections in their handshake
-    if not wait_until(is_idle, NOTICE_S - 1) and workers:
+    if not wait_until(is_idle, NOTICE_S - 1):
         proxy.ask_worker(current, "set var proc.stop str(close)")
         wait_until(is_idle, REQUEST_S)
 

@@ -10,7 +10,6 @@ import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
 
 import proxy
 from common import PROXY, run
@@ -43,12 +42,8 @@ def start_temporary() -> None:
 
 
 def expects_successor() -> bool:
-    """Not after a stop, which removes the configuration. Nor after a rollback to the folder of fleet 2.3, whose proxy needs the ports to be free."""
-    try:
-        files = os.listdir(Path(__file__).parent)
-    except FileNotFoundError:
-        files = []  # they are being replaced
-    return (PROXY / "haproxy.cfg").exists() and ("configure.py" not in files or Path(__file__).name in files)
+    """Not after a stop, which removes the configuration."""
+    return (PROXY / "haproxy.cfg").exists()
 
 
 def serve_temporarily() -> None:

@@ -5,12 +5,9 @@ import ipaddress
 import os
 import re
 import sys
-from pathlib import Path
 from typing import NamedTuple
 
 from common import Balancer, Failure
-
-ADDRESS_SCRIPT = Path("/run/fleet/files/address.service/address.sh")
 
 
 class Authority(NamedTuple):
@@ -38,13 +35,6 @@ def read_balancer() -> Balancer:
     return Balancer(ranges=ranges, sends_proxy=read_boolean("PROXY"))
 
 
-def check_address_example(balancer: Balancer) -> None:
-    """That of fleet 2.3 checks the proxy from 127.0.0.1. If this counts as the balancer, the check may fail on all machines."""
-    is_trusted = any(ipaddress.ip_address("127.0.0.1") in ipaddress.ip_network(one) for one in balancer["ranges"])
-    if is_trusted and ADDRESS_SCRIPT.exists() and b"curl --silent --max-time 1 --output" in ADDRESS_SCRIPT.read_bytes():
-        raise Failure("TRUSTED includes 127.0.0.1, from where the old address.service checks the proxy; first apply /usr/share/doc/fleet/examples/address")
-
-
 def read_authority() -> Authority:
     server, email = os.environ["ACME"], os.environ["EMAIL"]
     if server != "none":
@@ -65,7 +55,7 @@ def check_library() -> None:
 
 if __name__ == "__main__":
     try:
-        check_address_example(read_balancer())
+        read_balancer()
         if "EMAIL" in os.environ:
             read_authority()
         check_library()

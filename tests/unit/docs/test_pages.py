@@ -43,12 +43,8 @@ class Pages(unittest.TestCase):
 
     def test_the_index_lists_every_page(self):
         index = prose(TOP / "docs/README.md")
-        names = [str(page.relative_to(TOP / "docs")) for page in (TOP / "docs").rglob("*.md") if not page.is_symlink()]
+        names = [str(page.relative_to(TOP / "docs")) for page in (TOP / "docs").rglob("*.md")]
         self.assertEqual([name for name in names if f"({name})" not in index], ["README.md"])
-
-    def test_the_paths_that_former_releases_name_still_lead_to_their_pages(self):
-        names = "api application containers deploy entry health-checks maintenance metrics secrets staging updates upgrading".split()
-        self.assertEqual([name for name in names if not (TOP / f"docs/{name}.md").is_file()], [])
 
     def test_the_packages_install_every_page(self):
         pages = set((TOP / "docs").rglob("*.md"))
