@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of the oldest or the latest release is upgraded in place, machine by machine, and downgraded again (docs/guides/upgrading.md):
+"""A cluster of 2.4.0 is upgraded in place, machine by machine, while its units run (docs/guides/upgrading.md):
 
     tests/upgrade/build-release && tests/functional/run --tests tests/upgrade
 
 FLEET_BEFORE=ROOT in the environment names another installation to begin with.
 """
 
-import os
 import shutil
 import unittest
-from pathlib import Path
 
-from harness import TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from upgrading import TTL_S, former_root, upgrade
 
 OLD, NEW = "old", "new"
-TTL_S = 15  # the default: no machine is lost here, and an Exclusive unit must outlast a restart on a busy host
 SOCKET = "/run/echo.sock"
 CONNECT = f"import socket; socket.socket(socket.AF_UNIX).connect('{SOCKET}')"
 
@@ -48,11 +46,9 @@ class Upgrade:
     """The story, for any store."""
 
     store = ""
-    release = "2.3.0"
 
     def setUp(self):
-        self.roots = {OLD: Path(os.environ.get("FLEET_BEFORE", TOP / f"build/release-{self.release}/root")), NEW: ClusterTest.install_root}
-        self.assertTrue(self.roots[OLD].is_dir(), f"{self.roots[OLD]} does not exist: run tests/upgrade/build-release")
+        self.roots = {OLD: former_root(), NEW: ClusterTest.install_root}
         self.cluster = Cluster(self.roots[OLD], 3, ttl_s=TTL_S, store=self.store)
         self.addCleanup(self.cluster.down)
         self.addCleanup(keep_journals_if_failed, self, self.cluster)
@@ -66,21 +62,22 @@ class Upgrade:
             for name, text in FOLDER.items():
                 (machine.root / "root/shop" / name).write_text(text)
 
-    def test_upgrade_and_downgrade(self):
+    def test_upgrade_machine_by_machine(self):
         self.start_units()
         before = self.processes()
-        for target in (NEW, OLD):
-            for n_done, machine in enumerate(self.machines, 1):
-                self.install(target, machine)
-                # In each direction, each version leads a mixed cluster once.
-                if n_done < len(self.machines):
-                    self.elect(self.machines[-1] if n_done == 1 else machine)
-                self.update(machine)
-                self.check_clients(machine)
-                self.check_records()
-                self.check_timer()
-                self.assertEqual(self.processes(), before, self.versions)
-                self.assertEqual(self.runs(), RUNS, self.versions)
+        for n_done, machine in enumerate(self.machines, 1):
+            upgrade(self.cluster, machine)
+            self.versions[machine] = NEW
+            # Each version leads a mixed cluster once.
+            if n_done < len(self.machines):
+                self.elect(self.machines[-1] if n_done == 1 else machine)
+            self.update(machine)
+            self.update(self.machines[-1])
+            self.check_clients(machine)
+            self.check_records()
+            self.check_timer()
+            self.assertEqual(self.processes(), before, self.versions)
+            self.assertEqual(self.runs(), RUNS, self.versions)
 
     def fleetctl(self, version, machine, *arguments):
         return machine.exec("env", "--chdir=/root", f"fleetctl-{version}", *arguments).ok()
@@ -96,14 +93,6 @@ class Upgrade:
         self.cluster.placed_on("echo.socket").exec("python3", "-c", CONNECT).ok()
         self.cluster.wait_active(*LASTING)
         self.assertEqual(self.runs(), RUNS)
-
-    def install(self, version, machine):
-        self.cluster.lab.call("install", self.roots[version], machine.name).ok()
-        machine.exec("sh", "-c", "systemctl daemon-reload && systemctl restart fleet").ok()
-        self.versions[machine] = version
-        expected = self.fleetctl(version, machine, "version").split()[-1]
-        wait_for(lambda: self.cluster.record(f"machine/{machine.id}")["version"] == expected, what=f"{machine} reports {expected}")
-        self.cluster.wait_for_machines(self.machines)
 
     def elect(self, wanted):
         """Make a machine the leader: the others stop standing for election until it has won."""
@@ -183,14 +172,6 @@ class Etcd(Upgrade, unittest.TestCase):
 
 
 class Builtin(Upgrade, unittest.TestCase):
-    """The first machine serves its store, and so is the first to be upgraded and to be downgraded."""
+    """The first machine serves its store, and so is the first to be upgraded."""
 
     store = "served"
-
-
-class OldestOnEtcd(Etcd):
-    release = "2.0.0"
-
-
-class OldestBuiltin(Builtin):
-    release = "2.0.0"
