@@ -4,6 +4,7 @@
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 logs=$top/build/logs # the output of each step; .gitignore covers build/
+released=b7e0b3a9beff40a13a411b6f719edeb123120f5f # the commit of the latest release, 2.4.0
 
 build_tool_packages=(gcc meson ninja-build pkg-config protobuf-c-compiler)
 # The build needs GCC 16 or this clang (meson.build). Debian 12 and 13 have only the latter.
@@ -130,6 +131,15 @@ set_up_build() { # FOLDER [MESON OPTION..]
 
 build() { # FOLDER [MESON OPTION..]
         set_up_build "$@" && ninja -C "$1"
+}
+
+build_product() { # FOLDER [MESON OPTION..]: only what is installed, also in a folder that has the tests
+        local files
+        set_up_build "$@" && ninja -C "$1" build.ninja || return
+        mapfile -t files < <(python3 -c 'import json, os, sys
+for target in json.load(open(sys.argv[1] + "/meson-info/intro-targets.json")):
+    if target["installed"]: print(*(os.path.relpath(file, sys.argv[1]) for file in target["filename"]), sep="\n")' "$(realpath "$1")")
+        ninja -C "$1" "${files[@]}"
 }
 
 install_to() { # BUILD-FOLDER DESTINATION: replaces DESTINATION by the files that `meson install` puts on a machine

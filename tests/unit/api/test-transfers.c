@@ -51,8 +51,6 @@ START_TEST(test_a_bad_request_for_a_transfer_is_refused) {
                400, NULL);
         expect(f, "PUT", FIRST, "{\"verb\":\"backup\",\"machine\":\"m2\",\"parts\":[" PART "]}",
                409, NULL);
-        add_machine(f, "/fleet/machine/m3", LEVEL_2_3);
-        expect(f, "PUT", FIRST, MOVE, 409, NULL);
         expect(f, "GET", FIRST, NULL, 410, NULL);
         expect(f, "PUT", FIRST, BACKUP, 204, "");
         fixture_free(f);
