@@ -2,8 +2,9 @@
 generation = static_library('generation', '../programs/quadlet/adapt.c', '../programs/quadlet/files.c', '../programs/quadlet/generate.c', '../machine/podman.c',
   '../programs/quadlet/names.c', '../programs/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
   '../programs/quadlet/task.c', '../programs/quadlet/tidy.c', '../lib/host/files/generated.c',
+  '../programs/quadlet/check.c', '../programs/quadlet/firewall.c', '../programs/quadlet/project.c',
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env')],
-  include_directories: root, link_with: [unit, base])
+  include_directories: root, link_with: [model, unit, base])
 
 # Only these get libcurl's flags, so scripts/package need not compile the others again for a static libcurl.
 with_curl = static_library('fleetctl-curl', 'client/http/explain.c', 'client/http/http.c', 'client/http/post.c', 'client/http/tls.c',

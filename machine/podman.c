@@ -6,6 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 
 const char *podman_generator(void) {
@@ -23,9 +25,8 @@ const char *podman_generator(void) {
         return NULL;
 }
 
-int podman_run(const char *const *argv, int fd, Buf *out) {
+static int run(const char *const *argv, Spawn spawn, int fd, Buf *out) {
         int fds[2], status = 0, r;
-        Spawn spawn = { .fds = { -1, -1, -1 } };
         pid_t pid;
 
         if (pipe2(fds, O_CLOEXEC) < 0)
@@ -39,4 +40,14 @@ int podman_run(const char *const *argv, int fd, Buf *out) {
                 return -errno;
         r = r ?: buf_append_string(out, "");
         return r < 0 ? r : status != 0;
+}
+
+int podman_run(const char *const *argv, int fd, Buf *out) {
+        return run(argv, (Spawn){ .fds = { -1, -1, -1 } }, fd, out);
+}
+
+int podman_ask(const char *const *argv, Buf *out) {
+        _cleanup_(fd_closep) const int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+        return run(argv, (Spawn){ .fds = { -1, -1, null_fd } }, STDOUT_FILENO, out);
 }

@@ -172,10 +172,6 @@ static void print_advice(const Cli *cli, const char *folder, const ComposeResult
                         "    tar -C /var/lib/docker/volumes/OLD/_data --numeric-owner -c . | ssh root@MACHINE 'podman volume create NEW && podman volume import NEW -'");
         }
         (void)putchar('\n');
-        text_print_line(
-                stdout,
-                "If an image has a VOLUME that the project does not mount, first run: fleetctl lock %s",
-                folder);
         text_print_line(stdout, "To start it: fleetctl apply %s%s",
                         cli->options.force ? "--prune " : "", folder);
 }

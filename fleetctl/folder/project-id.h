@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Tells apart two imported projects whose sets have one name. Each container of a project has its ID in
- * [Unit], as an option that podman, systemd and fleetd ignore. Pure. */
+/* Tells apart two imported projects whose sets have one name. Pure. */
 
 #include "fleetctl/folder/folder.h"
 #include "lib/model/entity/entity.h"
-
-/* The name of that option. */
-#define PROJECT_ID_OPTION "X-ProjectID"
+#include "lib/unit/imported.h"
 
 /* The ID in a folder's units, borrowed; NULL if it was not imported. */
 const char *project_id_of_folder(const Folder *folder);

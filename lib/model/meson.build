@@ -10,6 +10,7 @@ model = static_library('model', [
     'quorum.c',
     'readiness.c',
     'registry-login.c',
+    'image-check.c',
     'routes.c',
     'stays.c',
     'usage.c',

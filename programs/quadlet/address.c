@@ -4,7 +4,6 @@
  * machines could not reach otherwise. All of that is decided here, and not when the service is
  * generated, so it also holds for the services that an older version has left. */
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -55,14 +54,8 @@ const char *container_address_choose(char *lines, const char *network) {
 
 static int inspect(const char *kind, const char *name, const char *format, Buf *out) {
         const char *const argv[] = { "podman", kind, "inspect", "--format", format, name, NULL };
-        _cleanup_(fd_closep) const int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC),
-                                       error_fd = dup(STDERR_FILENO);
-        int r;
+        const int r = podman_ask(argv, out);
 
-        /* Hide podman's "no such container", which explain.c would take for the cause of a crash. */
-        (void)dup2(null_fd, STDERR_FILENO);
-        r = podman_run(argv, STDOUT_FILENO, out);
-        (void)dup2(error_fd, STDERR_FILENO);
         return r > 0 ? -ESRCH : r;
 }
 

@@ -10,7 +10,7 @@
 #include "lib/host/files/generated.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
-#include "programs/quadlet/task.h"
+#include "programs/quadlet/project.h"
 
 static int make_empty(const char *folder) {
         int r = file_remove_tree(folder);
@@ -31,7 +31,7 @@ static int write_source(const Task *task, const Source *source, const char *inpu
         if (r == 0)
                 r = adapt_secrets(task, source, file);
         if (r == 0)
-                r = unit_file_print(file, &text);
+                r = adapt_project(task, source, file) ?: unit_file_print(file, &text);
         return r < 0 ? r
                      : file_write(task_join(input, ".", source->name, path), text.data,
                                   text.n_bytes, 0600);
@@ -166,6 +166,8 @@ int task_generate(const Task *task, Diag *diag) {
                 r = run_generator(task, input, output, diag);
         if (r == 0)
                 r = write_services(task, output);
+        if (r == 0)
+                project_adopt(task);
         if (r == -ENOBUFS || r == -EFBIG)
                 return diag_set(diag, -EBADMSG, "its service would be larger than %d bytes",
                                 UNIT_FILE_MAX_BYTES);

@@ -10,6 +10,7 @@
  *   address   record the address of a container or pod; its own service runs this
  *   recheck   fail if the image has gained a VOLUME that would be lost; the service runs this, too
  *   name      before a start: check that no foreign container or pod has its name
+ *   project   around a start: treat an imported container as Docker would (project.c)
  *
  * Units share networks, so whatever changes them or their services happens under one lock.
  */
@@ -22,7 +23,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
-#include "programs/quadlet/task.h"
+#include "programs/quadlet/project.h"
 
 /* With the hash of the unit's file, names the copy of its sources that recheck() reads. */
 static const char copy_prefix[] = "sources-";
@@ -193,6 +194,8 @@ int main(int argc, char **argv) {
         _cleanup_(task_done) Task task = { 0 };
         int r;
 
+        if (argc > 2 && streq(argv[1], "project"))
+                return project_run(&(StrList){ argv + 2, (size_t)argc - 2 }) < 0;
         if (argc == 6 && streq(argv[1], "address")) {
                 r = address_record(argv[2], argv[3], argv[4], argv[5]);
                 if (r < 0)

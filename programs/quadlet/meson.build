@@ -3,6 +3,7 @@ quadlet_parts = static_library('quadlet-parts', 'adapt.c', 'explain.c', 'files.c
   'address.c', 'foreign.c', 'names.c', 'secrets.c', 'volumes.c',
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env'),
            '-DFLEET_FORWARD="@0@"'.format(guard_dir / 'fleet-forward')],
+  sources: ['check.c', 'firewall.c', 'project.c'],
   link_with: host,
   include_directories: root)
 executable('fleet-quadlet', 'main.c',

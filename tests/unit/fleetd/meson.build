@@ -22,6 +22,10 @@ test('fleetd members',
   executable('test-fleetd-members', 'test-members.c', dependencies: unit_test, link_with: members_parts),
   suite: 'unit', env: ['CK_FORK=no'])
 
+test('fleetd quadlet project',
+  executable('test-fleetd-quadlet-project', 'test-quadlet-project.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd quadlet',
   executable('test-fleetd-quadlet', 'test-quadlet.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])
