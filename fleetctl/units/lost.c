@@ -237,9 +237,9 @@ static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWat
         r = check_running(client, trail, diag);
         if (r <= 0)
                 return r;
-        cli_warn("%s may still run on machine %s, which has not reported its stop yet", copy.name,
-                 machine_of(trail).text);
-        return 0;
+        return diag_set(diag, -EBUSY,
+                        "%s may still run on machine %s, which has not reported its stop yet",
+                        copy.name, machine_of(trail).text);
 }
 
 /* A cluster without a history has no trails. */

@@ -20,8 +20,8 @@ void lost_watch_done(LostWatch *watch);
 /* Before the request: note the units' machines, unless their locks are awaited. Errors are ignored. */
 void lost_list_machines(Client *client, const Found *found, LostWatch *watch);
 
-/* After the wait for the units: wait for every other machine that last reported one as running. Warns
- * if the daemon cannot do that. Returns as wait_for_units(). */
+/* After the wait for the units: wait for every other machine that last reported one as running. Returns
+ * as wait_for_units(), or -EBUSY with a message if one still does. */
 int lost_await_old_copies(Client *client, const Found *found, const WaitSpec *spec,
                           LostWatch *watch, Diag *diag);
 

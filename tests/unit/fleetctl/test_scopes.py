@@ -124,13 +124,13 @@ class Scopes(CommandTest):
         self.assertEqual([query for query in self.queries() if "event=state" in query],
                          ["history?sinceMs=TIME&unit=app@*&event=state&event=removed"] * 2)
 
-    def test_stop_warns_if_an_earlier_server_ignores_an_old_copy(self):
+    def test_stop_fails_if_an_old_copy_still_runs_after_the_wait(self):
         state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
         self.cluster.history = lambda query: [{**state, "event": "state", "atMs": 5000, "revision": 1}]
-        for active, warns in (("deactivating", True), ("inactive", False)):
+        for active, fails in (("deactivating", True), ("inactive", False)):
             self.cluster.states = [{**state, "systemdActiveState": active}]
             result = self.run_raw("stop", "db")
-            self.assertEqual((result.returncode, "may still run on machine" in result.stderr), (0, warns))
+            self.assertEqual((result.returncode, "may still run on machine" in result.stderr), (int(fails), fails))
             self.assertIn(f"state?machineID={self.ids[1]}&unitName=db.service", self.queries())
 
     def test_an_earlier_server_is_asked_once(self):
