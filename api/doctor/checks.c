@@ -441,7 +441,7 @@ static void check_by_leader(Findings *findings, const DoctorView *view) {
                 findings_add(
                         findings, view->leader,
                         "look there: systemctl status fleet, journalctl -u fleet",
-                        "the leader did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor --quick",
+                        "the leader did not answer within %d s: its fleetd hangs, or has lost the store",
                         (int)(doctor_view_patience_us(view) / US_PER_S));
         else if (answer && !answer->report.has_view)
                 findings_add(findings, view->leader,

@@ -67,9 +67,8 @@ static void check_machine(Findings *findings, const DoctorView *view,
                 findings_add(
                         findings, machine->id,
                         "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
-                        "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
-                        label.text, (int)(doctor_view_patience_us(view) / US_PER_S),
-                        machine->record.version ? machine->record.version : "unknown version");
+                        "%s did not answer within %d s: its fleetd hangs, or has lost the store",
+                        label.text, (int)(doctor_view_patience_us(view) / US_PER_S));
         if (!machine->is_present)
                 check_absent(findings, view, machine);
 }

@@ -366,8 +366,6 @@ int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *dia
         char found[UNIT_HASH_BYTES];
         int r = client_call(client, &call, diag);
 
-        if (r == -EREMOTEIO && call.status == HTTP_STATUS_BAD_METHOD)
-                return diag_set(diag, -EPERM, "the server is too old to send attached files");
         if (r == -EREMOTEIO &&
             (call.status == HTTP_STATUS_FORBIDDEN || call.status == HTTP_STATUS_NOT_FOUND))
                 return diag_set(diag, call.status == HTTP_STATUS_FORBIDDEN ? -EPERM : -ENOENT, "%s",

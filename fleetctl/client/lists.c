@@ -401,25 +401,6 @@ static void choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
                                            strnlen(sorted.items[i], UNIT_NAME_MAX_BYTES));
 }
 
-/* Has the server ignored the prefix? */
-static bool has_others(const Page *page, bool is_by_machine, const char *prefix) {
-        bool found = false;
-
-        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units) {
-                const char *key = is_by_machine ? unit->machine_id : unit->name;
-
-                found |= !begins_with(key ?: "", prefix);
-        }
-        FOREACH_IN_ARRAY (const UnitState, state, page->states, page->n_states) {
-                const char *key = is_by_machine ? state->machine_id : state->name;
-
-                found |= !begins_with(key ?: "", prefix);
-        }
-        FOREACH_IN_ARRAY (const Machine, machine, page->machines, page->n_machines)
-                found |= !begins_with(machine->id ?: "", prefix);
-        return found;
-}
-
 static int read_states_of_units(const Query *query, Page *ret_page, Diag *diag) {
         Query by_unit = *query;
         int r;
@@ -465,7 +446,7 @@ static bool are_few(const StrList *hosts) {
 
 int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
-        bool is_by_machine = scope.machines && scope.machines->n_items > 0, is_whole = false;
+        bool is_by_machine = scope.machines && scope.machines->n_items > 0;
         Query query = { .client = client,
                         .collection = collections[kind],
                         .wants_facts = client->wants_facts && kind == LIST_STATES,
@@ -478,7 +459,7 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
                 return 0;
         }
         choose_prefixes(is_by_machine ? scope.machines : scope.units, &prefixes);
-        for (size_t i = 0; r == 0 && !is_whole && i < prefixes.n_items; i++) {
+        for (size_t i = 0; r == 0 && i < prefixes.n_items; i++) {
                 _cleanup_(page_done) Page part = { 0 };
 
                 query.value = prefixes.items[i];
@@ -490,9 +471,6 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
                         r = read_units(&query, &part, diag);
                 else
                         r = read_pages(&query, &part, diag);
-                is_whole = has_others(&part, is_by_machine, query.value);
-                if (is_whole)
-                        page_done(ret_page);
                 if (r == 0)
                         page_append(ret_page, &part);
         }

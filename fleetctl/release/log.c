@@ -69,8 +69,7 @@ static int put(Edit *edit) {
         return r;
 }
 
-/* Reads the record, edits it with `apply` and writes it. Returns 0 if it was written. There is no
- * warning if the daemons are too old to store releases, since doctor reports that. */
+/* Reads the record, edits it with `apply` and writes it. Returns 0 if it was written. */
 static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argument, bool warns) {
         Diag diag = { 0 };
         int r = -ESTALE;

@@ -149,7 +149,7 @@ void listing_append_exit(Cell *cell, const void *row) {
                 cell_printf(cell, "%" PRIu32, facts.exit_status);
 }
 
-/* Shows nothing if the state has no time either: its daemon is too old to count restarts. */
+/* Shows nothing if the state has no time either, as then nothing is known. */
 void listing_append_restarts(Cell *cell, const void *row) {
         const UnitFacts facts = facts_of(row, cell->context);
 

@@ -20,7 +20,7 @@ Fixture *healthy(void) {
 
         put(f, "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"m1\"}");
         put(f, "/fleet/machine/m1",
-            "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"version\":\"2.0.0\"}");
+            "{\"level\":6,\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"version\":\"2.0.0\"}");
         put(f, "/fleet/file/" HASH, "");
         put(f, "/fleet/unit/a.service", UNIT);
         put(f, "/fleet/placement/a.service", PLACED);

@@ -45,26 +45,6 @@ START_TEST(test_a_request_names_whose_data_a_unit_takes) {
 }
 END_TEST
 
-START_TEST(test_the_rename_of_an_old_client_follows_from_its_release) {
-        Fixture *f = fixture_new(100);
-
-        expect(f, "PUT", UNITS "old.service", "{\"set\":\"shop\"," OPTIONS "}", 201, "");
-        expect(f, "PUT", UNITS "stays.service", "{\"set\":\"shop\"," OPTIONS "}", 201, "");
-        expect(f, "PUT", UNITS "foreign.service", "{\"set\":\"blog\"," OPTIONS "}", 201, "");
-        put(f, "/fleet/data/old.service", DATA);
-        put(f, "/fleet/data/stays.service", DATA);
-        put(f, "/fleet/data/foreign.service", DATA);
-        expect(f, "PUT", "/fleet/v1/releases/shop",
-               "{\"contents\":[{" OPTIONS ",\"units\":[\"stays.service\",\"new.service\"]}],"
-               "\"outcome\":\"in progress\",\"releases\":[{\"number\":1,\"outcome\":\"in progress\"}],\"serial\":1,\"to\":1}",
-               204, "");
-
-        expect(f, "PUT", UNITS "new.service", "{\"set\":\"shop\"," OPTIONS "}", 201, "");
-        expect_stored_part(f, "/fleet/unit/new.service", "\"dataOf\":[\"old.service\"]");
-        fixture_free(f);
-}
-END_TEST
-
 START_TEST(test_the_oldest_stale_copy_is_dropped) {
         _cleanup_(data_record_done) DataRecord record = { 0 };
 
@@ -78,7 +58,6 @@ int main(void) {
         const TTest *const tests[] = {
                 test_data_is_listed_and_forgotten,
                 test_a_request_names_whose_data_a_unit_takes,
-                test_the_rename_of_an_old_client_follows_from_its_release,
                 test_the_oldest_stale_copy_is_dropped,
         };
 

@@ -202,7 +202,8 @@ static Fixture *with_many_machines(void) {
 
         for (unsigned i = 2; i <= 1200; i++) {
                 (void)snprintf(key, sizeof(key), "/fleet/machine/m%u", i);
-                (void)snprintf(value, sizeof(value), "{\"address\":\"2001:db8::%u\"}", i);
+                (void)snprintf(value, sizeof(value), "{\"address\":\"2001:db8::%u\",\"level\":6}",
+                               i);
                 put(f, key, value);
         }
         return f;

@@ -128,8 +128,8 @@ START_TEST(test_old_podman) {
         put(f, key, text);
         put(f, "/fleet/unit/g.container", unit);
         put(f, "/fleet/schedule/m1/g.container", unit);
-        put(f, "/fleet/machine/m1", "{\"facts\":{\"podman\":\"4.9.3\"}}");
-        put(f, "/fleet/machine/m2", "{\"facts\":{\"podman\":\"4.9.3\"}}");
+        put(f, "/fleet/machine/m1", "{\"level\":6,\"facts\":{\"podman\":\"4.9.3\"}}");
+        put(f, "/fleet/machine/m2", "{\"level\":6,\"facts\":{\"podman\":\"4.9.3\"}}");
         answer(f, "/fleet/report/m2/1", 0, "");
         expect_part(f,
                     "\"note\":true,\"subject\":\"g.container\",\"what\":\"it stays on machine m1, "
@@ -172,16 +172,12 @@ END_TEST
 START_TEST(test_older_machines_are_named) {
         Fixture *f = healthy();
 
-        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":2}");
+        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":5}");
         answer(f, "/fleet/report/m2/1", 0, "");
-        expect_part(f, "\"name\":\"web1\",\"note\":true,\"subject\":\"m1\",\"what\":\"fleetd on "
-                       "web1 (10.0.0.1) has "
-                       "feature level 0, and others have 2");
+        expect_part(f, "has feature level 5, and others have 6");
         expect_part(f, "\"name\":\"versions\",\"problems\":0");
-        put(f, "/fleet/unit/b.container", "{\"desired\":\"inactive\",\"file\":\"" HASH "\"}");
-        expect_part(
-                f,
-                "\"subject\":\"m1\",\"what\":\"fleetd on web1 (10.0.0.1) knows no Quadlet files");
+        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":4}");
+        expect_part(f, "upgrade it to fleet 2.4.0 first");
         expect_part(f, "\"name\":\"versions\",\"problems\":1");
         fixture_free(f);
 }
@@ -212,21 +208,19 @@ static const struct {
         { "/fleet/engine/leader", NULL, NULL, "no machine leads", false },
         { "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"gone\"}", "gone",
           "the leader's machine is not there", false },
-        { "/fleet/machine/m2", "{\"hostname\":\"web2\",\"version\":\"1.9\"}", "m2",
-          "web2 did not answer within 2 s: its fleetd hangs, has lost the store, or is too old to "
-          "answer doctor (1.9)",
-          false },
+        { "/fleet/machine/m2", "{\"level\":6,\"hostname\":\"web2\",\"version\":\"1.9\"}", "m2",
+          "web2 did not answer within 2 s: its fleetd hangs, or has lost the store", false },
         { "/fleet/machine/m1", NULL, "m1",
           "the machine is not there, and the leader has not yet moved 1 unit off it", false },
         { "/fleet/machine/m1",
-          "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"leaving\":true,\"version\":\"2.0.0\"}",
+          "{\"level\":6,\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"leaving\":true,\"version\":\"2.0.0\"}",
           "m1", "web1 (10.0.0.1) leaves the cluster", true },
         { "/fleet/machine/m1",
-          "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"ttl\":60,\"ttlAuto\":true}", NULL,
-          "agent_ttl=auto is 60 s on 1 machine, because the cluster is large", true },
-        { "/fleet/machine/m1", "{\"hostname\":\"web1\",\"version\":\"2.0.0\"}", NULL,
+          "{\"level\":6,\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"ttl\":60,\"ttlAuto\":true}",
+          NULL, "agent_ttl=auto is 60 s on 1 machine, because the cluster is large", true },
+        { "/fleet/machine/m1", "{\"level\":6,\"hostname\":\"web1\",\"version\":\"2.0.0\"}", NULL,
           "no address is known of web1: fleetctl ssh, status and journal do not get there", false },
-        { "/fleet/machine/m2", "{\"address\":\"10.0.0.1\"}", "10.0.0.1",
+        { "/fleet/machine/m2", "{\"level\":6,\"address\":\"10.0.0.1\"}", "10.0.0.1",
           "2 machines have this address, so that fleetctl ssh, status and journal cannot tell them "
           "apart: web1, m2",
           false },
@@ -451,7 +445,7 @@ START_TEST(test_versions) {
         Fixture *f = healthy();
         char *body;
 
-        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\"}");
+        put(f, "/fleet/machine/m2", "{\"level\":6,\"address\":\"10.0.0.2\"}");
         answer(f, "/fleet/report/m2/2", 0, ",\"storeVersion\":\"3.5\"");
         body = doctor(f);
         ck_assert_msg(strstr(body, "machines differ in etcd: 1 has 3, 1 another version, such as "
@@ -472,7 +466,7 @@ START_TEST(test_many_of_one_address) {
                 char key[64];
 
                 (void)snprintf(key, sizeof(key), "/fleet/machine/n%d", i);
-                put(f, key, "{\"address\":\"10.0.2.15\"}");
+                put(f, key, "{\"address\":\"10.0.2.15\",\"level\":6}");
         }
         body = doctor(f);
         ck_assert_msg(strstr(body, "50 machines have this address"), "%s", body);

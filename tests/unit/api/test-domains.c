@@ -144,26 +144,6 @@ START_TEST(test_a_wait_ends_with_a_change_that_concerns_the_entry) {
 }
 END_TEST
 
-START_TEST(test_a_domain_needs_new_daemons) {
-        Fixture *f = set_up();
-
-        put(f, "/fleet/machine/m2", "{\"level\":3}");
-        expect(f, "PUT", UNITS "a.service", "{" WITH("a.test") "}", 409, NULL);
-        /* The highest level that a batch needs counts, wherever its unit stands. */
-        expect(f, "POST", "/fleet/v1/units",
-               "{\"units\":[{\"name\":\"a.service\"," WITH(
-                       "a.test") "},{\"name\":\"b.service\",\"options\":[" OPTION("Port",
-                                                                                  "81") "]}]}",
-               409, NULL);
-        expect(f, "POST", "/fleet/v1/units",
-               "{\"units\":[{\"name\":\"b.service\",\"options\":[" OPTION(
-                       "Port", "81") "]},{\"name\":\"a.service\"," WITH("a.test") "}]}",
-               409, NULL);
-        ck_assert(!lists(f, "a.test"));
-        fixture_free(f);
-}
-END_TEST
-
 static void serve(Fixture *f, const char *name, const char *domain) {
         char key[64], value[256];
 
@@ -274,15 +254,16 @@ START_TEST(test_options_after_a_line_break_count) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_options_after_a_line_break_count,
-                                       test_a_dropped_domain_stays_until_the_update_has_ended,
-                                       test_a_domain_stays_with_the_copy_that_serves_it,
-                                       test_a_content_from_before_2_4_keeps_its_check,
-                                       test_a_domain_lasts_as_long_as_its_content,
-                                       test_two_services_share_a_domain_only_in_one_set,
-                                       test_a_rollout_that_is_taken_back_has_its_domain_again,
-                                       test_a_wait_ends_with_a_change_that_concerns_the_entry,
-                                       test_a_domain_needs_new_daemons };
+        const TTest *const tests[] = {
+                test_options_after_a_line_break_count,
+                test_a_dropped_domain_stays_until_the_update_has_ended,
+                test_a_domain_stays_with_the_copy_that_serves_it,
+                test_a_content_from_before_2_4_keeps_its_check,
+                test_a_domain_lasts_as_long_as_its_content,
+                test_two_services_share_a_domain_only_in_one_set,
+                test_a_rollout_that_is_taken_back_has_its_domain_again,
+                test_a_wait_ends_with_a_change_that_concerns_the_entry,
+        };
 
         return tests_run("api domains", tests, ELEMENTSOF(tests));
 }

@@ -70,15 +70,13 @@ START_TEST(test_more_endpoints_than_one_read_brings) {
 }
 END_TEST
 
-START_TEST(test_a_port_needs_a_valid_name_and_new_daemons) {
+START_TEST(test_a_port_needs_a_valid_name) {
         Fixture *f = fixture_new(100);
 
         put(f, "/fleet/machine/m1", "{\"level\":2}");
         expect(f, "PUT", "/fleet/v1/units/a@.service", WITH_PORT("80%i"), 201, NULL);
         expect(f, "PUT", "/fleet/v1/units/a@x.service", WITH_PORT("80%i"), 400, NULL);
         expect(f, "PUT", "/fleet/v1/units/machine.service", WITH_PORT("80"), 400, NULL);
-        put(f, "/fleet/machine/m2", "{\"level\":1}");
-        expect(f, "PUT", "/fleet/v1/units/b.service", WITH_PORT("80"), 409, NULL);
         fixture_free(f);
 }
 END_TEST
@@ -86,7 +84,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_endpoints_in_both_formats,
                                        test_more_endpoints_than_one_read_brings,
-                                       test_a_port_needs_a_valid_name_and_new_daemons };
+                                       test_a_port_needs_a_valid_name };
 
         return tests_run("api endpoints", tests, ELEMENTSOF(tests));
 }

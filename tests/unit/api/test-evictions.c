@@ -54,7 +54,6 @@ START_TEST(test_what_a_removal_would_lose) {
         Fixture *f = fixture_new(100);
 
         put(f, "/fleet/machine/m8", "{\"level\":1}");
-        expect(f, "GET", "/fleet/v1/removals/m8", NULL, 409, NULL);
         expect(f, "GET", "/fleet/v1/removals/m9", NULL, 200, "{}");
         put(f, "/fleet/machine/m7", "{\"authority\":true,\"level\":2,\"store\":true}");
         expect(f, "GET", "/fleet/v1/removals/m7", NULL, 200,

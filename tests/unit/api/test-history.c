@@ -190,12 +190,6 @@ START_TEST(test_reply_says_why_nothing_is_recorded) {
         history_page_done(&page);
 
         put(f, "/fleet/engine/leader", "{\"machine\":\"" ID_1 "\",\"epoch\":1}");
-        put(f, "/fleet/machine/" ID_1, "{\"hostname\":\"one\",\"level\":1}");
-        page = read_page(f, "", NULL);
-        ck_assert_ptr_nonnull(strstr(page.warning, "the leader, one, is too old"));
-        history_page_done(&page);
-
-        put(f, "/fleet/machine/" ID_1, "{\"hostname\":\"one\",\"level\":2}");
         put(f, "/fleet/history/head", "{\"revision\":3,\"sinceMs\":5}");
         page = read_page(f, "", NULL);
         ck_assert_ptr_null(page.warning);

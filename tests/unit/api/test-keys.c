@@ -235,9 +235,6 @@ START_TEST(test_bad_requests_for_tokens_and_keys) {
         ask(f, "POST revocations", "{}", 400, "give one of");
         ask(f, "POST redemptions", RENEWAL("machine", "m1", KEY_A), 400, "a redemption needs");
         ask(f, "POST renewals", PERSON("t1", KEY_A), 400, "a renewal needs");
-        put(f, "/fleet/machine/old", "{\"quadlet\":true}");
-        ask(f, "PUT tokens/t1", JOIN, 409, "too old for tokens");
-        ask(f, "POST revocations", "{\"fingerprint\":\"" KEY_A "\"}", 409, "too old");
         fixture_free(f);
 }
 END_TEST

@@ -46,62 +46,10 @@ START_TEST(test_second_twin_is_refused) {
 }
 END_TEST
 
-START_TEST(test_no_quadlet_unit_is_left_to_an_elder) {
-        static const char body[] = "{\"desiredState\":\"launched\"," OPTIONS "}";
-        Fixture *fixture = fixture_new(100);
-        char key[64];
-
-        /* The elder will be on the second page. */
-        for (int i = 0; i < 150; i++) {
-                (void)snprintf(key, sizeof(key), "/fleet/machine/new%d", i);
-                put(fixture, key, "{\"quadlet\":true}");
-        }
-        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 201, NULL);
-
-        put(fixture, "/fleet/machine/old", "{}");
-        put(fixture, "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"new1\"}");
-        expect(fixture, "PUT", "/fleet/v1/units/b.container", body, 409, REFUSAL("", "is in"));
-        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 204, NULL);
-
-        put(fixture, "/fleet/engine/leader", "{\"epoch\":2,\"machine\":\"old\"}");
-        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 409, REFUSAL("", "leads"));
-        expect(fixture, "POST", "/fleet/v1/units",
-               "{\"units\":[{\"desiredState\":\"loaded\",\"name\":\"a.container\"},{\"name\":\"c."
-               "service\"," OPTIONS "}]}",
-               409, REFUSAL("a.container: ", "leads"));
-        expect(fixture, "PUT", "/fleet/v1/units/b.service", body, 201, NULL);
-        fixture_free(fixture);
-}
-END_TEST
-
-START_TEST(test_no_directory_is_left_to_an_older_agent) {
-#define FILE_OF(name)                                                                \
-        "{\"options\":[{\"section\":\"X-Fleet\",\"name\":\"File\",\"value\":\"" name \
-        " 356a192b7913b04c54574d18c28d46e6395428ab\"}]}"
-        static const char renamed[] =
-                "{\"options\":[{\"section\":\"Pod\",\"name\":\"ServiceName\",\"value\":\"q\"}]}";
-        Fixture *f = fixture_new(100);
-
-        expect(f, "PUT", "/fleet/v1/files/356a192b7913b04c54574d18c28d46e6395428ab", "1", 204, "");
-        put(f, "/fleet/machine/old", "{\"quadlet\":true}");
-        expect(f, "PUT", "/fleet/v1/units/a.service", FILE_OF("a"), 201, NULL);
-        expect(f, "PUT", "/fleet/v1/units/b.service", FILE_OF(".a"), 409, NULL);
-        expect(f, "PUT", "/fleet/v1/units/b.service", FILE_OF("d/a"), 409,
-               "{\"error\":{\"code\":409,\"message\":\"fleetd on machine old is in the "
-               "cluster, and is too old for directories or leading dots "
-               "in File=: it needs fleet 2.1.0\"}}");
-        expect(f, "PUT", "/fleet/v1/units/p.pod", renamed, 409, NULL);
-        put(f, "/fleet/machine/old", "{\"level\":2}");
-        expect(f, "PUT", "/fleet/v1/units/b.service", FILE_OF("d/a"), 201, NULL);
-        expect(f, "PUT", "/fleet/v1/units/p.pod", renamed, 201, NULL);
-        fixture_free(f);
-}
-END_TEST
-
 int main(void) {
-        const TTest *const tests[] = { test_second_twin_is_refused,
-                                       test_no_directory_is_left_to_an_older_agent,
-                                       test_no_quadlet_unit_is_left_to_an_elder };
+        const TTest *const tests[] = {
+                test_second_twin_is_refused,
+        };
 
         return tests_run("api name conflicts", tests, ELEMENTSOF(tests));
 }

@@ -90,9 +90,6 @@ START_TEST(test_releases_are_refused) {
                NULL);
         expect(f, "PUT", SHOP, LIST(1, CONTENTS, ""), 400, NULL);
         expect(f, "PUT", SHOP, LIST(1, "\"contents\":[{}],", RELEASE(1, "failed")), 400, NULL);
-
-        put(f, "/fleet/machine/m1", "{\"level\":2}");
-        expect(f, "PUT", SHOP, FIRST, 409, NULL);
         ck_assert_ptr_null(get(f, "/fleet/releases/shop"));
         fixture_free(f);
 }

@@ -142,9 +142,6 @@ START_TEST(test_refused_values) {
         expect(f, "PUT", PW, large, 413, NULL);
         expect(f, "PUT", PW, "", 400, NULL);
         expect(f, "PUT", SECRETS "/-a", "x", 400, NULL);
-        put(f, "/fleet/machine/old", "{}");
-        expect(f, "PUT", PW, "x", 409, NULL);
-        put(f, "/fleet/machine/old", NULL);
         first_key = NULL;
         expect(f, "PUT", PW, "x", 409,
                "{\"error\":{\"code\":409,\"message\":\"cannot encrypt the secret pw: no key\"}}");

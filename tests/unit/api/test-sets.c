@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The record of a set's last apply, and the feature level that it needs. */
+/* The record of a set's last apply, and the machines' feature levels. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,18 +15,11 @@
         "\"by\":\"anna\",\"changed\":[{\"former\":\"" HASH                           \
         "\",\"unit\":\"a.service\"}],\"created\":[\"b.service\"],\"folder\":\"" HASH \
         "\",\"pruned\":[\"c.timer\"]"
-#define REFUSAL(machines)                                            \
-        "{\"error\":{\"code\":409,\"message\":\"fleetd on " machines \
-        " is in the cluster, and is too old for rollbacks of sets: " \
-        "it needs fleet 2.1.0\"}}"
 
 START_TEST(test_life_of_a_set) {
         Fixture *f = fixture_new(100);
         char expected[512];
 
-        put(f, "/fleet/machine/m1", "{\"level\":2}");
-        put(f, "/fleet/machine/m2", "{\"level\":3}");
-        put(f, "/fleet/machine/m3", "damaged");
         expect(f, "GET", SET, NULL, 404,
                "{\"error\":{\"code\":404,\"message\":\"no apply of set shop is recorded\"}}");
         expect(f, "PUT", SET, "{\"created\":[\"x.service\"]}", 204, "");
@@ -35,43 +28,9 @@ START_TEST(test_life_of_a_set) {
                        env_wall_us(&f->env.env) / US_PER_S);
         expect(f, "GET", SET, NULL, 200, expected);
 
-        /* An older machine that joins later keeps nobody from reading or removing it. */
-        put(f, "/fleet/machine/old", "{}");
-        expect(f, "GET", SET, NULL, 200, expected);
         expect(f, "DELETE", SET, NULL, 204, "");
         expect(f, "DELETE", SET, NULL, 204, "");
         ck_assert_ptr_null(get(f, "/fleet/set/shop"));
-        fixture_free(f);
-}
-END_TEST
-
-START_TEST(test_older_members_are_named) {
-        Fixture *f = fixture_new(100);
-        char key[64], value[128];
-
-        put(f, "/fleet/machine/0123456789", "{\"hostname\":\"web1\",\"quadlet\":true}");
-        expect(f, "PUT", SET, "{}", 409, REFUSAL("machine web1 (01234567)"));
-        expect(f, "GET", SET, NULL, 409, REFUSAL("machine web1 (01234567)"));
-
-        for (int i = 100; i < 350; i++) {
-                (void)snprintf(key, sizeof(key), "/fleet/machine/m%d", i);
-                put(f, key, i % 40 == 0 ? "{}" : "{\"level\":2}");
-        }
-        expect(f, "PUT", SET, "{}", 409,
-               REFUSAL("machines web1 (01234567), m120, m160, m200, "
-                       "m240 and 2 more"));
-        ck_assert_ptr_null(get(f, "/fleet/set/shop"));
-
-        /* With long host names, fewer are named. */
-        for (int i = 0; i < 5; i++) {
-                (void)snprintf(key, sizeof(key), "/fleet/machine/00000000%d", i);
-                (void)snprintf(value, sizeof(value), "{\"hostname\":\"%064d\"}", i);
-                put(f, key, value);
-        }
-        Reply reply = request(f, "GET", SET, NULL, NULL);
-        ck_assert_msg(strstr(reply.body, "2 (00000000), web1 (01234567), m120 and 7 more is in"),
-                      "%s", reply.body);
-        reply_free(&reply);
         fixture_free(f);
 }
 END_TEST
@@ -100,11 +59,11 @@ START_TEST(test_machines_have_levels) {
         Fixture *f = fixture_new(100);
 
         put(f, "/fleet/machine/a", "{}");
-        put(f, "/fleet/machine/b", "{\"quadlet\":true}");
-        put(f, "/fleet/machine/c", "{\"level\":2,\"quadlet\":true}");
+        put(f, "/fleet/machine/b", "{\"level\":5}");
+        put(f, "/fleet/machine/c", "{\"level\":6}");
         expect(f, "GET", "/fleet/v1/machines?facts=true", NULL, 200,
-               "{\"machines\":[{\"id\":\"a\",\"level\":0},{\"id\":\"b\",\"level\":1},{\"id\":\"c\","
-               "\"level\":2}]}");
+               "{\"machines\":[{\"id\":\"a\",\"level\":0},{\"id\":\"b\",\"level\":5},{\"id\":\"c\","
+               "\"level\":6}]}");
         expect(f, "GET", "/fleet/v1/machines", NULL, 200,
                "{\"machines\":[{\"id\":\"a\"},{\"id\":\"b\"},{\"id\":\"c\"}]}");
         fixture_free(f);
@@ -112,8 +71,8 @@ START_TEST(test_machines_have_levels) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_life_of_a_set, test_older_members_are_named,
-                                       test_set_refusals, test_machines_have_levels };
+        const TTest *const tests[] = { test_life_of_a_set, test_set_refusals,
+                                       test_machines_have_levels };
 
         return tests_run("api sets", tests, ELEMENTSOF(tests));
 }

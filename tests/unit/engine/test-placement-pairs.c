@@ -154,10 +154,9 @@ START_TEST(test_a_container_is_its_service) {
 
         begin(&cluster);
         view_metadata(&cluster, "m3", "podman=5");
-        cluster_find_machine(&cluster, "m3")->level = LEVEL_CURRENT;
         view_unit(&cluster, "a.timer", "", L, 1);
         EXPECT(&cluster, "a.timer=m1");
-        view_unit(&cluster, "a.container", "", L, 1);
+        view_unit(&cluster, "a.container", "MachineID=m3\n", L, 1);
         view_unit(&cluster, "a.socket", "", L, 1);
         EXPECT(&cluster, "a.container=m3 a.socket=m3 a.timer=m3");
 }

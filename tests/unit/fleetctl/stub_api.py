@@ -274,8 +274,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         """The routes whose records the stub does not keep: it has none, forgets what it is sent, and lets no client store an update."""
         if route == "sets" and self.command == "GET":
             return self.fail(404, "no apply of the set is recorded")
-        if route == "updates" and self.command == "POST":
+        if (self.command, route) in (("POST", "updates"), ("PUT", "files")):
             return self.fail(403, "this role may not store updates")
+        if (self.command, route) == ("GET", "releases"):
+            return self.reply(200, {"outcome": "complete"})
         if route in ("cluster", "data", "domains", "members", "releases", "sets", "updates"):
             return self.reply(200, {}) if self.command == "GET" else self.reply(204)
         return self.fail(404, "")

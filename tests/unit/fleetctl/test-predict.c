@@ -364,22 +364,6 @@ START_TEST(test_predictions_in_given_situations) {
 }
 END_TEST
 
-START_TEST(test_only_a_listed_level_keeps_a_unit_off) {
-        _cleanup_(lists_done) Lists lists = { 0 };
-        Machine *machine;
-
-        lists_init(&lists);
-        machine = list_machine(&lists, "m1", "podman=5");
-        list_item(&lists, "a.container", "", JOB_STATE_LAUNCHED);
-        ck_assert_int_eq(predict(&lists), 0);
-        ck_assert_ptr_null(lists.items[0].why);
-
-        machine->has_level = true;
-        ck_assert_int_eq(predict(&lists), 0);
-        ck_assert_ptr_nonnull(lists.items[0].why);
-}
-END_TEST
-
 /* Random situations */
 
 static const char *const ids[MACHINES_MAX] = { "m1", "m2", "m3", "m4" };
@@ -581,8 +565,7 @@ START_TEST(test_predictions_agree_with_the_leader) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_only_a_listed_level_keeps_a_unit_off,
-                                       test_predictions_in_given_situations,
+        const TTest *const tests[] = { test_predictions_in_given_situations,
                                        test_predictions_agree_with_the_leader };
 
         return tests_run("predict", tests, ELEMENTSOF(tests));

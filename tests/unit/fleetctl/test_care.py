@@ -42,8 +42,6 @@ class Care(CommandTest):
         self.fails("drain --parallel=0 web1", "from 1 to 64", 2)
         self.fails("rebalance --auto=yes", "on or off", 2)
         self.fails("rebalance --auto=on --dry-run", "exclude", 2)
-        self.cluster.refuse["GET", V1 + "drains"] = (404, "")
-        self.fails("drain web1", "too old")
         self.assertEqual(self.sent("PUT"), [])
 
     def test_a_former_name_leads_to_the_present_one(self):

@@ -438,11 +438,6 @@ class Start(CommandTest):
                    err="Unit g.service was destroyed meanwhile\nError waiting for unit states, exit status: unit g.service did not "
                        "reach state launched\n")
 
-    def test_global_with_an_older_daemon(self):
-        self.cluster.knows_machines = False
-        self.cluster.add("g.service", GLOBAL)
-        self.check("start g", out="Triggered global unit g.service start\n")
-
     def test_start_no_block(self):
         self.cluster.add("a.service", PLAIN)
         self.check("start --no-block a", out="Triggered unit a.service start\n")
@@ -808,12 +803,6 @@ class ReplaceGlobal(CommandTest):
         self.check_replace(M1, self.M3, code=1, err="Unit g.service failed on 1d2e3f4a.../10.77.0.11: %s\nError replacing unit g.service: all "
                            "machines have the new version; it fails where the former one had failed, too\n" % stub_api.WHY_FAILED)
         self.assertEqual(self.asked(), ["0c", "1d", "2e", "all"])
-
-    def test_an_older_daemon_replaces_all_at_once(self):
-        self.cluster.knows_rollouts = False
-        self.file("g.service", self.NEW)
-        self.check_replace(M1, M2, self.M3)
-        self.assertEqual(self.asked(), ["0c"])
 
     def test_what_fails_before_it(self):
         self.cluster.add("a.service", PLAIN, "launched")

@@ -130,14 +130,6 @@ class Plans(PlanTest):
         said = self.do("plan f").stderr
         self.assertEqual([said.count("f/%s.service: " % name) for name in "abc"], [1, 1, 0])
 
-    def test_only_an_older_daemon_loses_the_set(self):
-        self.unit("a", PLAIN, PLAIN)
-        self.assertIn("joins the set s", self.lines("--set=s")[0])
-        self.cluster.refuse[("GET", "/fleet/v1/versions/a.service")] = (404, "unit does not exist")
-        self.assertIn("joins the set s", self.lines("--set=s")[0])
-        self.cluster.refuse[("GET", "/fleet/v1/versions/a.service")] = (500, "disk full")
-        self.refused("apply --set=s f", "disk full")
-
     def test_an_empty_folder_and_an_empty_plan(self):
         self.file("f/fleet.set", "s\n")
         self.refused("apply f", "There are no unit files in f")
@@ -153,7 +145,7 @@ class Plans(PlanTest):
         self.do("plan --out=kept f")
         self.directory += "/f"
         self.do("apply ../kept")
-        self.assertEqual([body for method, _, body in self.cluster.requests if method == "PUT"], [1, 2])
+        self.assertEqual([body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies], [1, 2])
         self.assertEqual({option["section"] for option in self.asked("options")[0]}, {"Service", "X-Fleet"})
 
 

@@ -116,10 +116,9 @@ class History(CommandTest):
         self.serve_revisions(event(1, "mark"), *(event(i, "destroyed", name="a.service") for i in (2, 5, 8)), event(9, "present"))
         self.assertEqual([line[0] for line in self.run_raw("events", "-n", "2").stdout.splitlines()], ["5", "8"])
 
-    def test_old_daemons_are_named(self):
-        self.check("events --since=-2h", code=1, err="Error reading events: the server is too old for the history of events: it needs fleet 2.1.0\n")
-        self.serve(warning="the leader is too old")
-        self.check("events --since=-2h", err="-- No events --\nWARNING: the leader is too old\n")
+    def test_the_server_s_warning_is_shown(self):
+        self.serve(warning="the cluster has no leader")
+        self.check("events --since=-2h", err="-- No events --\nWARNING: the cluster has no leader\n")
 
     def test_flags_that_cannot_select_anything(self):
         for line, text in (("--since=soon", "expected a time"), ("--since=tomorrow", "in the future"), ("--since=-1h --until=-2h", "after --until"),

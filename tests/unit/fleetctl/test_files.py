@@ -58,10 +58,9 @@ class Files(RequestTest):
         digest = self.attach("one", "1")
         self.attach("two", "2")
         self.unit("a.service", "one", "two")
-        for refusal, why in (((404, ""), "the server is too old for File="), ((500, "disk full"), "disk full")):
-            self.cluster.refuse[("PUT", "/fleet/v1/files/" + digest)] = refusal
-            self.assertIn(why, self.do("submit a", 1).stderr)
-            self.assertEqual(self.sent(*UNITS), [])
+        self.cluster.refuse[("PUT", "/fleet/v1/files/" + digest)] = (500, "disk full")
+        self.assertIn("disk full", self.do("submit a", 1).stderr)
+        self.assertEqual(self.sent(*UNITS), [])
 
     def test_files_that_cannot_be_sent(self):
         for name in ("odd/a b", "sub/a", *("many/%d" % i for i in range(65))):
@@ -106,7 +105,7 @@ class Files(RequestTest):
         os.symlink("../../common/y.conf", self.directory + "/d/a.service.d/y.conf")
         for command in ("submit d/a", "apply d"):
             self.assertEqual(self.names(command), ["env", "only", "more"])
-            self.assertEqual([path[-40:] for method, path, _ in self.cluster.requests if "/files/" in path], [own, only, more])
+            self.assertEqual([path[-40:] for method, path, _ in self.cluster.requests if (method, path) in self.cluster.replies], [own, only, more])
 
     def test_what_stands_for_a_file_is_not_sent(self):
         self.unit("d/a.service", "env")
@@ -132,7 +131,7 @@ class Files(RequestTest):
             self.cluster.units.clear()
             self.directory = top + folder
             self.do("apply " + plan)
-            self.assertEqual([body for method, path, body in self.cluster.requests if "/files/" in path], [1, 2])
+            self.assertEqual([body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies], [1, 2])
         self.directory = top
         self.cluster.units.clear()
         self.attach("two/common/env2", "3")

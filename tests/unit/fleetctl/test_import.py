@@ -393,11 +393,6 @@ class Translating(ImportTest):
         for host, flags, code in ("a", store, 0), ("a", store, 0), ("b", store, 1), ("b", "", 1), ("b", "--keep-secrets", 0):
             self.assertIn("app.web.url", self.translate(f"environment: [URL=pg://u:one@{host}]", flags=flags, code=code))
 
-    def test_an_older_cluster_gets_no_secret(self):
-        self.cluster.knows_new_secrets = False
-        self.assertIn("older than 2.4.0", self.translate("environment: [TOKEN=one]", flags="--store-secrets", code=1))
-        self.assertEqual(self.secrets(), {})
-
     def test_a_second_import_overwrites_nothing_unasked(self):
         self.file("a.conf", "a\n")
         self.translate("volumes: ['./a.conf:/a:ro']", rest="  old: {image: a}\n")

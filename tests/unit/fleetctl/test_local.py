@@ -39,12 +39,6 @@ class Local(test_commands.CommandTest):
         self.assertEqual((done.returncode, done.stderr), (0, NOTE))
         self.assertEqual([(entry["unit"]["name"], len(entry["states"])) for entry in json.loads(done.stdout)], [("web@1.service", 1)])
 
-    @test_commands.short_timeout(1)
-    def test_local_with_an_older_daemon(self, timeout_s):
-        del self.cluster.replies[LOCAL]
-        self.assertIn("--local needs fleetd 2.1.0", self.run_raw("list-units", "--local").stderr)
-        self.assertRegex(self.run_raw("status", "db", FLEETCTL_REQUEST_TIMEOUT=str(timeout_s)).stderr, r"\AError retrieving units: .*with etcd.*\n\Z")
-
     def test_local_reply_without_a_machine(self):
         self.cluster.replies[LOCAL]["machines"] = []
         self.assertIn("it must name one machine", self.run_raw("list-units", "--local").stderr)

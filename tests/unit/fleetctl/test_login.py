@@ -206,8 +206,6 @@ class Commands(CommandTest):
         self.check("revoke --key=000000002", out="Key 000000002222 of ben is revoked\n")
         self.assertEqual(self.sent("POST", V1 + "/revocations"), [{"fingerprint": keys[1]["fingerprint"]}])
 
-    def test_an_old_server_is_named(self):
-        self.assertIn("too old", self.run_raw("list-users").stderr)
 
 
 class Remove(CommandTest):

@@ -162,12 +162,6 @@ class Sets(PlanTest):
         self.assertEqual(self.sent(*UNITS), [{"units": [{"name": "a.service", "set": "s", "replaces": hash_of(PLAIN)}]}])
         self.assertEqual(self.sent(*WAIT), [])
 
-    def test_an_older_daemon_gets_no_set(self):
-        self.unit("a", PLAIN, NEW)
-        self.cluster.refuse[("GET", "/fleet/v1/versions/a.service")] = (404, "")
-        self.assertIn("The set s is left out: the server is too old for sets", self.do("apply --set=s f").stderr)
-        self.assertEqual(self.asked("set"), [None])
-
     def test_prune_names_content_and_machine(self):
         self.unit("a", PLAIN, None, set="s")
         self.file("f/fleet.set", "s\n")

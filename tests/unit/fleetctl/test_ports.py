@@ -20,7 +20,6 @@ class Ports(RequestTest):
         return [line for line in self.do("verify " + words, code, PATH="/nowhere").stderr.splitlines() if "is not installed here" not in line]
 
     def test_endpoints_are_listed_and_selected(self):
-        self.assertIn("too old", self.do("list-endpoints", 1).stderr)
         self.cluster.endpoints = [WEB, DB]
         self.assertEqual([line.split() for line in self.do("list-endpoints").stdout.splitlines()],
                          [["NAME", "UNIT", "ADDRESS", "PORTS"], ["db.fleet.internal", "db.container", "10.0.0.2", "5432"],

@@ -133,16 +133,6 @@ class Scopes(CommandTest):
             self.assertEqual((result.returncode, "may still run on machine" in result.stderr), (int(fails), fails))
             self.assertIn(f"state?machineID={self.ids[1]}&unitName=db.service", self.queries())
 
-    def test_an_earlier_server_is_asked_once(self):
-        for self.cluster.knows_prefixes, n_queries in ((True, 2), (False, 1)):
-            for command in ("list-units", "list-unit-files"):
-                self.check(f"{command} {NAMES} web@* db", out="db.service\nweb@1.service\nweb@2.service\n")
-                self.assertEqual(len(self.queries()), n_queries)
-
-    def test_an_earlier_server_whose_first_answer_fits(self):
-        self.cluster.knows_prefixes = False
-        self.check(f"list-units {NAMES} --machine=0c,1d web@1", out="web@1.service\n")
-
     def test_many_states_are_read_by_machine(self):
         names = sorted(f"web@{i}.service" for i in range(1200))
         self.cluster.states = [{"name": name, "machineID": self.ids[0]} for name in names]
@@ -172,12 +162,6 @@ class Scopes(CommandTest):
 
         del self.cluster.states[2]["currentState"]
         self.assertIn("servers of different versions", self.run_raw("list-unit-files").stderr)
-
-    def test_many_units_of_an_earlier_server_have_their_states(self):
-        self.add_many()
-        self.cluster.knows_prefixes = False
-        self.check(f"list-unit-files {NAMES} --state=launched", out="db.service\nmail.timer\nweb@1.service\nweb@2.service\n")
-        self.assertEqual([query.partition("?")[0] for query in self.queries()], ["units"] * 3)
 
     def test_a_unit_that_has_moved_is_shown_once(self):
         self.cluster.add("all.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")

@@ -79,8 +79,6 @@ class Versions(RequestTest):
         self.refused("diff --to=3 a", "keeps no version 3 of a.service")
         self.refused("diff a none.service", "there is no file none.service")
         self.refused("history x", "there is no unit x.service")
-        self.cluster.refuse[("GET", "/fleet/v1/versions/a.service")] = (404, "")
-        self.refused("history a", "the server is too old for the history of units: it needs fleet 2.0.0")
 
     def test_content_names_its_author(self):
         for name, sudo_user, user in (("x", "ada", "ada"), ("y", "", pwd.getpwuid(os.geteuid()).pw_name)):

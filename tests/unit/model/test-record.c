@@ -59,16 +59,14 @@ static const Row rows[] = {
           "service\"],\"folder\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\",\"pruned\":[\"c."
           "timer\"]}",
           NULL, NULL },
-        { RECORD_MACHINE, "{\"level\":2,\"quadlet\":true}", NULL, NULL },
+        { RECORD_MACHINE, "{\"level\":5,\"quadlet\":true}", "{\"level\":5}", NULL },
         { RECORD_UNIT,
           "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
           "\"generation\":3,\"healthyMs\":4294967296}",
           "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
           "\"generation\":3,\"healthyMs\":86400000}",
           NULL },
-        { RECORD_MACHINE, "{\"quadlet\":true}", "{\"level\":1,\"quadlet\":true}", NULL },
-        { RECORD_MACHINE, "{\"level\":4294967296}", "{\"level\":4294967295,\"quadlet\":true}",
-          NULL },
+        { RECORD_MACHINE, "{\"level\":4294967296}", "{\"level\":4294967295}", NULL },
         { RECORD_SET, "{\"changed\":[],\"created\":null}", "{}", NULL },
         { RECORD_SET, "{\"changed\":[1]}", NULL, "changed[0]: a change must be an object" },
         { RECORD_SET,
