@@ -271,14 +271,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return self.answer_unkept(parts[3] if path.startswith("/fleet/v1/") else None)
 
     def answer_unkept(self, route):
-        """The routes whose records the stub does not keep: it has none, forgets what it is sent, and lets no client store an update."""
+        """The routes whose records the stub does not keep: it has none, and lets no client store an update or a release."""
         if route == "sets" and self.command == "GET":
             return self.fail(404, "no apply of the set is recorded")
         if (self.command, route) in (("POST", "updates"), ("PUT", "files")):
             return self.fail(403, "this role may not store updates")
-        if (self.command, route) == ("GET", "releases"):
-            return self.reply(200, {"outcome": "complete"})
-        if route in ("cluster", "data", "domains", "members", "releases", "sets", "updates"):
+        if route == "releases":  # as for a role that may only read them
+            return self.reply(200, {"outcome": "complete"}) if self.command == "GET" else self.fail(403, "this role may not record releases")
+        if route in ("cluster", "data", "domains", "members", "sets", "updates"):
             return self.reply(200, {}) if self.command == "GET" else self.reply(204)
         return self.fail(404, "")
 

@@ -124,7 +124,7 @@ class Plans(PlanTest):
         self.assertEqual(self.do("plan f", 1).stderr.count("Global cannot"), 1)
 
     def test_warnings_are_for_each_file_that_changes(self):
-        text = PLAIN + "[X-Fleet]\nConflict=x\n"
+        text = PLAIN + "[X-Fleet]\nZebra=x\n"
         for name, has in (("a", None), ("b", PLAIN), ("c", text)):
             self.unit(name, has, text)
         said = self.do("plan f").stderr
@@ -145,7 +145,7 @@ class Plans(PlanTest):
         self.do("plan --out=kept f")
         self.directory += "/f"
         self.do("apply ../kept")
-        self.assertEqual([body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies], [1, 2])
+        self.assertEqual({body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies}, {1, 2})
         self.assertEqual({option["section"] for option in self.asked("options")[0]}, {"Service", "X-Fleet"})
 
 

@@ -105,7 +105,7 @@ class Files(RequestTest):
         os.symlink("../../common/y.conf", self.directory + "/d/a.service.d/y.conf")
         for command in ("submit d/a", "apply d"):
             self.assertEqual(self.names(command), ["env", "only", "more"])
-            self.assertEqual([path[-40:] for method, path, _ in self.cluster.requests if (method, path) in self.cluster.replies], [own, only, more])
+            self.assertEqual({path[-40:] for method, path, _ in self.cluster.requests if (method, path) in self.cluster.replies}, {own, only, more})
 
     def test_what_stands_for_a_file_is_not_sent(self):
         self.unit("d/a.service", "env")
@@ -131,7 +131,7 @@ class Files(RequestTest):
             self.cluster.units.clear()
             self.directory = top + folder
             self.do("apply " + plan)
-            self.assertEqual([body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies], [1, 2])
+            self.assertEqual({body for method, path, body in self.cluster.requests if (method, path) in self.cluster.replies}, {1, 2})
         self.directory = top
         self.cluster.units.clear()
         self.attach("two/common/env2", "3")

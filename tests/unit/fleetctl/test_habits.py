@@ -34,7 +34,7 @@ class Habits(RequestTest):
         self.assertIn("To name web@1.container, write it with its suffix.\n", self.run_raw("journal", "web@1").stderr)
 
     def test_the_present_folder_is_named_in_words(self):
-        self.file("a.service", PLAIN + "[X-Flet]\nA=b\n")
+        self.file("a.service", PLAIN + "[X-Fleet]\nZebra=b\n")
         done = self.do("apply .")
         self.assertIn("1 of 1 units are as the folder says.", done.stdout)
         self.assertRegex(done.stderr, "^warning: ")

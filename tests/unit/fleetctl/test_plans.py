@@ -91,7 +91,7 @@ class Plan(PlanTest):
         self.assertEqual(self.headlines(), ["a.service changed, restarted"])
 
     def test_a_file_is_warned_of_once(self):
-        self.unit("w@", None, PLAIN + "[X-Fleet]\nInstances=2\nConflict=x\n")
+        self.unit("w@", None, PLAIN + "[X-Fleet]\nInstances=2\nZebra=x\n")
         self.assertEqual(self.do("plan f").stderr.count("f/w@.service: "), 1)
 
     def test_bad_flags_and_failed_reads(self):
@@ -260,7 +260,7 @@ class Apply(PlanTest):
 
     def test_a_unit_follows_what_it_needs(self):
         """It does not wait for itself, nor for what is not in the folder."""
-        self.unit("a", PLAIN, NEW + "[Unit]\nRequires=a.service b.service network.target\n")
+        self.unit("a", PLAIN, NEW + "[Unit]\nRequires=a.service b.service network.target\n[X-Fleet]\nMachineOf=b.service\n")
         self.unit("b", PLAIN, NEW)
         self.do("apply f")
         self.assertEqual(self.asked("name"), ["b.service", "a.service"])

@@ -273,6 +273,7 @@ class Previous(WhyTest):
         self.check("journal --previous b", err="The history does not show that b has left a machine.\n", code=1)
         self.check("journal --previous --machine=m3 a", err="The history does not show that a has left m3.\n", code=1)
         self.check("journal --previous -f a", err="--previous cannot be combined with --follow or --local.\n", code=2)
+        self.cluster.history = lambda query: []
         self.check("journal --machine=m1 a", err="Unit a.service is not on the machine m1.\n", code=1)
 
 
