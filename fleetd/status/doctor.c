@@ -4,11 +4,14 @@
  * its own API, even without a store. The record that asks for a report also signals reboot requests. */
 
 #include <stdio.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
 
 #include "agent/queries.h"
 #include "api/doctor/checks.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/state.h"
 #include "lib/host/files/data.h"
 
 enum { ENTRY_FAULTS_MAX_BYTES = 8192 /* of one file */ };
@@ -168,6 +171,20 @@ unsigned daemon_count_entry_faults(void) {
         return n;
 }
 
+/* Full is what a copy of data leaves free. The built-in store's disk has a finding of its own. */
+static void report_data_disk(ReportRecord *report) {
+        enum { FREE_MIN_BYTES = 1000 * 1000 * 1000, FREE_MIN_DIVISOR = 20 };
+        struct statvfs disk;
+
+        if (report->state_fault || report->why || report->disk_percent > 0 ||
+            statvfs(state_path(STATE_DATA).text, &disk) < 0 ||
+            (uint64_t)disk.f_bavail * disk.f_frsize >=
+                    MIN((uint64_t)disk.f_blocks * disk.f_frsize / FREE_MIN_DIVISOR, FREE_MIN_BYTES))
+                return;
+        report->state_fault = "the disk of /var/lib has hardly any room left for local data";
+        report->state_remedy = "make room, or take a unit off the machine: fleetctl data move UNIT";
+}
+
 void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const StateDisk disk = daemon_store_disk(daemon);
@@ -197,6 +214,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
         if (disk.size_bytes > 0)
                 ret_report->disk_percent = 100 * (disk.size_bytes - disk.free_bytes) /
                                            disk.size_bytes;
+        report_data_disk(ret_report);
         daemon_report_access(daemon, ret_report);
         daemon_report_backups(daemon, ret_report);
 }

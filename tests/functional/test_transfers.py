@@ -428,6 +428,7 @@ class Moves(TransferTest):
         self.cluster.fleetctl("start", "prepare.service").ok()
         wait_for(lambda: self.m2.exec("test", "-s", "/srv/small/data/reserve").rc == 0, WAIT_S)
         self.assertIn("No space left", self.m2.exec("dd", "if=/dev/zero", "of=/srv/small/filler", "bs=4k").err)
+        self.assertRegex(self.cluster.fleetctl("doctor").out, "on m2.*hardly any room left")
         self.data("move", "crowded", "--to=m3").ok()
         self.assertEqual((self.m3.root / "srv/small/db/rows").read_text(), "first\n")
         await_idle(self.cluster)
