@@ -19,10 +19,10 @@ static Job job;
 static const Restic restic = { &job };
 
 /* The wall clock stands still between the ticks of a job. */
-int clock_gettime(clockid_t clock, struct timespec *ret_time) {
-        (void)timespec_get(ret_time, TIME_UTC);
-        if (clock == CLOCK_REALTIME)
-                ret_time->tv_sec = wall_s;
+int clock_gettime(clockid_t clock_id, struct timespec *tp) {
+        (void)timespec_get(tp, TIME_UTC);
+        if (clock_id == CLOCK_REALTIME)
+                tp->tv_sec = wall_s;
         return 0;
 }
 
