@@ -29,6 +29,7 @@ void cli_done(Cli *cli) {
         strlist_done(&cli->options.plain_names);
         strlist_done(&cli->options.var_files);
         strlist_done(&cli->options.reset_vars);
+        strlist_done(&cli->options.leave_data);
         cli->client = client_free(cli->client);
         cli->ssh = ssh_free(cli->ssh);
         settings_done(&cli->settings);

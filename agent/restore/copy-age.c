@@ -169,8 +169,6 @@ int copy_make_record(CopyRemedy remedy, const LocalCopy *copy, const DataRecord 
 
         own.claimed = copy->written;
         own.is_switched = data_record_is_certain(&own);
-        /* The store may use the lost generations again, and any unit from now on is a later one. */
-        own.destroyed = own.destroyed > 0;
         if (!stored->machine || stored->use == DATA_UNUSED)
                 return data_record_copy(&own, ret_record);
         return copy_with_left(

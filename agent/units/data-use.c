@@ -58,7 +58,7 @@ static int mark_used(AgentDataUse *use, const Record *record) {
         Record used = { { RECORD_DATA, .unit = use->unit->name }, .data = record->data };
 
         if (record->is_bad || used.data.id != use->id || used.data.use == DATA_USED ||
-            used.data.is_forgotten || used.data.destroyed != 0)
+            used.data.is_forgotten)
                 return 0;
         used.data.use = DATA_USED;
         agent_begin_swap(use->unit, &use->write, RECORD_DATA, record->mod_revision, false);

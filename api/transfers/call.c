@@ -67,7 +67,7 @@ const TransferPart *transfer_call_find_changed(const TransferCall *self) {
         const TransferRecord *transfer = &self->transfer;
         const char *home = transfer->source ?: transfer->machine;
 
-        for (size_t i = 0; transfer->verb != TRANSFER_SNAPSHOTS && i < transfer->n_parts; i++) {
+        for (size_t i = 0; !transfer_only_reads(transfer) && i < transfer->n_parts; i++) {
                 const TransferPart *part = &transfer->parts[i];
                 const DataRecord *data = &self->data[i];
 

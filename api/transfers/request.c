@@ -35,7 +35,7 @@ static void put_failure(ApiCall *call, const Record *record, const char *why) {
 
 static int write_request(ApiCall *call) {
         static const char actions[][16] = { "backup-data", "list-snapshots", "restore-data",
-                                            "move-data" };
+                                            "move-data", "inspect-data" };
         const RequestCall *self = request_of(call);
         const TransferRecord *asked = &self->base.transfer;
         char author[ACCESS_USER_BYTES];
@@ -144,7 +144,7 @@ static int read_machines(ApiCall *call) {
         return api_call_read_machines(call, api_call_attempt);
 }
 
-/* Any machine may become the leader, and an older one would take the unit back to the old copy. */
+/* To an older daemon, the record of an inspection would look damaged. */
 static int request_start(ApiCall *call) {
         TransferRecord *asked = &transfer_call_of(call)->transfer;
 
@@ -152,7 +152,11 @@ static int request_start(ApiCall *call) {
             !api_call_decode_json(call, &transfer_record_schema, asked))
                 return 0;
         asked->stage = TRANSFER_ASKED;
-        return read_machines(call);
+        return api_call_require_level(
+                call,
+                (LevelNeed){ asked->verb == TRANSFER_INSPECT ? FEATURE_INSPECT : FEATURE_NONE,
+                             LEVEL_OF_ALL },
+                read_machines);
 }
 
 static void request_audit(ApiCall *call) {

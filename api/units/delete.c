@@ -2,8 +2,7 @@
 
 /* DELETE units/NAME (section 4.7 of tests/compatibility.md): removes only the unit's record; the
  * engine and the agents do the rest. With ?replaces=HASH, only if the unit has that content.
- * Clients prune and scale that way. Without it, the request is a `destroy`, which also makes the record
- * of the unit's data a mere preference.
+ * Clients prune and scale that way.
  *
  * The removal compares the record's revision, so that a copy that arrives late cannot remove a unit
  * created since. It also leaves a marker under removed/, so that a late copy of the unit's creation
@@ -17,7 +16,6 @@ typedef struct DeleteCall {
         ApiCall call;
         char *replaces; /* owned: the hash from ?replaces=; NULL = any content */
         char author[ACCESS_USER_BYTES];
-        uint64_t generation; /* of the unit that is removed */
 } DeleteCall;
 
 static void delete_done(ApiCall *call) {
@@ -41,17 +39,6 @@ static int read_versions(ApiCall *call) {
         return api_call_commit(call);
 }
 
-static int on_data(ApiCall *call, const Record *record) {
-        if (record && !record->is_bad) {
-                Record marked = { record->key, .data = record->data };
-
-                marked.data.destroyed = container_of(call, DeleteCall, call)->generation;
-                registry_write_if_modified_at(&call->write, record->key, record->mod_revision);
-                registry_write_put(&call->write, &marked);
-        }
-        return read_versions(call);
-}
-
 static int on_unit(ApiCall *call, const Record *record) {
         DeleteCall *delete = container_of(call, DeleteCall, call);
         RecordKey key = { .kind = RECORD_UNIT, .unit = call->name };
@@ -69,14 +56,6 @@ static int on_unit(ApiCall *call, const Record *record) {
         registry_write_delete_unit(&call->write, call->name,
                                    &(RemovedRecord){ .by = call->owner.by ?: delete->author,
                                                      .at_s = api_call_wall_s(call) });
-        if (delete->replaces || record->is_bad)
-                return read_versions(call);
-        /* Most units have no data, so its record is read only after a conflict. */
-        key.kind = RECORD_DATA;
-        delete->generation = record->unit.generation;
-        if (call->n_retries != 0)
-                return api_call_get(call, key, on_data);
-        registry_write_if_absent(&call->write, key);
         return read_versions(call);
 }
 

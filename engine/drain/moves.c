@@ -12,6 +12,7 @@
 #include "engine/schedule/group.h"
 #include "engine/schedule/start-first.h"
 #include "engine/view/cluster-wanted.h"
+#include "engine/view/data-affinity.h"
 #include "lib/base/log.h"
 
 /* Watching */
@@ -77,14 +78,15 @@ static void on_reset(RegistryFollow *follow) {
         copy_clear(&move->to);
 }
 
-/* An Exclusive copy stops as soon as its move is stored. A later first read, as by a new leader, cannot
- * tell whether it was up. A needless way back does less harm than a unit that runs nowhere. */
+/* An Exclusive copy, or one on shared data, stops as soon as its move is stored. A later first read, as
+ * by a new leader, cannot tell whether it was up. A needless way back does less harm than an outage. */
 static bool may_have_been_up(const Move *move) {
         const ClusterUnit *unit = cluster_find_unit(move->moves->cluster, move->unit);
         const ClusterAssignment *successor = unit ? cluster_find_assignment(unit, move->to.machine)
                                                   : NULL;
 
-        return move->is_exclusive && successor && successor->is_stored &&
+        return successor && successor->is_stored &&
+               (move->is_exclusive || affinity_stops_first(unit)) &&
                expectation_of(move) != EXPECT_STABLE;
 }
 

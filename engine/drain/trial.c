@@ -4,16 +4,17 @@
 
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/fit.h"
+#include "engine/view/data-affinity.h"
 
 /* The unit's new assignment, if it is not committed and the old copy's state must be known first: the
- * unit may be up, and is only loaded or Exclusive. Else NULL. */
+ * unit may be up, and is only loaded, Exclusive or stops first. Else NULL. */
 static ClusterAssignment *find_undecided(const ClusterUnit *unit) {
         ClusterAssignment *successor = cluster_present_assignment(unit);
 
         if (!successor || successor->is_stored || successor->wanted.starts_once ||
             unit->wanted->is_return)
                 return NULL;
-        if (successor->wanted.desired != JOB_STATE_LOADED &&
+        if (successor->wanted.desired != JOB_STATE_LOADED && !affinity_stops_first(unit) &&
             !(unit->requirements && unit->requirements->exclusive))
                 return NULL;
         return fit_is_placeable(unit) && !unit->file->runs_once ? successor : NULL;

@@ -385,7 +385,7 @@ static Event of_backup(Entries *entries, const Record *record) {
 static Event of_transfer(const Record *record) {
         const TransferRecord *transfer = &record->transfer;
 
-        if (!transfer_has_ended(transfer) || transfer->verb == TRANSFER_SNAPSHOTS ||
+        if (!transfer_has_ended(transfer) || transfer_only_reads(transfer) ||
             (transfer->verb == TRANSFER_BACKUP && transfer->is_scheduled && !transfer->why))
                 return (Event){ .kind = EVENT_UNKNOWN };
         return (Event){ .kind = EVENT_TRANSFER,

@@ -128,10 +128,10 @@ bool group_is_exclusive(const Group *group) {
 
 bool group_moves_freely(const Group *group) {
         /* A unit that is only loaded may be at work for its timer or socket, and a job that has failed
-         * would run again. */
+         * would run again. One that stops first would be down for a moment. */
         for (size_t i = 0; i < group->n_units; i++)
                 if (group->units[i]->record.desired != JOB_STATE_LAUNCHED ||
-                    group->units[i]->file->runs_once)
+                    group->units[i]->file->runs_once || affinity_stops_first(group->units[i]))
                         return false;
         return !group_is_exclusive(group) && !group_pinned_unit(group) && !group_why_held(group);
 }

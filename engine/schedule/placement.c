@@ -449,7 +449,7 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
                 stay = cluster_find_machine(cluster, unit->stored.machine);
                 return stay && fit_holds(cluster, unit, stay) ? stay : NULL;
         }
-        if (list_is_empty(&unit->assignments) && !affinity_preferred(unit))
+        if (list_is_empty(&unit->assignments) && !unit->extra->home)
                 return place_of_companion(cluster, unit);
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_stored &&
@@ -459,9 +459,9 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
         return stay;
 }
 
-/* The machine that the unit prefers because of local data, if it fits there; or NULL. */
+/* The machine that its request names as the home of a companion to come, if it fits; or NULL. */
 static ClusterMachine *place_of_data(Cluster *cluster, const ClusterUnit *unit) {
-        const char *id = affinity_preferred(unit);
+        const char *id = unit->extra->home;
         ClusterMachine *machine = id ? cluster_find_machine(cluster, id) : NULL;
 
         return machine && fit_holds(cluster, unit, machine) ? machine : NULL;

@@ -7,6 +7,7 @@
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
 #include "engine/view/cluster-wanted.h"
+#include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
@@ -16,7 +17,7 @@ static const char *why_cannot_follow(const ClusterUnit *unit) {
                 return "other units must be on the same machine, and lack that option";
         if (unit->record.desired != JOB_STATE_LAUNCHED || unit->file->runs_once)
                 return "other units must be on the same machine, and are not launched services";
-        if (group_why_pinned(unit) || unit->requirements->exclusive ||
+        if (group_why_pinned(unit) || unit->requirements->exclusive || affinity_stops_first(unit) ||
             (unit->wanted->from && !unit->wanted->is_return))
                 return "other units must be on the same machine, and cannot move";
         return NULL;
@@ -30,6 +31,8 @@ static const char *why_immovable(const Group *group, const ClusterUnit *unit) {
                         return why_cannot_follow(group->units[i]);
         if (unit->requirements->exclusive)
                 return "it is Exclusive, so it must not run twice";
+        if (affinity_stops_first(unit))
+                return "it has Data=shared, so it must not run twice";
         return group_why_pinned(unit);
 }
 
@@ -339,7 +342,7 @@ static int spare_old_copy(Cluster *cluster, const ClusterAssignment *current) {
         const ClusterMachine *old = known->from ? cluster_find_machine(cluster, known->from) : NULL;
 
         if (!old || !old->is_present || known->is_return || unit->requirements->exclusive ||
-            unit->file->runs_once || !replaces_copy(current))
+            affinity_stops_first(unit) || unit->file->runs_once || !replaces_copy(current))
                 return 0;
         return cluster_note_former(cluster, unit, current->wanted.file, restarts_first(current));
 }

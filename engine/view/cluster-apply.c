@@ -216,6 +216,7 @@ static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         file->has_wait_for = parsed && wait_for_is_used(parsed);
         file->has_secrets = parsed && secret_is_used(parsed);
         file->declares_data = parsed && unit_data_is_declared(parsed);
+        file->shares_data = parsed && unit_data_is_shared(parsed);
         file->waives_data = parsed && unit_data_is_waived(parsed);
         strlist_done(&file->data_names);
         return parsed && !file->waives_data ? unit_data_list(parsed, NULL, &file->data_names) : 0;

@@ -136,14 +136,16 @@ static int add_origins(const Cluster *cluster, StrList *origins, const StrList *
 /* Adds the machines on which the unit may still run, as far as its agent on the assignment's machine
  * knows: that machine, and those that the unit was coming from. `except` is the machine that the
  * unit goes to, or NULL if none. When the unit goes somewhere, a leaving machine is left out: it
- * keeps its own copy until the new one runs (agent/moves/handover.c). */
+ * keeps its own copy until the new one runs (agent/moves/handover.c), unless that stops first. */
 static int add_assignment_origins(const Cluster *cluster, StrList *origins,
                                   const ClusterAssignment *assignment,
                                   const ClusterMachine *except) {
         _cleanup_(strlist_done) StrList after = { 0 };
+        const bool hands_over = except && assignment->machine->is_leaving &&
+                                !affinity_stops_first(assignment->unit);
         int r = shared_text_split(assignment->wanted.after, &after);
 
-        if (r == 0 && assignment->is_stored && !(except && assignment->machine->is_leaving))
+        if (r == 0 && assignment->is_stored && !hands_over)
                 r = add_origin(cluster, origins, assignment->machine->id);
         return r == 0 ? add_origins(cluster, origins, &after, except) : r;
 }
@@ -780,7 +782,7 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         if (cluster_want_assignment(cluster, unit, to, cluster_find_assignment(unit, to)) < 0)
                 return -ENOMEM;
         successor = cluster_find_assignment(unit, to);
-        if (successor_skip_origin(cluster, successor, from) < 0)
+        if (!affinity_stops_first(unit) && successor_skip_origin(cluster, successor, from) < 0)
                 return -ENOMEM;
         if (!is_return)
                 assignment_watch_successor(successor, former);

@@ -39,6 +39,7 @@ struct ClusterFile {
         uint32_t healthy_ms; /* how long a new copy must be healthy (lib/unit/options/update.h) */
         bool has_local_data; /* see lib/unit/data/data.h */
         bool declares_data;  /* the result of unit_data_is_declared() */
+        bool shares_data;    /* the result of unit_data_is_shared() */
         bool waives_data;    /* the result of unit_data_is_waived() */
         bool runs_once;      /* the result of unit_runs_once() */
         bool refuses_start;  /* RefuseManualStart=yes */

@@ -21,18 +21,12 @@ bool affinity_has_local_data(const ClusterUnit *unit) {
         if (unit->file->has_local_data || !unit->extra->data)
                 return unit->file->has_local_data;
         record = affinity_record(unit);
-        return record && !record->is_forgotten && record->destroyed == 0 &&
-               !unit->file->waives_data && quadlet_kind(unit->name) == QUADLET_NONE;
+        return record && !record->is_forgotten && !unit->file->waives_data &&
+               quadlet_kind(unit->name) == QUADLET_NONE;
 }
 
 const DataRecord *affinity_record(const ClusterUnit *unit) {
         return cluster_data_record(rename_source(unit) ?: unit->extra->data);
-}
-
-/* The record may arrive before the unit's deletion. An older leader may have placed a later unit. */
-bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record) {
-        return record && record->destroyed > 0 && unit->record.generation > record->destroyed &&
-               !(unit->stored.home && unit->stored.generation > record->destroyed);
 }
 
 bool affinity_is_in_doubt(const ClusterData *data) {
@@ -56,7 +50,7 @@ bool affinity_is_in_doubt(const ClusterData *data) {
 const char *affinity_switched_home(const ClusterUnit *unit) {
         const DataRecord *record = own_record(unit);
 
-        if (!record || !record->is_switched || record->is_forgotten || record->destroyed > 0 ||
+        if (!record || !record->is_switched || record->is_forgotten ||
             (unit->requirements && !affinity_has_local_data(unit)))
                 return NULL;
         /* What a machine has told of the unit's former life yields to the data that it takes over. */
@@ -72,15 +66,16 @@ static const char *recorded_home(const ClusterUnit *unit, const DataRecord *reco
                        : record->machine;
 }
 
-/* If only the new content declares the unit's data, that is where the old content runs. */
-static const char *newly_declared_home(const ClusterUnit *unit) {
-        if (!unit->file->declares_data)
-                return NULL;
+/* The unit has no home yet if only its new content declares its data, or if an earlier release did not
+ * take that data for local. The data is then where the assigned content runs. */
+static const char *unrecorded_home(const ClusterUnit *unit) {
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node) {
                 const ClusterFile *old = cluster_find_file(unit->extra->data->cluster,
                                                            assignment->stored->file);
 
-                if (old && !old->has_local_data)
+                if (old &&
+                    (old->has_local_data ? assignment->stored->generation == unit->record.generation
+                                         : unit->file->declares_data))
                         return unit->stored.machine;
         }
         return NULL;
@@ -99,9 +94,7 @@ static const char *binding_home(const ClusterUnit *unit) {
         if (known->found)
                 return known->home;
         if (!record)
-                return placed ?: newly_declared_home(unit) ?: unit->extra->home;
-        if (affinity_is_preference(unit, record))
-                return NULL;
+                return placed ?: unrecorded_home(unit) ?: unit->extra->home;
         if (placed && record == own_record(unit) && !streq(placed, record->machine))
                 return placed;
         return recorded_home(unit, record);
@@ -116,22 +109,6 @@ static DataAffinity own_affinity(const ClusterUnit *unit) {
         return (DataAffinity){ home, unit, source ? source->unit->name : unit->name,
                                !unit->requirements->machine_id &&
                                        affinity_is_in_doubt(source ?: unit->extra->data) };
-}
-
-static const char *own_preference(const ClusterUnit *unit) {
-        const DataRecord *record = affinity_has_local_data(unit) ? affinity_record(unit) : NULL;
-
-        return affinity_is_preference(unit, record) && !record->is_forgotten
-                       ? recorded_home(unit, record)
-                       : NULL;
-}
-
-const char *affinity_preferred(const ClusterUnit *unit) {
-        const char *machine = own_preference(unit);
-
-        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
-                machine = machine ?: own_preference(link->companion);
-        return machine ?: unit->extra->home;
 }
 
 bool affinity_overrules_machine_id(const ClusterUnit *unit) {
@@ -192,6 +169,11 @@ bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
                 return true;
         assignment = cluster_find_assignment(unit, machine);
         return home.owner != unit && assignment && assignment->is_stored;
+}
+
+bool affinity_stops_first(const ClusterUnit *unit) {
+        return unit->requirements && unit->file->shares_data && !unit->requirements->global &&
+               !unit_name_is_instance(unit->name);
 }
 
 const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, const char *machine) {

@@ -3,7 +3,7 @@
 
 /* A unit with local data (lib/unit/data/data.h) has a home: the machine with that data. It fits on
  * no other machine, unless a person asks for that: by MachineID=, Data=shared or disposable, or
- * `fleetctl data forget`. After `fleetctl destroy`, the home is only a preference.
+ * `fleetctl data forget`.
  *
  * The home is in the unit's placement, which leaders of older releases keep up to date, too. A unit
  * without a placement finds it in the record of its data, or in that of the unit which it replaces
@@ -29,19 +29,12 @@ bool affinity_has_local_data(const ClusterUnit *unit);
 /* The record that says where the unit's data is: that of its source, else its own, else NULL. */
 const DataRecord *affinity_record(const ClusterUnit *unit);
 
-/* Is that record only a preference, because its unit was destroyed? */
-bool affinity_is_preference(const ClusterUnit *unit, const DataRecord *record);
-
 /* May an older leader have outdated this record? Such a leader moves a unit, and deletes its placement,
  * without writing the record. Takes NULL. */
 bool affinity_is_in_doubt(const ClusterData *data);
 
 /* The machine to which a restore or a move has just brought the unit's data, or NULL. */
 const char *affinity_switched_home(const ClusterUnit *unit);
-
-/* The machine to try first, since the unit or a companion has such a preference for it, or its request
- * names it as the home of a companion to come; or NULL. */
-const char *affinity_preferred(const ClusterUnit *unit);
 
 /* Does the unit stay with its data against its MachineID=? It does if that is from the revert of an
  * update which has moved the unit, and it may have written on the new machine. */
@@ -55,6 +48,10 @@ bool affinity_is_given_up(const ClusterUnit *unit);
 
 /* Does local data allow the unit on this machine? A companion's data never moves a placed unit. */
 bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine);
+
+/* Would a second copy of the unit work on the same data? Then its old copy stops before its successor
+ * starts. Instances of a template and copies of a global unit are meant to run side by side. */
+bool affinity_stops_first(const ClusterUnit *unit);
 
 /* The home to write into a placement on `machine`, which may be NULL. Returns NULL for no home. */
 const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, const char *machine);

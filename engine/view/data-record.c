@@ -43,8 +43,6 @@ DataIdentity data_identity_on(const ClusterUnit *unit, const char *machine) {
         /* The move is undone while the new machine is away. The unit may have written there. */
         if (back && streq_optional(affinity_of(unit).machine, record->machine))
                 identity.use = DATA_USED;
-        if (affinity_is_preference(unit, record))
-                identity.use = DATA_OPTIONAL;
         return identity;
 }
 
@@ -202,9 +200,7 @@ static int find_change(const ClusterUnit *unit, DataChange *ret_change) {
                 return record_doubt(own, ret_change);
         if (own && !unit->is_known && !unit->is_bad)
                 return confirm_last_home(unit, ret_change);
-        /* `destroyed` may arrive before the deletion of the unit. */
-        if (!own || !unit->requirements || unit->is_bad ||
-            (own->record.destroyed > 0 && own->record.destroyed >= unit->record.generation))
+        if (!own || !unit->requirements || unit->is_bad)
                 return 0;
         if (!affinity_has_local_data(unit))
                 return release(unit, ret_change);

@@ -110,6 +110,7 @@ static const Flag apply_rows[] = {
           .metavar = "N",
           .help = "Update only N instances, or machines, of each service, and prune nothing",
           FLAG_SETS(canary) },
+        LEAVE_DATA_FLAG,
         UPDATE_FLAGS,
 };
 
@@ -130,11 +131,12 @@ static int apply_once(Update *update) {
 
         if (cli->options.canary.is_given)
                 intent_choose_canaries(cli, &intent);
-        if (forecast_check_stops(&intent.changes, &diag) < 0 ||
-            data_check_renames(&intent, &diag) < 0) {
+        if (forecast_check_stops(&intent.changes, &diag) < 0) {
                 intent_print(cli, &intent);
                 return cli_fail_because("Nothing was changed", -EBUSY, &diag);
         }
+        if (data_refuse_folder(cli, &intent) != EXIT_OK)
+                return EXIT_FAILED;
         update_name_apply(update, &intent);
         code = intent_confirm_states(cli, &intent) ?: update_begin(update, &intent);
         if (code != EXIT_OK)
@@ -150,7 +152,7 @@ static int run_apply(Cli *cli) {
 const Command cmd_apply = {
         .name = "apply",
         .usage =
-                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] [--reset-var=NAME] FOLDER|PLAN",
+                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--leave-data=UNIT] [--by=WHO] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] [--reset-var=NAME] FOLDER|PLAN",
         .summary = "Make the cluster match a folder of unit files",
         .description = "Creates, changes and starts what differs from the unit files in\n"
                        "FOLDER; 'fleetctl plan FOLDER' shows beforehand what that is. PLAN is\n"

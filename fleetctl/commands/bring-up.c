@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/plan/data.h"
 #include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
@@ -37,6 +38,7 @@ static const char replace_help[] =
 
 static const Flag submit_rows[] = {
         REPLACE_FLAG("Replace units whose local file differs, if they are inactive"),
+        LEAVE_DATA_FLAG,
         SIGN_FLAG,
 };
 
@@ -44,6 +46,7 @@ static const Flag load_rows[] = {
         NO_BLOCK_FLAG(NO_BLOCK_HELP),
         BLOCK_ATTEMPTS_FLAG(block_help),
         REPLACE_FLAG(replace_help),
+        LEAVE_DATA_FLAG,
         SIGN_FLAG,
 };
 
@@ -58,6 +61,7 @@ static const Flag start_rows[] = {
                 NULL,
                 "A unit that fails within SECONDS after its start has failed to start; by default HealthyFor=, or 2 if running units are replaced, otherwise 0"),
         TRACE_FLAG,
+        LEAVE_DATA_FLAG,
         SIGN_FLAG,
 };
 
@@ -203,6 +207,8 @@ static int bring_up_planned(Work *work, Diag *diag) {
         if (r < 0)
                 return cli_fail_because(work->how->error, r, diag);
         changes_examine(&work->changes, &work->snapshot);
+        if (data_refuse_files(work->cli, &work->changes) != EXIT_OK)
+                return EXIT_FAILED;
 
         policy.order = ROLLOUT_BY_TEMPLATE;
         policy.on_failure = FAILURE_STOPS_ALL;
@@ -246,7 +252,7 @@ static int run_submit(Cli *cli) {
 
 const Command cmd_submit = {
         .name = "submit",
-        .usage = "[--replace] UNIT...",
+        .usage = "[--replace] [--leave-data=UNIT] UNIT...",
         .summary = "Add units to the cluster, without running them",
         .description = "UNIT is the path of a unit file; if it has no suffix, .service is\n"
                        "added. An instance such as web@1.service is created from its own\n"
@@ -268,7 +274,7 @@ static int run_load(Cli *cli) {
 
 const Command cmd_load = {
         .name = "load",
-        .usage = "[--no-block] [--block-attempts=N] [--replace] UNIT...",
+        .usage = "[--no-block] [--block-attempts=N] [--replace] [--leave-data=UNIT] UNIT...",
         .summary = "Place units on machines, without starting them",
         .description = "Units that are not in the cluster yet are submitted first\n"
                        "('fleetctl help submit'). Then fleet finds a machine for each, and\n"
@@ -290,7 +296,7 @@ static int run_start(Cli *cli) {
 const Command cmd_start = {
         .name = "start",
         .usage =
-                "[--no-block] [--block-attempts=N] [--replace] [--parallel=N] [--healthy-for=SECONDS] UNIT...",
+                "[--no-block] [--block-attempts=N] [--replace] [--leave-data=UNIT] [--parallel=N] [--healthy-for=SECONDS] UNIT...",
         .summary = "Start units, and wait until they run",
         .description =
                 "Units that are not in the cluster yet are submitted first\n"

@@ -10,7 +10,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/images.h"
 #include "fleetctl/folder/source.h"
-#include "fleetctl/plan/intent.h"
+#include "fleetctl/plan/data.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
@@ -161,6 +161,7 @@ static void verify_folder(const char *path, Report *report) {
                 check_unit(&folder.units[i], unit_check_podman_traps, ret_warnings);
         }
         check_shared_names(&folder, ret_warnings);
+        data_verify(&folder, ret_findings);
         apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings, ret_warnings);
         wait_for_find_circle(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_findings);
         domains_find_rivals(&folder, &(DomainClaims){ 0 }, &(Changes){ 0 }, ret_findings);
@@ -319,6 +320,7 @@ static int verify_words(const StrList *words, Report *report, Diag *diag) {
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 verify(names.items[i], paths.items[i], report);
         folder_sort(&report->files);
+        data_verify(&report->files, &report->findings);
         if (r == 0)
                 wait_for_find_circle(&report->files, &(Snapshot){ 0 }, &(Changes){ 0 },
                                      &report->findings);

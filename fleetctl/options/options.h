@@ -66,6 +66,7 @@ typedef struct Options {
         Count release;           /* number of the release to return to */
         bool show_values;        /* show the values of directives, too */
         bool exit_code;          /* exit with 3 if there is something to do */
+        StrList leave_data;      /* owned; units that may start without their data */
         StrList vars, var_files; /* owned; "NAME=VALUE", and files of such lines */
         StrList reset_vars;      /* owned; names of variables that get their defaults */
         bool print;              /* print the login, and save nothing */

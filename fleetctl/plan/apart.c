@@ -497,8 +497,9 @@ static bool uses_local(const Graph *graph, const Node *unit, const Node *resourc
 
         if (!unit->needs_machine || is_global(unit))
                 return false;
+        /* For local data, data-rivals.c refuses what is unclear. */
         if (quadlet_kind(resource->name) == QUADLET_VOLUME)
-                return !streq_optional(unit_file_get_last(unit->file, "X-Fleet", "Data"), "shared");
+                return !unit_data_is_local(unit->file) && !unit_data_is_shared(unit->file);
         return quadlet_kind(resource->name) == QUADLET_NETWORK &&
                !(file && (quadlet_says(file, "Network", "Driver", "macvlan") ||
                           quadlet_says(file, "Network", "Driver", "ipvlan")));

@@ -14,18 +14,20 @@
 
 /* --- names --- */
 
-/* The content of a .volume file, or NULL. `folder`, which may be NULL, takes precedence. */
-static const UnitFile *find_volume(const Snapshot *cluster, const Folder *folder,
-                                   const char *name) {
-        const FolderUnit *wanted = folder ? folder_find(folder, name) : NULL;
+/* The content of a .volume file, or NULL. `after`, which may be NULL, takes precedence. */
+static const UnitFile *find_volume(const Snapshot *cluster, const Intent *after, const char *name) {
+        const FolderUnit *wanted = after ? folder_find(&after->folder, name) : NULL;
+        const Change *change = after && !wanted ? changes_search(&after->changes, name) : NULL;
         const Unit *unit = snapshot_unit(cluster, name);
 
         if (wanted)
                 return wanted->file;
+        if (change && change->file)
+                return change->file;
         return unit ? unit->options : NULL;
 }
 
-static void list_names(const Snapshot *cluster, const Folder *folder, const UnitFile *file,
+static void list_names(const Snapshot *cluster, const Intent *after, const UnitFile *file,
                        const char *unit, StrList *ret_names) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
@@ -40,7 +42,7 @@ static void list_names(const Snapshot *cluster, const Folder *folder, const Unit
 
                 if (unit_data_kind(names.items[i], &rest) == DATA_VOLUME &&
                     quadlet_kind(rest) == QUADLET_VOLUME)
-                        volume = find_volume(cluster, folder, rest);
+                        volume = find_volume(cluster, after, rest);
                 if (volume) {
                         must(unit_data_resolve_volume(volume, rest, &resolved));
                         xstrlist_addf(ret_names, "volume:%s", resolved);
@@ -56,7 +58,7 @@ void data_names_before(const Intent *intent, const UnitFile *file, const char *u
 
 void data_names_after(const Intent *intent, const UnitFile *file, const char *unit,
                       StrList *ret_names) {
-        list_names(&intent->cluster, &intent->folder, file, unit, ret_names);
+        list_names(&intent->cluster, intent, file, unit, ret_names);
 }
 
 /* --- renames --- */
@@ -211,11 +213,16 @@ static bool names_data(const UnitFile *file) {
         return names.n_items > 0;
 }
 
+bool data_is_concerned(const Change *change) {
+        return change_has_local_data(change) || names_data(change->file) ||
+               (change->kind == CHANGE_CONTENT && quadlet_kind(change->name) == QUADLET_VOLUME);
+}
+
 /* A service stays with its data after its file has lost Data=local. */
 static bool needs_records(const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change_is_due(change) &&
-                    (change_has_local_data(change) || names_data(change->file) ||
+                    (data_is_concerned(change) ||
                      (change->may_move && change->runs && !change->is_global)))
                         return true;
         return false;
@@ -228,6 +235,7 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag) {
         if (!needs_records(&intent->changes))
                 return 0;
         r = client_list_data(client, &intent->data, diag);
+        intent->lacks_data = r < 0;
 
         FOREACH_IN_ARRAY (const Unit, old, units->units, units->n_units) {
                 _cleanup_(strlist_done) StrList names = { 0 };
@@ -269,19 +277,4 @@ void data_order_renames(Changes *changes) {
                         if (changes_get(changes, change->data_of.items[i]))
                                 xstrlist_add(&change->predecessors, change->data_of.items[i]);
         }
-}
-
-int data_check_renames(const Intent *intent, Diag *diag) {
-        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
-                for (size_t i = 0; i < change->data_of.n_items; i++) {
-                        const char *old = change->data_of.items[i];
-
-                        if (!changes_get(&intent->changes, old) &&
-                            !data_list_find(&intent->data, old))
-                                return diag_set(
-                                        diag, -EBUSY,
-                                        "%s has the data of %s, which would keep running: add --prune",
-                                        change->name, old);
-                }
-        return 0;
 }

@@ -21,12 +21,35 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag);
  * first. */
 void data_order_renames(Changes *changes);
 
-/* Returns -EBUSY with a message if a rename lacks --prune, and the leader has no record by which to
- * make the new unit wait; else 0. */
-int data_check_renames(const Intent *intent, Diag *diag);
+/* Does the old or the new content of the change name data, or make it local? */
+bool data_is_concerned(const Change *change);
 
-/* data-notes.c: set the `data_notes` of the changes. Call it after data_find_renames(). */
+/* --- data-notes.c. Pure. */
+
+/* Set the `data_notes` of the changes, and `intent->losses`. Call it after data_find_renames(). */
 void data_add_notes(Intent *intent);
+
+/* How to get rid of the old unit of a rename. Static. */
+const char *data_advise_removal(const Unit *old);
+
+/* --- data-rivals.c */
+
+/* Append "PATH: fault" for each new content that names the data of another unit without saying whether
+ * they share it, has Data=shared without Exclusive=, or data that cannot be checked. Call it after
+ * data_find_renames(). Returns as snapshot_read(). */
+int data_find_rivals(Client *client, const Intent *intent, StrList *ret_faults, Diag *diag);
+
+/* The same for a folder alone, whose units all count as new. Pure. */
+void data_verify(const Folder *folder, StrList *ret_faults);
+
+/* --- data-refusals.c. Both print the reasons, and return the exit code. */
+
+/* Refuse a rename whose old unit stays, and each of `intent->losses` unless --leave-data names its unit
+ * or its machine finds the new folders filled. */
+int data_refuse_folder(const Cli *cli, const Intent *intent);
+
+/* Refuse those, and what data_find_rivals() finds, in the changes of a command that takes files. */
+int data_refuse_files(const Cli *cli, const Changes *changes);
 
 /* --- image-volumes.c */
 

@@ -31,6 +31,12 @@ void intent_done(Intent *intent) {
         changes_done(&intent->changes);
         snapshot_done(&intent->cluster);
         data_list_done(&intent->data);
+        FOREACH_IN_ARRAY (DataLoss, loss, intent->losses, intent->n_losses) {
+                free(loss->why);
+                free(loss->machine);
+                strlist_done(&loss->names);
+        }
+        free(intent->losses);
         folder_done(&intent->folder);
         page_done(&intent->saved);
         strlist_done(&intent->resets);
@@ -285,6 +291,15 @@ static int read_cluster(Client *client, Intent *intent, bool is_saved) {
         return r;
 }
 
+static int check_data(Client *client, const Intent *intent) {
+        _cleanup_(strlist_done) StrList faults = { 0 };
+        Diag diag = { 0 };
+
+        if (data_find_rivals(client, intent, &faults, &diag) < 0)
+                faults_add(&faults, "Error reading the cluster", "%s", diag.message);
+        return faults.n_items > 0 ? report_faults(&faults) : 0;
+}
+
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         struct stat status;
         Diag diag = { 0 };
@@ -324,6 +339,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
                 ret_intent->commit = checkout_commit(ret_intent->name);
         if (r == 0)
                 forecast_placement(cli->client, ret_intent);
+        r = r ?: check_data(cli->client, ret_intent);
         return r == 0 && is_saved ? plan_file_check(ret_intent) : r;
 }
 

@@ -7,6 +7,14 @@
 #include "fleetctl/plan/changes.h"
 #include "lib/model/record/data/data.h"
 
+/* A change that would start a unit without its data. */
+typedef struct DataLoss {
+        const char *unit;
+        char *why;     /* owned; a sentence without its subject */
+        char *machine; /* owned; nothing is lost if `names` are filled there. NULL if that is no help */
+        StrList names;
+} DataLoss;
+
 /* A zeroed Intent is empty. */
 typedef struct Intent {
         const char *name;   /* borrowed; the folder or file, as typed */
@@ -26,6 +34,9 @@ typedef struct Intent {
         Snapshot cluster;
         bool has_old_states; /* client_await_reports() has failed before `cluster` was read */
         DataList data;       /* the records of data, if the changes can concern them */
+        bool lacks_data;     /* they could not be read */
+        DataLoss *losses;    /* owned array */
+        size_t n_losses;
         Changes changes;
 } Intent;
 
@@ -48,6 +59,14 @@ typedef struct Intent {
                 .help = "Destroy the units of the set that the folder does not have; " \
                         "--prune=all even if that is more than half of them",          \
                 .offset = offsetof(Options, prune), .kind = FLAG_OPTIONAL              \
+        }
+
+/* Flag table entry for the commands that submit files. */
+#define LEAVE_DATA_FLAG                                                                                \
+        {                                                                                              \
+                .name = "leave-data", .metavar = "UNIT",                                               \
+                .help = "Let this unit start without its data, which is not deleted; may be repeated", \
+                FLAG_SETS(leave_data)                                                                  \
         }
 
 /* Flag table entries for --var and --var-file. */

@@ -8,10 +8,12 @@
 #include "fleetctl/plan/difference.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/checks/newer.h"
+#include "fleetctl/rollout/data.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -185,6 +187,10 @@ static const char *describe_state(const Change *change) {
                                                          : "has failed, started again";
 }
 
+static bool stays_with_data(const Change *change) {
+        return change_has_local_data(change) && !unit_data_is_waived(change->file);
+}
+
 static void describe(const Change *change, size_t n_units, const ShowOptions *options, Buf *out) {
         const char *words = NULL;
 
@@ -223,7 +229,7 @@ static void describe(const Change *change, size_t n_units, const ShowOptions *op
         if (change->current && newer_leaves_data(change, change->file, change->current->machine_id))
                 xbuf_append_string(out,
                                    "; moves to another machine, and its local data stays behind");
-        else if (change->runs && change->may_move)
+        else if (change->runs && change->may_move && !stays_with_data(change))
                 xbuf_append_string(out, "; moves if its machine does not fit any more");
         if (change->repeated_job)
                 xbuf_printf(out, "; its start runs %s again", change->repeated_job);

@@ -158,8 +158,6 @@ static void add_data(Cluster *cluster, const DataRecord *listed) {
 
         if (listed->has_unit && !(unit && unit->is_known))
                 return;
-        if (listed->destroyed > 0)
-                record.data.destroyed = GENERATION_LISTED;
         /* A placement that is missing here is no sign of an older leader; `is_in_doubt` is. */
         record.data.is_dropped = true;
         must(cluster_apply(cluster, &record));

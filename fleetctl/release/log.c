@@ -179,8 +179,7 @@ static void keep_record(Edit *edit) {
         must(releases_record_copy(&edit->record, &edit->log->before));
 }
 
-/* The cluster forgets where a unit's local data is when the unit is destroyed, but `rollback --exact`
- * needs to know. */
+/* `rollback --exact` needs to know where the data of a unit was, even if that has no record. */
 static void note_homes(const ReleaseLog *log, ReleasesRecord *record) {
         const Page *units = &log->intent->cluster.units;
 

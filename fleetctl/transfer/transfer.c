@@ -4,6 +4,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/data.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/checks/unplaced.h"
@@ -160,6 +161,22 @@ int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *d
         else
                 print_snapshots(&request.outcome, !cli->options.no_legend);
         return r;
+}
+
+/* --- inspect --- */
+
+int transfer_inspect(Client *client, const char *unit, const char *machine, const StrList *names,
+                     Diag *diag) {
+        _cleanup_(request_done) Request request = { client, .unit = xstrdup(unit) };
+        int r = machines_read_all(client, &request.machines, diag);
+
+        must(transfer_add_part(&request.asked, &(TransferPart){ unit, *names }));
+        r = r ?: request_name_machine(&request, machine, diag);
+        r = r ?: request_run(&request, TRANSFER_INSPECT, diag);
+        if (r == -EREMOTEIO)
+                return diag_wrap(diag, r, "on machine %s",
+                                 request_machine_name(&request, request.asked.machine).text);
+        return r < 0 ? diag_wrap(diag, r, "its machine cannot be asked") : 0;
 }
 
 /* --- restore --- */

@@ -25,3 +25,8 @@ int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag);
 
 /* Move all units with local data off the machine with this ID. One failure does not stop the rest. */
 int transfer_move_all(const Cli *cli, const char *machine, Diag *diag);
+
+/* Returns 0 if the machine has files under each of the names, which are as from unit_data_list(), but
+ * with podman's names of volumes. */
+int transfer_inspect(Client *client, const char *unit, const char *machine, const StrList *names,
+                     Diag *diag);

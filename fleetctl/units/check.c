@@ -468,7 +468,8 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
         check_attached_program(file, ret_warnings);
         check_exclusive(name, file, ret_warnings);
         must(undeclared_data_find(file, name, ret_warnings));
-        must(unchecked_data_find(file, name, ret_warnings));
+        if (unchecked_data_is_accepted(file, name))
+                must(unchecked_data_find(file, name, ret_warnings));
         check_empty_boolean(file, "Global", ret_warnings);
         check_empty_boolean(file, "TryElsewhere", ret_warnings);
         if (ports_find_unreachable(file, name, &warning) ||

@@ -73,6 +73,8 @@ void update_name_apply(Update *update, const Intent *intent) {
                     options->prune);
         append_word(&command, " --set=", options->set);
         append_word(&command, " --take-from=", options->take_from);
+        for (size_t i = 0; i < options->leave_data.n_items; i++)
+                append_word(&command, " --leave-data=", options->leave_data.items[i]);
         append_variables(&command, options, folder);
         append_word(&command, " ", intent->name);
 

@@ -26,5 +26,5 @@ const char *host_missing_data(const Host *host, const char *name) {
 }
 
 const char *host_data_warning(const Host *host, const char *name) {
-        return message_of(host, name, data_file_image) ?: message_of(host, name, data_file_empty) ?: message_of(host, name, data_file_boot);
+        return message_of(host, name, data_file_image) ?: message_of(host, name, data_file_boot);
 }

@@ -9,6 +9,7 @@ static const struct {
         const char *name;
 } features[] = {
         [FEATURE_NONE] = { 0 },
+        [FEATURE_INSPECT] = { LEVEL_3_0, "an inspection of folders" },
 };
 
 const char *level_release(FeatureLevel level) {

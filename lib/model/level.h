@@ -29,6 +29,7 @@ enum {
 /* The features that daemons of LEVEL_OLDEST lack. The table in level.c has the level of each. */
 typedef enum Feature {
         FEATURE_NONE,
+        FEATURE_INSPECT,
 } Feature;
 
 /* The first release with this level, for messages: "3.0.0". Static; only for the levels above. */

@@ -99,8 +99,6 @@ static bool awaits_item(Run *run, const DataItem *item) {
                 return false;
         if (!notes_miss(&run->notes, item->name, &item->folder) && !run_lacks_disk(run, item))
                 return awaits_copy(run, item);
-        if (run_starts_without(run, item))
-                return false;
         tell_missing(run, item);
         return true;
 }
@@ -156,7 +154,6 @@ void check_run(Run *run) {
         run->is_refused = unlink(data_file_path(arguments->data_directory, arguments->service,
                                                 data_file_refused, path)) == 0;
         (void)signal(SIGTERM, on_terminate);
-        (void)data_file_set(arguments->data_directory, arguments->service, data_file_empty, NULL);
         while ((r = run_round(run, check_round)) != 0) {
                 if (r < 0)
                         run_tell(

@@ -68,8 +68,6 @@ static bool check_mounted(Run *run, const DataItem *item) {
         }
         if (run->command != COMMAND_PREPARED)
                 return false;
-        if (run_starts_without(run, item))
-                return true;
         run->is_refused = true;
         return false;
 }

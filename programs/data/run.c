@@ -127,14 +127,3 @@ const char *item_fault(const DataItem *item) {
                 return "not mounted";
         return item->folder.content == FOLDER_MISSING ? "missing" : "empty";
 }
-
-bool run_starts_without(Run *run, const DataItem *item) {
-        if (run->expected.use != DATA_OPTIONAL)
-                return false;
-        run_tell(
-                run, data_file_empty,
-                "it was started without the data that it had before it was destroyed: %.500s was %s",
-                item->name, item_fault(item));
-        notes_remove(&run->notes, item->name);
-        return true;
-}

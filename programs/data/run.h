@@ -55,9 +55,6 @@ void run_note_item(Run *run, const DataItem *item);
 /* End all attempts to mount a disk (mounts.h) as failed. */
 void run_fail_attempts(Run *run);
 
-/* After `destroy`, a unit may start without its data. Returns whether it does. */
-bool run_starts_without(Run *run, const DataItem *item);
-
 /* "missing", "empty" or "not mounted", for an examined item without its data. */
 const char *item_fault(const DataItem *item);
 

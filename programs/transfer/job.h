@@ -169,6 +169,9 @@ int unit_fetch(const char *name, Unit *ret_unit, Diag *diag);
 /* Read the parts' units and the records of data, make the places, and set up WORK_DIRECTORY. */
 int places_list(Job *job, Diag *diag);
 
+/* The work of TRANSFER_INSPECT: fail unless there are files under each name of the first part. */
+int places_inspect(const Job *job, Diag *diag);
+
 /* At the source: find the places, and mount them. Fails if data is missing or stale. */
 int places_expose(Job *job, Diag *diag);
 

@@ -38,6 +38,8 @@ static int work(Job *job, Diag *diag) {
                 return backup_run(job, diag);
         case TRANSFER_SNAPSHOTS:
                 return snapshots_run(job, diag);
+        case TRANSFER_INSPECT:
+                return places_inspect(job, diag);
         case TRANSFER_RESTORE:
                 return restore_run(job, diag);
         default:

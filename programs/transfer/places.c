@@ -133,7 +133,7 @@ static int read_data(Job *job, Diag *diag) {
 int places_list(Job *job, Diag *diag) {
         int r = read_data(job, diag);
 
-        if (job->record.verb == TRANSFER_SNAPSHOTS)
+        if (transfer_only_reads(&job->record))
                 return r;
         for (size_t i = 0; r == 0 && i < job->record.n_parts; i++) {
                 const TransferPart *part = &job->record.parts[i];
@@ -148,6 +148,31 @@ int places_list(Job *job, Diag *diag) {
                         r = add_place(job, i, part->names.items[k], diag);
         }
         return r ?: enter_work_directory(diag);
+}
+
+int places_inspect(const Job *job, Diag *diag) {
+        _cleanup_(freep) DataUnit *unit = need_pointer(calloc(1, sizeof(*unit)));
+        const StrList *names = &job->record.parts[0].names;
+        DataItem *item = unit->items;
+
+        for (size_t i = 0; i < names->n_items; i++) {
+                const char *name = names->items[i], *rest;
+
+                unit->n_items = 0;
+                item->folder.content = FOLDER_UNCHECKED;
+                /* Without a file there is no .volume to read: the client has resolved those. */
+                if (quadlet_kind(name) != QUADLET_VOLUME)
+                        need(data_unit_add(&arguments, unit, &(UnitFile){ 0 }, name));
+                item->may_be_private = unit_data_kind(name, &rest) == DATA_STATE;
+                if (unit->n_items > 0)
+                        data_item_examine(&arguments, item);
+                if (item->folder.content == FOLDER_UNCHECKED)
+                        return diag_set(diag, -ENODATA, "fleet cannot look into %s", name);
+                if (item->folder.content != FOLDER_FILLED)
+                        return diag_set(diag, -ENODATA, "%s is %s", item->name,
+                                        item->folder.content == FOLDER_EMPTY ? "empty" : "missing");
+        }
+        return 0;
 }
 
 /* At the source */

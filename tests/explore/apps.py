@@ -80,7 +80,7 @@ class App:
         else:
             own += self._placement(machine_ids)
         if "Container" in self.options and "Data" not in self.options:
-            own.append("Data=shared")
+            own += ["Data=shared"] if self.is_exclusive else ["Data=shared", "Exclusive=false"]
         name = self._file_name(f"{self.name}@.service" if self.kind == "replicas" else self.service)
         files[name] = self._program(version) + _section("X-Fleet", own)
         return files

@@ -40,8 +40,18 @@ Environment=VERSION={version}
 ExecStart=/bin/sh /lab/serve %S/{data} {port} {works}
 Restart=on-abort
 [X-Fleet]
-Data=local
 """
+
+BOUND_SERVICE = """[Service]
+Type=notify
+BindPaths=/var/lib/private/{data}:/mnt
+Environment=VERSION={version}
+ExecStart=/bin/sh /lab/serve /mnt {port} {works}
+Restart=on-abort
+[X-Fleet]
+"""
+
+KINDS = SERVICE + "Data=local\n", SERVICE, BOUND_SERVICE  # only the first declares anything
 
 CONTAINER = f"""[Container]
 Image={IMAGE}
@@ -136,6 +146,7 @@ class Story:
         self.rng = random.Random(seed)
         self.steps = self.rng.sample(self.STEPS, n_steps)
         self.is_template = "scale" in self.steps
+        self.text = CONTAINER if has_containers else KINDS[seed % len(KINDS)]
         self.set = f"s{seed}"
         self.n_renames = self.version = 0
         self.backup = None
@@ -177,7 +188,7 @@ class Story:
         (folder / "fleet.set").write_text(f"{self.set}\n")
         (folder / f"{self.set}-busy.service").write_text(f"[Service]\nExecStart=sleep infinity\n[X-Fleet]\nMachineID={self.home.id}\n")
         number = "%i" if self.is_template else "1"
-        text = (CONTAINER if self.has_containers else SERVICE).format(
+        text = self.text.format(
             data=f"{self.set}-{number}", port=f"700{number}", version=self.version, works="yes" if works else "maybe")
         if has_database:
             (folder / self.unit("")).write_text(text + ("Instances=2\n" if self.is_template else "") + fleet_line)
@@ -189,8 +200,8 @@ class Story:
     def fleetctl(self, *arguments):
         return self.note(arguments, self.first.fleetctl("--request-timeout=30", *arguments, timeout_s=300))
 
-    def apply(self):
-        return self.fleetctl("apply", "--prune=all", "--healthy-for=0", "--block-attempts=30", self.set)
+    def apply(self, *flags):
+        return self.fleetctl("apply", "--prune=all", "--healthy-for=0", "--block-attempts=30", *flags, self.set)
 
     # The oracle
 
@@ -216,6 +227,9 @@ class Story:
     # The steps
 
     def begin(self):
+        if self.text == BOUND_SERVICE:
+            for machine in self.cluster.machines:  # so that it could start on the wrong one
+                machine.exec("mkdir", "-p", "-m700", "/var/lib/private", f"/{self.data_folder(1)}", f"/{self.data_folder(2)}").ok()
         self.write()
         self.fleetctl("drain", "m1").ok()
         self.apply().ok()
@@ -244,10 +258,10 @@ class Story:
         assert "--prune" in result.out + result.err, "apply does not advise --prune"
         self.apply().ok()
 
-    def fail_to_apply(self, n_renames=0, fleet_line=""):
+    def fail_to_apply(self, *flags, n_renames=0, fleet_line=""):
         self.n_renames += n_renames
         self.write(works=False, fleet_line=fleet_line)
-        assert self.apply().rc == 1, "a version that cannot start was applied"
+        assert self.apply(*flags).rc == 1, "a version that cannot start was applied"
         self.await_rows()
         self.n_renames -= n_renames
         self.write()
@@ -260,7 +274,10 @@ class Story:
         self.fail_to_apply()
 
     def failing_move(self):
-        self.fail_to_apply(fleet_line=f"MachineID={self.first.id}\n")
+        line = f"MachineID={self.first.id}\n"
+        self.write(fleet_line=line)
+        assert "--leave-data" in self.apply().err, "apply does not refuse a move without the data"
+        self.fail_to_apply(f"--leave-data={self.unit('')}", fleet_line=line)
 
     def prune_and_add(self):
         self.write(has_database=False)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The machine checks a unit's local data before each start, and fleetctl warns of data that a file does not declare."""
+"""The machine checks a unit's local data before each start, and fleetctl refuses a change that would leave it."""
 
 import tiers
 from doctor import beside_open_store
@@ -8,7 +8,7 @@ from harness import DOCTOR_PAUSE_S, ClusterTest, service, wait_for
 WAIT_S = 20
 
 
-def database(folder, *service_lines, fleet_lines=("Data=local",)):
+def database(folder, *service_lines, fleet_lines=()):
     """A service that adds a line to a file in its folder at each start."""
     return service(f"/bin/sh -c 'echo start >>{folder}/starts; exec sleep infinity'", service_lines=["Restart=always", *service_lines], fleet_lines=fleet_lines)
 
@@ -175,31 +175,31 @@ class DataCheck(ClusterTest):
     def test_an_update_back_to_a_deleted_folder_waits(self):
         self.start("two.service", "/var/lib/a", "StateDirectory=a")
         self.machine.put_unit("two.service", database("/var/lib/b", "StateDirectory=b"))
-        self.machine.fleetctl("start", "--replace", "--healthy-for=0", "two.service").ok()
+        self.machine.fleetctl("start", "--replace", "--leave-data=two", "--healthy-for=0", "two.service").ok()
         self.shell("mv /var/lib/a /var/lib/away")
         self.machine.put_unit("two.service", database("/var/lib/a", "StateDirectory=a"))
-        self.machine.fleetctl("start", "--replace", "--no-block", "two.service").ok()
+        self.machine.fleetctl("start", "--replace", "--leave-data=two", "--no-block", "two.service").ok()
         self.await_reason("two.service", "/var/lib/a is missing")
         self.shell("mv /var/lib/away /var/lib/a")
         self.await_starts("/var/lib/a", 2)
 
-    def test_a_destroyed_unit_starts_empty_with_a_warning(self):
+    def test_a_destroyed_unit_waits_for_its_data(self):
         self.start("old.service", "/var/lib/old", "StateDirectory=old")
         self.machine.fleetctl("destroy", "old.service").ok()
         wait_for(lambda: not self.machine.unit_files(), WAIT_S, "it is gone")
         self.shell("rm -r /var/lib/old")
-        result = self.machine.fleetctl("start", "old.service")
-        self.assertEqual(result.rc, 0, result)
-        self.assertIn("/var/lib/old was missing", result.err)
+        self.machine.fleetctl("start", "--no-block", "old.service").ok()
+        self.await_reason("old.service", "/var/lib/old is missing")
 
-    def test_a_state_directory_without_data_is_warned_of(self):
-        self.machine.put_unit("cache.service", database("/var/lib/cache", "StateDirectory=cache", fleet_lines=["Data=disposable"]))
-        self.machine.put_unit("loose.service", database("/var/lib/loose", "StateDirectory=loose", fleet_lines=[]))
-        self.addCleanup(self.machine.fleetctl, "undrain", "m1")
-        units = "cache.service", "loose.service"
-        for command in ("verify", *units), ("start", *units), ("rebalance", "--dry-run"), ("drain", "m1"):
-            result = self.machine.fleetctl(*command)
-            self.assertEqual(result.rc, 0, result)
-            self.assertRegex(result.err, "loose.service.*add Data=local")
-            self.assertNotIn("cache.service", result.err)
-        self.assertNotIn("fleet-data", "".join(self.machine.show(unit, "Requires") for unit in units))
+    def test_a_new_folder_is_refused_until_it_is_filled(self):
+        self.start("moved.service", "/var/lib/first", "StateDirectory=first", "DynamicUser=yes")
+        wait_for(lambda: self.shell("cat /run/fleet/data/moved.service.expected").endswith(" 1\n"), WAIT_S, "the cluster knows of the data")
+        pid = self.machine.main_pid("moved.service")
+        self.machine.put_unit("moved.service", database("/var/lib/second", "StateDirectory=second", "DynamicUser=yes"))
+        result = self.machine.fleetctl("start", "--replace", "moved.service")
+        self.assertEqual(result.rc, 1, result)
+        self.assertIn("/var/lib/second is missing. If that is meant, add --leave-data=moved.service", result.err)
+        self.assertEqual(self.machine.main_pid("moved.service"), pid)
+        self.shell("cp -a /var/lib/private/first /var/lib/private/second")
+        self.machine.fleetctl("start", "--replace", "--healthy-for=0", "moved.service").ok()
+        self.await_starts("/var/lib/second", 2)

@@ -18,8 +18,8 @@ class NewerThanTheBackup(JoinedTest):
         for name, text in {"fleet.set": f"{folder}\n", **files}.items():
             self.admin.exec("sh", "-c", f"mkdir -p /root/{folder} && cat >/root/{folder}/{name}", stdin=text).ok()
 
-    def apply(self, folder):
-        return self.admin.fleetctl("apply", "--healthy-for=0", f"/root/{folder}")
+    def apply(self, folder, *flags):
+        return self.admin.fleetctl("apply", "--healthy-for=0", *flags, f"/root/{folder}")
 
     def release(self, folder, files):
         self.write(folder, files)
@@ -61,7 +61,7 @@ class NewerThanTheBackup(JoinedTest):
         self.admin.exec("fleetd", "backup", timeout_s=180).ok()
 
         self.write("data", db(second))
-        self.assertIn("its local data stays behind", self.apply("data").ok())
+        self.assertIn("its local data stays behind", self.apply("data", "--leave-data=db").ok())
         for arguments in ["--set=data"], ["db"], ["--to=1", "db"]:
             self.assert_refuses("db.service does not fit the machine that has its local data", "rollback", *arguments)
         self.release("app", app(3))

@@ -30,7 +30,7 @@ class DataHasMoved(ClusterTest):
         self.cluster.lab.call("etcd-snapshot", f"{folder}/snapshot").ok()
         for name in "db", "idle":
             self.put(name, f"MachineID={m3_id}")
-            m1.fleetctl("start", "--replace", f"{name}.service").ok()
+            m1.fleetctl("start", "--replace", f"--leave-data={name}", f"{name}.service").ok()
         wait_for(lambda: (m2.root / "var/lib/fleet/data-records").read_text().count(" left ") == 2, WAIT_S)
         wait_for(lambda: (m3.root / "var/lib/fleet/data-records").read_text().count("{\"host") >= 2, WAIT_S)
         let_pass(self.cluster.ttl_s / 2)  # by now every machine knows etcd's revision from renewing its lease

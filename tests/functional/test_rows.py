@@ -4,7 +4,7 @@
 import unittest
 
 from harness import ClusterTest, keep_journals_if_failed
-from rows import Story, make_cluster
+from rows import KINDS, Story, make_cluster
 
 SEEDS = (1, 2, 4, 27, 2150)
 
@@ -16,6 +16,7 @@ class Rows(unittest.TestCase):
         self.addCleanup(keep_journals_if_failed, self, cluster)
         stories = [Story(cluster, seed, has_containers=False) for seed in SEEDS]
         self.assertEqual({step for story in stories for step in story.steps}, set(Story.STEPS), "choose seeds that draw every step")
+        self.assertEqual({story.text for story in stories}, set(KINDS), "choose seeds that draw every kind of unit")
         for story in stories:
             story.run()
             self.assertEqual(cluster.new_sanitizer_reports(), [])

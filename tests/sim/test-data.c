@@ -8,9 +8,11 @@
 #include "tests/sim/site.h"
 #include "tests/unit/fault.h"
 
-#define LOCAL "Data=local\n"
-#define ID_1  "MachineID=11111111111111111111111111111111\n"
-#define ID_4  "MachineID=44444444444444444444444444444444\n"
+#define LOCAL  "Data=local\n"
+#define SHARED "Data=shared\nExclusive=false\n"
+#define LEAVE  " --leave-data=a"
+#define ID_1   "MachineID=11111111111111111111111111111111\n"
+#define ID_4   "MachineID=44444444444444444444444444444444\n"
 
 enum { GOOD = 1, NEWER, NEVER_STARTS, CRASHES };
 enum { HOME = 4, ANYWHERE = 0, LIMIT_MS = 600 * 1000, SETTLE_MS = 5 * 1000, LOSS_MS = 60 * 1000 };
@@ -359,7 +361,11 @@ START_TEST(test_units_share_data_on_purpose) {
         begin_with(LOCAL);
         add("c.service", GOOD, "db", LOCAL "MachineOf=a.service\n");
         add("d.service", GOOD, "db", LOCAL ID_4);
-        add("e.service", GOOD, "db", LOCAL);
+        add("e.service", GOOD, "db", "");
+        expect("apply", 1, "add MachineOf=a.service to [X-Fleet] in place of MachineID=");
+        add("d.service", GOOD, "db", "MachineOf=c.service\n");
+        expect("plan", 1, "e.service: state:db is also the data of");
+        add("e.service", GOOD, "db", "Conflicts=a.service\n");
         expect("apply", 0, "");
         ck_assert(machine_of('c', 0) == HOME && machine_of('d', 0) == HOME &&
                   machine_of('e', 0) == 1);
@@ -368,31 +374,104 @@ START_TEST(test_units_share_data_on_purpose) {
 }
 END_TEST
 
-static void expect_start(const char *name, const char *text) {
+static void expect_file(const char *verb, const char *name, int exit_code, const char *text) {
         char command[200];
 
-        (void)snprintf(command, sizeof(command), "start %.150s/%s", site.folder, name);
-        expect(command, 0, text);
+        (void)snprintf(command, sizeof(command), "%.30s %.130s/%s", verb, site.folder, name);
+        expect(command, exit_code, text);
 }
 
-/* Machine 1 is busier than HOME, and the others are drained. */
-START_TEST(test_a_new_unit_keeps_away_from_data_in_use) {
-        begin_with(LOCAL);
-        add("f@.service", GOOD, "other", "Data=disposable\nInstances=3\n" ID_1);
-        expect("apply", 0, "");
-        site_run(&site, "drain %s", site.sim.machines[2].id);
-        site_run(&site, "drain %s", site.sim.machines[3].id);
+START_TEST(test_a_new_unit_on_data_in_use_is_refused) {
+        static const char refusal[] = "state:db is also the data of a.service";
+
+        begin_with("");
+        put("b.service", GOOD, "");
+        expect("apply --set=other", 1, refusal);
+        expect_file("start", "b.service", 1, refusal);
+        expect_file("submit", "b.service", 1, refusal);
+        put("b.service", GOOD, "Data=disposable\n");
+        expect_file("start", "b.service", 1, refusal);
+        put("b.service", GOOD, "MachineMetadata=hostname=host4\n");
+        expect_file("start", "b.service", 1, refusal);
+        ck_assert_uint_eq(n_begun, 0);
+
         allowed = 1;
-        put("b.service", GOOD, LOCAL);
-        expect("plan --set=other", 0, "first run: fleetctl destroy a.service");
-        expect_start("b.service", "b.service does not have the data of a.service");
-        add("c.service", GOOD, "db", LOCAL);
-        expect_start("c.service", "c.service and a.service use the same data");
-        expect("destroy a.service c.service", 0, "the data of a.service stays on machine");
-        allowed = HOME;
-        put("b.service", GOOD, LOCAL ID_4);
+        put("b.service", GOOD, "MachineMetadata=hostname=host1\n");
+        expect_file("start", "b.service", 0, "");
+        put("c.service", GOOD, "MachineID=22222222\n");
+        expect_file("start", "c.service", 0, "");
+        add("d@.service", GOOD, "other", "Instances=6\n");
+        expect("apply --set=other", 1, "6 instances name state:other");
+        end();
+}
+END_TEST
+
+START_TEST(test_a_change_that_leaves_the_data_is_refused) {
+        static const char *const changes[][2] = { { "new", "" },
+                                                  { "db", ID_1 },
+                                                  { "db", "Global=true\n" } };
+
+        begin_with("");
+        for (size_t i = 0; i < ELEMENTSOF(changes); i++) {
+                add("a.service", GOOD, changes[i][0], changes[i][1]);
+                expect("apply", 1, "If that is meant, add --leave-data=a.service");
+                expect_file("start --replace", "a.service", 1, "--leave-data=a.service");
+        }
+        site_write_folder(&site);
+        add("b.service", GOOD, "%N", "");
+        expect("apply --prune=all", 1, "and not on that of a.service");
+        expect("destroy a.service", 0, "");
+        add("a.service", GOOD, "new", "");
+        expect_file("start", "a.service", 1, "unless you have filled state:new");
+        ck_assert_uint_eq(n_begun, 0);
+
+        expect_file("start" LEAVE, "a.service", 0, "");
+        add("a.service", GOOD, "newer", "");
+        expect_file("start --replace" LEAVE, "a.service", 0, "");
+        expect("rollback a.service", 0, "");
+        ck_assert_uint_eq(n_begun, 3);
+        end();
+}
+END_TEST
+
+START_TEST(test_a_unit_that_has_never_run_has_nothing_to_leave) {
+        begin_with("");
+        add("c.service", NEVER_STARTS, "typo", "");
+        expect("apply", 1, "");
+        add("c.service", GOOD, "other", "");
         expect("apply", 0, "");
-        ck_assert_uint_eq(machine_of('b', 0), HOME);
+        end();
+}
+END_TEST
+
+static void on_shared_event(Site *unused, Copy copy, FakeEvent event, const Process *before) {
+        (void)unused;
+        (void)before;
+        if (event != FAKE_BEGAN || copy.service != 0)
+                return;
+        n_begun++;
+        for (size_t i = 1; i < SITE_MACHINES; i++)
+                ck_assert_msg(i == copy.machine || !runs((Copy){ 0, 0, i }), "it runs twice");
+}
+
+START_TEST(test_a_unit_on_shared_data_stops_first) {
+        char command[64];
+        size_t leaving;
+
+        begin_with(SHARED);
+        site.on_event = on_shared_event;
+        put("a.service", NEWER, "Data=shared\n");
+        expect("apply", 1, "Data=shared needs Exclusive=");
+        put("a.service", NEWER, SHARED "Port=80\nUpdateOrder=start-first\n");
+        expect("apply", 0, "it has Data=shared");
+
+        (void)snprintf(command, sizeof(command), "drain --wait %s", site.sim.machines[HOME].id);
+        expect(command, 0, "");
+        leaving = machine_of('a', 0);
+        sim_leave(&site.sim, leaving);
+        rig_run_ms(&site.sim.rig, LOSS_MS);
+        sim_stop(&site.sim, leaving);
+        ck_assert(n_begun == 3 && machine_of('a', 0) != 0);
         end();
 }
 END_TEST
@@ -401,7 +480,7 @@ START_TEST(test_a_start_after_a_destroy_is_a_rename) {
         begin_with(LOCAL);
         expect("destroy a.service", 0, "");
         put("b.service", GOOD, LOCAL);
-        expect_start("b.service", "");
+        expect_file("start", "b.service", 0, "");
         ck_assert_uint_eq(machine_of('b', 0), HOME);
         end();
 }
@@ -412,7 +491,7 @@ START_TEST(test_a_revert_returns_to_the_data_that_it_left) {
                 begin_with(is_pinned ? LOCAL ID_4 : LOCAL);
                 allowed = ANYWHERE;
                 put("a.service", NEVER_STARTS, LOCAL ID_1);
-                expect("apply", 1, "starts on empty data");
+                expect("apply" LEAVE, 1, "starts on empty data");
                 ck_assert_uint_eq(machine_of('a', 0), HOME);
                 expect("data list", 0, "current");
                 ck_assert_ptr_null(strstr(ctl.output.data, "stale"));
@@ -425,7 +504,7 @@ START_TEST(test_the_list_warns_of_a_stale_copy_that_is_still_needed) {
         begin_with(LOCAL);
         allowed = 1;
         put("a.service", NEVER_STARTS, LOCAL ID_1);
-        expect("apply --no-revert", 1, "starts on empty data");
+        expect("apply --no-revert" LEAVE, 1, "starts on empty data");
         expect("data list", 0, "Keep the copy on machine host4");
 
         put("a.service", NEWER, LOCAL ID_1);
@@ -444,7 +523,7 @@ START_TEST(test_a_revert_stays_where_the_unit_has_been_active) {
                 begin_with(lines);
                 allowed = 1;
                 put("a.service", CRASHES, LOCAL ID_1);
-                expect("apply", 1, "has data on two machines");
+                expect("apply" LEAVE, 1, "has data on two machines");
                 put("a.service", NEWER, lines);
                 expect("apply", 0, "");
                 ck_assert_uint_eq(machine_of('a', 0), 1);
@@ -454,7 +533,8 @@ START_TEST(test_a_revert_stays_where_the_unit_has_been_active) {
                 expect("apply", 0, "");
                 allowed = HOME;
                 put("a.service", NEWER, LOCAL ID_4);
-                expect("apply", 0, "starts on older data");
+                expect("apply", 1, "starts on older data");
+                expect("apply" LEAVE, 0, "starts on older data");
                 ck_assert_uint_eq(machine_of('a', 0), HOME);
                 end();
         }
@@ -463,8 +543,8 @@ END_TEST
 
 START_TEST(test_either_content_makes_data_local) {
         for (int adds = 0; adds < 2; adds++) {
-                begin_with(adds ? "" : LOCAL);
-                put("a.service", NEWER,
+                begin_with(adds ? "Data=disposable\n" : LOCAL);
+                add("a.service", NEWER, "",
                     adds ? LOCAL "UpdateOrder=start-first\n" : "UpdateOrder=start-first\n");
                 expect("apply", 0, "");
                 lose_home();
@@ -480,8 +560,10 @@ END_TEST
 
 START_TEST(test_apply_stops_nothing_for_what_fits_nowhere) {
         for (int has_data = 0; has_data < 2; has_data++) {
-                begin_with(has_data ? LOCAL : "");
-                put("a.service", NEWER, "MachineMetadata=hostnme=x\n");
+                begin_with(has_data ? "" : "Data=disposable\n");
+                put("a.service", NEWER,
+                    has_data ? "MachineMetadata=hostnme=x\n"
+                             : "MachineMetadata=hostnme=x\nData=disposable\n");
                 expect("apply", 1, "Nothing was changed");
                 ck_assert(n_begun == 0 && machine_of('a', 0) == HOME);
                 end();
@@ -495,21 +577,21 @@ START_TEST(test_plan_names_a_renamed_folder_or_volume) {
 
         begin_with(LOCAL);
         add("a.service", GOOD, "new", LOCAL);
-        expect("apply", 0, "starts on empty data, unless you have filled state:new");
+        expect("apply" LEAVE, 0, "starts on empty data, unless you have filled state:new");
         add("a.service", GOOD, "db", LOCAL);
         site_write_file(&site, "c.container", container);
         site_write_file(&site, "c.volume", "[Volume]\nLabel=a=b\n");
-        expect("apply", 0, "starts on older data: state:db");
+        expect("apply" LEAVE, 0, "starts on older data: state:db");
 
         site_write_file(&site, "c.container",
                         "[Container]\nImage=example.org/db:1\nVolume=c.volume:/other\n"
                         "Mount=type=volume,src=more,dst=/more\n");
-        expect("plan", 0, "c.volume is no longer mounted at /data");
-        expect("plan", 0, "loses what it has written to /more");
+        expect("apply", 1, "c.volume is no longer mounted at /data. If that is meant");
         site_write_file(&site, "c.container", container);
 
         site_write_file(&site, "c.volume", "[Volume]\nVolumeName=other\n");
-        expect("plan", 0, "unless you have filled volume:other");
+        expect("plan", 0, "leaves c.container on volume:systemd-c until its next restart");
+        expect("apply", 1, "unless you have filled volume:other");
         put("a.service", GOOD, LOCAL);
         site_write_file(&site, "d.container",
                         "[Container]\nImage=example.org/db:1\nVolume=d.volume:/data\n");
@@ -522,16 +604,15 @@ START_TEST(test_plan_names_a_renamed_folder_or_volume) {
 }
 END_TEST
 
-START_TEST(test_destroy_leaves_only_a_preference) {
-        begin_with(LOCAL);
-        expect("destroy a.service", 0, "");
+START_TEST(test_destroy_keeps_a_unit_with_its_data) {
+        begin_with("");
+        expect("destroy a.service", 0, "the data of a.service stays on machine");
+        change_leader();
         expect("apply", 0, "");
         lose_home();
-        ck_assert_uint_eq(n_begun, 1);
-
-        allowed = ANYWHERE;
         expect("destroy --no-block a.service", 0, "");
-        expect("apply", 0, "has data on two machines");
+        expect("apply", 1, "fleetctl data forget a.service");
+        ck_assert_uint_eq(n_begun, 1);
         end();
 }
 END_TEST
@@ -572,7 +653,10 @@ int main(int argc, char **argv) {
                 test_a_renamed_pod_goes_to_the_data_of_its_container,
                 test_many_replicas_get_their_records,
                 test_units_share_data_on_purpose,
-                test_a_new_unit_keeps_away_from_data_in_use,
+                test_a_new_unit_on_data_in_use_is_refused,
+                test_a_change_that_leaves_the_data_is_refused,
+                test_a_unit_that_has_never_run_has_nothing_to_leave,
+                test_a_unit_on_shared_data_stops_first,
                 test_a_start_after_a_destroy_is_a_rename,
                 test_a_revert_returns_to_the_data_that_it_left,
                 test_the_list_warns_of_a_stale_copy_that_is_still_needed,
@@ -580,7 +664,7 @@ int main(int argc, char **argv) {
                 test_either_content_makes_data_local,
                 test_apply_stops_nothing_for_what_fits_nowhere,
                 test_plan_names_a_renamed_folder_or_volume,
-                test_destroy_leaves_only_a_preference,
+                test_destroy_keeps_a_unit_with_its_data,
                 test_only_forget_gives_a_lost_machines_data_up,
         };
 

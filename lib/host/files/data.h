@@ -13,11 +13,9 @@
 /* Written by fleetd: a DataExpectation. Without this file, nothing is checked. */
 static const char data_file_expected[] = ".expected";
 
-/* Messages for people. From fleet-data: why the start waits; that the unit was let start empty; that
- * a boot would not bring its disk back. From fleet-quadlet: which volumes of its image the unit does
- * not keep. */
+/* Messages for people. From fleet-data: why the start waits; that a boot would not bring its disk back.
+ * From fleet-quadlet: which volumes of its image the unit does not keep. */
 static const char data_file_missing[] = ".missing";
-static const char data_file_empty[] = ".empty";
 static const char data_file_boot[] = ".boot";
 static const char data_file_image[] = ".image";
 

@@ -112,7 +112,7 @@ static void read_message(HostSystemd *host, const char *file) {
         HostEntry *entry;
         size_t n_bytes;
 
-        if (!STREQ_ANY(suffix, data_file_missing, data_file_empty, data_file_boot, data_file_image))
+        if (!STREQ_ANY(suffix, data_file_missing, data_file_boot, data_file_image))
                 return;
         if (former)
                 hash_map_remove(&host->data->messages, former);
@@ -342,7 +342,6 @@ int systemd_data_expect(Host *base, const char *name, DataExpectation expected) 
         if (r < 0 || expected.id == former.id)
                 return r;
 
-        (void)data_file_set(host->data_directory, name, data_file_empty, NULL);
         (void)data_file_set(host->data_directory, name, data_file_boot, NULL);
         if (expected.id == 0)
                 (void)data_file_set(host->data_directory, name, data_file_mounts, NULL);

@@ -103,6 +103,45 @@ static bool any_holds_data(const UnitFile *file, const char *name,
         return is_found;
 }
 
+/* Splits at blanks outside quotes, and removes the quotes. A backslash continues the line. */
+static int split_words(const char *value, StrList *words) {
+        _cleanup_(freep) char *word = malloc(strlen(value) + 1);
+        size_t n_bytes = 0;
+        char quote = '\0';
+        int r = word ? 0 : -ENOMEM;
+
+        for (const char *c = value; r == 0 && *c; c++) {
+                if (*c == quote)
+                        quote = '\0';
+                else if (!quote && strchr("\"'", *c))
+                        quote = *c;
+                else if (quote || !strchr(word_ends, *c))
+                        word[n_bytes++] = *c;
+                else if (n_bytes > 0) {
+                        r = strlist_add_bytes(words, word, n_bytes);
+                        n_bytes = 0;
+                }
+        }
+        return r == 0 && n_bytes > 0 ? strlist_add_bytes(words, word, n_bytes) : r;
+}
+
+/* [-]SOURCE[:TARGET[:FLAGS]] ... */
+static bool bind_paths_hold_data(const char *value) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        bool is_found = split_words(value, &words) < 0;
+
+        for (size_t i = 0; i < words.n_items; i++)
+                is_found |= rootfs_holds_data(words.items[i] + (words.items[i][0] == '-'));
+        return is_found;
+}
+
+static bool service_holds_data(const UnitFile *file) {
+        FOREACH_OPTION_IN_FORCE (option, file, "Service", "BindPaths")
+                if (bind_paths_hold_data(option->value))
+                        return true;
+        return unit_file_get_last(file, "Service", "StateDirectory");
+}
+
 bool unit_source_holds_data(const char *source) {
         return source_holds_data(source, "");
 }
@@ -111,6 +150,10 @@ bool unit_data_is_waived(const UnitFile *file) {
         const char *data = unit_file_get_last(file, "X-Fleet", "Data");
 
         return STREQ_ANY(data, "shared", "disposable");
+}
+
+bool unit_data_is_shared(const UnitFile *file) {
+        return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "shared");
 }
 
 bool unit_data_is_declared(const UnitFile *file) {
@@ -122,7 +165,8 @@ bool unit_data_is_declared(const UnitFile *file) {
 bool unit_data_is_local(const UnitFile *file) {
         if (unit_data_is_waived(file))
                 return false;
-        return unit_data_is_declared(file) || any_holds_data(file, "Volume", volume_holds_data) ||
+        return unit_data_is_declared(file) || service_holds_data(file) ||
+               any_holds_data(file, "Volume", volume_holds_data) ||
                any_holds_data(file, "Mount", mount_holds_data) ||
                any_holds_data(file, "Rootfs", rootfs_holds_data) ||
                any_holds_data(file, "PodmanArgs", flags_hold_data);
@@ -207,28 +251,6 @@ static int add_mount(StrList *names, const char *value) {
 
 static int add_rootfs(StrList *names, const char *value) {
         return rootfs_holds_data(value) ? add_source(names, value, ":") : 0;
-}
-
-/* Splits at blanks outside quotes, and removes the quotes. A backslash continues the line. */
-static int split_words(const char *value, StrList *words) {
-        _cleanup_(freep) char *word = malloc(strlen(value) + 1);
-        size_t n_bytes = 0;
-        char quote = '\0';
-        int r = word ? 0 : -ENOMEM;
-
-        for (const char *c = value; r == 0 && *c; c++) {
-                if (*c == quote)
-                        quote = '\0';
-                else if (!quote && strchr("\"'", *c))
-                        quote = *c;
-                else if (quote || !strchr(word_ends, *c))
-                        word[n_bytes++] = *c;
-                else if (n_bytes > 0) {
-                        r = strlist_add_bytes(words, word, n_bytes);
-                        n_bytes = 0;
-                }
-        }
-        return r == 0 && n_bytes > 0 ? strlist_add_bytes(words, word, n_bytes) : r;
 }
 
 /* NAME[:LINK[:FLAGS]] ... */

@@ -58,8 +58,8 @@ static inline bool unit_data_differs(const StrList *a, const StrList *b) {
 bool unit_data_may_be_renamed(const char *former, const char *name);
 
 /* Would the unit lose its data if it moved? Data= decides. Without a valid Data=, it would if it has
- * DataPath= or a named volume, is a container that may write to a folder of the machine that survives
- * a reboot, or mounts anything by PodmanArgs=. */
+ * DataPath=, StateDirectory= or a named volume, mounts a folder of the machine writable that survives a
+ * reboot, or mounts anything by PodmanArgs=. */
 bool unit_data_is_local(const UnitFile *file);
 
 /* Does [X-Fleet] itself make the data local, by Data=local, DataPath= or Backup=? */
@@ -67,6 +67,9 @@ bool unit_data_is_declared(const UnitFile *file);
 
 /* Does the file have Data=shared or Data=disposable? */
 bool unit_data_is_waived(const UnitFile *file);
+
+/* Does the file have Data=shared? */
+bool unit_data_is_shared(const UnitFile *file);
 
 /* Is the source of a mount a volume, or a path that survives a reboot? */
 bool unit_source_holds_data(const char *source);

@@ -96,21 +96,6 @@ static int check_attached(const UnitFile *file, const UnitOption *option, StrLis
                 option->name, path);
 }
 
-static int check_state_directory(const UnitFile *file, const char *name, StrList *warnings) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        int r;
-
-        if (!unit_file_get_last(file, "Service", "StateDirectory") ||
-            unit_file_get_last(file, "X-Fleet", "Data") || unit_data_is_local(file))
-                return 0;
-        r = requirements_new(&requirements, file, name);
-        if (r < 0 || requirements->global)
-                return r;
-        return strlist_add(
-                warnings,
-                "StateDirectory= stays behind when the unit moves, and it starts empty: add Data=local to [X-Fleet], or Data=disposable");
-}
-
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings) {
         static const char keys[][8] = { "Volume", "Mount" };
         const char *section = quadlet_section(quadlet_kind(name));
@@ -121,7 +106,7 @@ int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnin
         for (size_t i = 0; *section && i < ELEMENTSOF(keys); i++)
                 FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
                         r = r ?: check_unnamed(option, name, warnings) ?: check_attached(file, option, warnings);
-        return r ?: check_state_directory(file, name, warnings);
+        return r;
 }
 
 static const char *why_unchecked(const UnitFile *file, const char *data) {
@@ -133,6 +118,10 @@ static const char *why_unchecked(const UnitFile *file, const char *data) {
         if (kind == DATA_VOLUME && !sandbox_runs_as_root(file))
                 return "it is in the storage of another user than root: mount a folder of the machine instead";
         return NULL;
+}
+
+bool unchecked_data_is_accepted(const UnitFile *file, const char *name) {
+        return unit_file_get_last(file, "X-Fleet", "Data") || quadlet_kind(name) == QUADLET_VOLUME;
 }
 
 int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings) {

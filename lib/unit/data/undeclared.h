@@ -16,13 +16,16 @@ enum { VOLUME_LINE_BYTES = 192 /* room for undeclared_volume_line(), which cuts 
 /* Does the file have Data=disposable, which silences all of these warnings? */
 bool unit_data_is_disposable(const UnitFile *file);
 
-/* Append a warning for each volume without a source, each attached path that is mounted writable, and
- * StateDirectory= without Data=. Returns 0 or -ENOMEM. */
+/* Append a warning for each volume without a source, and each attached path that is mounted writable.
+ * Returns 0 or -ENOMEM. */
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings);
 
 /* Append a warning for each piece of local data that the machine cannot find before a start, and so
  * does not check; or one if no option names that data. Returns 0 or -ENOMEM. */
 int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings);
+
+/* Are those only warnings? They are if the file has Data=, and for a volume that has its own driver. */
+bool unchecked_data_is_accepted(const UnitFile *file, const char *name);
 
 /* Write the line that gives the container `name` a named volume at `target`, and return it:
  * "Volume=db-data:/data". */

@@ -41,6 +41,20 @@ START_TEST(test_data_waits_for_its_machine) {
 }
 END_TEST
 
+/* As after an upgrade that makes its data local: the placement has no home yet. */
+START_TEST(test_an_assigned_unit_gets_its_home_even_if_that_is_away) {
+        _cleanup_(cluster_done) Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        view_machine(&cluster, "m1", "");
+        view_unit(&cluster, "db", LOCAL, L, 1);
+        view_row(&cluster, "m2", "db", LOCAL, 1);
+        view_placement(&cluster, "db", "m2", NULL, 1);
+        view_plan_all(&cluster);
+        EXPECT(&cluster, "db=m2");
+}
+END_TEST
+
 START_TEST(test_data_outlasts_updates) {
         _cleanup_(cluster_done) Cluster cluster;
 
@@ -154,6 +168,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_data_waits_for_its_machine,
+                test_an_assigned_unit_gets_its_home_even_if_that_is_away,
                 test_data_outlasts_updates,
                 test_an_old_podman_takes_back_a_container_whose_data_it_has,
                 test_an_operator_moves_a_unit_from_its_data,

@@ -252,6 +252,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         parts = path.split("/")
         if path == "/fleet/v1/wait":
             return self.wait(cluster, body, trouble)
+        if (self.command, path) == ("GET", "/fleet/v1/data"):
+            return self.reply(200, {"data": []})
         if path in ("/fleet/v1/units", "/fleet/v1/state", "/fleet/v1/machines") and self.command == "GET":
             return self.page(cluster, parts[-1], query)
         if path == "/fleet/v1/units" and self.command == "POST":

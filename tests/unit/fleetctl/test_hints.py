@@ -39,6 +39,9 @@ class HintTest(RequestTest):
         return [line for line in self.do(command, code, PATH="/nowhere").stderr.splitlines()
                 if "is not installed here" not in line and line != "Nothing was changed."]
 
+    def refuses(self, files, part, command="verify"):
+        self.assertIn(part, self.do(command + " " + self.folder(files), 1, PATH="/nowhere").stderr)
+
     def expect(self, files, *parts, command="verify", code=0):
         """There is a line for each part, and no other. For verify, the folder gets the networks and volumes that it names."""
         for name, kind in re.findall(r"=([\w@%]+)\.(network|volume)\b", "".join(files.values()) if command == "verify" else ""):
@@ -115,8 +118,9 @@ class Apart(HintTest):
             self.expect({"app@.container": NET + count, "db.container": NET}, OF_DB)
             self.expect({"app@.container": NET + count})
             own = BOX + "Volume=v@%i.volume:/v\n" + count
-            self.expect({"a@.container": own, "b@.container": own}, "add MachineOf=a@%i.container to")
-        self.expect({"a@.container": VOLUME + fleet("Instances=3")}, "add MachineOf=a@1.container to")
+            if count:
+                self.refuses({"a@.container": own, "b@.container": own}, "add MachineOf=a@%i.container to")
+        self.expect({"a@.container": VOLUME + fleet("Instances=3")})
         self.expect({"a@.container": VOLUME + fleet("Instances=3", "Spread=zone")})
 
     def test_options_that_put_them_together(self):
@@ -132,23 +136,30 @@ class Apart(HintTest):
 
     def test_networks_and_volumes(self):
         both = NET + "Volume=v.volume:/v\n"
-        self.expect({"db.container": both, "web.container": both}, "v.volume with db.container")
+        self.refuses({"db.container": both, "web.container": both}, "is also the data of db.container")
+        cache = VOLUME + fleet("Data=disposable")
+        self.expect({"db.container": cache, "web.container": cache}, "v.volume with db.container")
         self.expect({"app.container": NET, "db.container": both}, OF_DB)
         self.expect({"db.container": NET, "p.pod": "[Pod]\nNetwork=n.network\n"}, OF_DB)
         self.expect({"db.container": NET, "web.container": NET, "n.network": "[Network]\nDriver=macvlan\n"})
         self.expect({"a.container": VOLUME + "Pod=p.pod\n", "b.container": VOLUME + "Pod=p.pod\n", "p.pod": "[Pod]\nPodName=p\n"})
-        for option in ("Data=shared", "Global=true", "Conflicts=db.container", "MachineOf=db.container"):
+        for option in ("Data=shared\nExclusive=true", "Global=true", "Conflicts=db.container", "MachineOf=db.container"):
             self.expect({"db.container": VOLUME, "web.container": VOLUME + fleet(option)})
 
     def test_volumes_without_a_file(self):
         keys = BOX + "Volume=keys:/k:z\n"
         for command in ("verify", "plan"):
-            self.expect({"db.container": keys, "web.container": keys},
-                        "it shares a named volume with db.container only on the same machine, but they may be " + OF_DB, command=command)
+            self.refuses({"db.container": keys, "web.container": keys}, "To share it, add MachineOf=db.container", command)
+        for db, web in ("MachineID=" + IDS[0], "MachineID=" + IDS[1]), ("MachineMetadata=env=live", "MachineMetadata=env=staging"):
+            self.expect({"db.container": keys + fleet(db), "web.container": keys + fleet(web)})
+            self.refuses({"db.container": keys + fleet(db), "web.container": keys + fleet(db)}, "is also the data of")
+        self.refuses({"db.container": keys + fleet("Data=shared")}, "Data=shared needs Exclusive=")
+        self.expect({"db@.container": keys + fleet("Data=shared", "Instances=2")})
+        self.refuses({"db.container": BOX + "Volume=${KEYS}:/k\n"}, "spell it out; or accept that with Data=local")
         self.expect({"db.container": keys, "web.container": keys + fleet("MachineOf=db.container")})
         self.expect({"db.container": BOX + "Volume=v:/v\n", "web.container": VOLUME})
-        for source in ("/keys:", "%N:", "${KEYS}:", ".:", ""):
-            files = {name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env") for name in ("db.container", "web.container")}
+        for source in ("/%N:", "%N:", "${KEYS}:", ".:", ""):
+            files = {name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env", "Data=local" * ("$" in source)) for name in ("db.container", "web.container")}
             warning = {"": "add Data=disposable", ".:": "add Data=disposable", "${KEYS}:": "spell it out"}.get(source)
             self.expect(files | {"a.env": ""}, *[warning] * (2 if warning else 0))
 
@@ -193,9 +204,13 @@ class Apart(HintTest):
     def test_units_that_only_the_cluster_has(self):
         self.hints("apply --set=s " + self.folder({"db.container": VOLUME}))
         self.hints("submit " + self.folder({"v.volume": "[Volume]\nCopy=true\n"}) + "/v.volume")
-        for files in ({"web.service": needs("db.service")}, {"app.container": BOX + "Volume=v.volume:/w\n"}):
-            self.expect(files)
-            self.expect(files, OF_DB, command="plan", code=int("web.service" in files))
+        web, app = {"web.service": needs("db.service")}, {"app.container": BOX + "Volume=v.volume:/w\n"}
+        self.expect(web)
+        self.expect(web, OF_DB, command="plan", code=1)
+        self.expect(app)
+        for machine in self.cluster.machines:
+            machine["facts"] = {"podman": "5.0.0"}
+        self.refuses(app, "add MachineOf=db.container", "plan")
         self.expect({"app.container": VOLUME}, command="plan --set=s --prune=all")
 
 

@@ -173,12 +173,11 @@ class Check(unittest.TestCase):
         self.expect(2, UNUSED)
         self.passes()
 
-    def test_data_of_a_destroyed_unit_is_only_warned_of(self):
+    def test_data_that_2_4_0_has_made_optional_is_awaited(self):
         self.run_once()
         self.take_away()
         self.expect(1, OPTIONAL)
-        self.assertEqual(self.begin("check").wait(30), 0)
-        self.assertIn("db was missing", (self.top / "db.service.empty").read_text())
+        self.waits("missing")
 
 
 if __name__ == "__main__":

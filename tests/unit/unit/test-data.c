@@ -38,6 +38,8 @@ START_TEST(test_data_that_is_local) {
                 "[Container]\nPodmanArgs=\"--mount=type=volume,source=db,target=/data\"",
                 "[Container]\nPodmanArgs=--volumes-from db",
                 "[Pod]\nVolume=db:/data",
+                "[Service]\nStateDirectory=db",
+                "[Service]\nBindPaths=/run/a -/srv/db:/mnt",
                 "[X-Fleet]\nData=local",
                 "[X-Fleet]\nDataPath=/srv/db",
         };
@@ -62,7 +64,9 @@ START_TEST(test_data_that_is_not_local) {
                 "[Container]\nPodmanArgs=--variant v8 --name a-v ",
                 "[Container]\nVolume=db:/data\n[X-Fleet]\nData=shared",
                 "[Container]\nVolume=db:/data\n[X-Fleet]\nData=disposable",
-                "[Service]\nVolume=db:/data\nStateDirectory=db",
+                "[Service]\nVolume=db:/data\nStateDirectory=db\nStateDirectory=",
+                "[Service]\nStateDirectory=db\n[X-Fleet]\nData=disposable",
+                "[Service]\nBindPaths=/run -/dev/kvm \"/tmp/a b:/srv\"\nBindReadOnlyPaths=/srv",
         };
 
         expect(texts, ELEMENTSOF(texts), false);

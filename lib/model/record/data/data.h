@@ -4,7 +4,7 @@
 /* data/<unit>: where the local data of a unit is. The record outlives the unit.
  *
  * The leader writes it together with the unit's placement (engine/view/data-record.h). The agent sets
- * `use` to DATA_USED, and the API sets `destroyed` and `is_forgotten`. After a restore, a
+ * `use` to DATA_USED, and the API sets `is_forgotten`. After a restore, a
  * machine may write it again (agent/restore/record-data.c). So every write compares its revision. */
 
 #include <stdint.h>
@@ -21,7 +21,7 @@ enum {
 typedef enum DataUse {
         DATA_UNUSED,   /* no unit is known to have been active on it, so it may not exist yet */
         DATA_USED,     /* a unit has been active on it: it must be there */
-        DATA_OPTIONAL, /* its unit was destroyed since: if it is gone, the unit starts empty */
+        DATA_OPTIONAL, /* only 2.4.0 writes it, after a destroy; the data must be there, too */
 } DataUse;
 
 /* Data that a unit has left behind, by a move or because its file no longer names it. */
@@ -69,8 +69,7 @@ typedef struct DataRecord {
         const char *from; /* the unit that had the data before a rename, or NULL */
         /* A MachineID= that a revert has brought back, and that leads to older data; or NULL. */
         const char *overruled;
-        /* The unit's last generation when it was destroyed; else 0. For a later unit, `machine` is
-         * only a preference. */
+        /* Not 0 if 2.4.0 has destroyed the unit. Such a record has no marker (cluster-data.h). */
         uint64_t destroyed;
         bool is_forgotten; /* the record binds the unit no longer; it may begin empty anywhere */
         /* No unit uses the data for now: its container mounts none, or the leader has seen the unit's

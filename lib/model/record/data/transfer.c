@@ -14,9 +14,9 @@
 
 enum { SNAPSHOT_ID_DIGITS = 64 };
 
-static const FieldWord verbs[] = { "backup", "snapshots", "restore", "move" };
+static const FieldWord verbs[] = { "backup", "snapshots", "restore", "move", "inspect" };
 static const FieldWords verb_words = { verbs, ELEMENTSOF(verbs),
-                                       "must be backup, snapshots, restore or move" };
+                                       "must be backup, snapshots, restore, move or inspect" };
 
 static const FieldWord stages[] = { "asked",    "taken",    "offered", "copied", "stopped",
                                     "received", "switched", "done",    "failed" };
@@ -188,7 +188,7 @@ static bool moves_on(const TransferRecord *first, const TransferRecord *second) 
 }
 
 bool transfer_conflicts(const TransferRecord *a, const TransferRecord *b) {
-        if (a->verb == TRANSFER_SNAPSHOTS || b->verb == TRANSFER_SNAPSHOTS)
+        if (transfer_only_reads(a) || transfer_only_reads(b))
                 return false;
         if (moves_on(a, b) || moves_on(b, a))
                 return false;

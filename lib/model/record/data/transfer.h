@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* transfer/<id>: one backup, restore or move of local data, or one listing of snapshots. The API writes
- * it, for the client that asks and for the machines that do the work (programs/transfer).
+/* transfer/<id>: one backup, restore or move of local data, a listing of snapshots, or a look at
+ * folders. The API writes it, for the client that asks and for the machines that do the work
+ * (programs/transfer).
  *
  *   backup, snapshots   ASKED -> TAKEN -> DONE
+ *   inspect             the same; it fails unless the machine has files under each of the names
  *   restore             ASKED -> TAKEN -> SWITCHED -> DONE
  *   move                every stage up to DONE; target and source take turns
  *
@@ -36,6 +38,7 @@ typedef enum TransferVerb {
         TRANSFER_SNAPSHOTS,
         TRANSFER_RESTORE,
         TRANSFER_MOVE,
+        TRANSFER_INSPECT,
 } TransferVerb;
 
 /* How far it is. A stage never goes back. */
@@ -126,7 +129,7 @@ typedef struct TransferSecret {
 } TransferSecret;
 DECLARE_RECORD(TransferSecret, transfer_secret)
 
-/* "backup", "snapshots", "restore" or "move". Static. */
+/* "backup", "snapshots", "restore", "move" or "inspect". Static. */
 const char *transfer_verb_to_string(TransferVerb verb);
 
 /* Can this be the last part of the key? */
@@ -143,6 +146,11 @@ static inline bool transfer_has_ended(const TransferRecord *record) {
 /* Has no machine taken the request in time? A restore must not begin when nobody expects it. */
 static inline bool transfer_is_void(const TransferRecord *record, uint64_t now_s) {
         return record->stage == TRANSFER_ASKED && record->at_s + TRANSFER_TAKE_S < now_s;
+}
+
+/* Is it a listing or an inspection, which leaves the data and its records alone? */
+static inline bool transfer_only_reads(const TransferRecord *record) {
+        return record->verb == TRANSFER_SNAPSHOTS || record->verb == TRANSFER_INSPECT;
 }
 
 /* Is it a restore or a move? */
