@@ -9,6 +9,7 @@ FLEET_BEFORE=ROOT in the environment names another installation to begin with.
 import shutil
 import unittest
 
+from doctor import OPEN_STORE
 from harness import Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
 from upgrading import TTL_S, former_root, upgrade
 
@@ -136,11 +137,12 @@ class Upgrade:
                 self.assertEqual(len(history.splitlines()[1:]), min(self.n_updates, 6), history)
 
     def check_records(self):
-        """A doctor of each version reads all records, and finds no problem."""
+        """A doctor of each version reads all records, and finds no problem but the lab's open store."""
         for machine in {version: machine for machine, version in self.versions.items()}.values():
             def is_healthy(machine=machine):
                 reply = machine.api("GET", "/fleet/v1/doctor")
                 problems = [finding for finding in reply.body.get("findings", []) if not finding.get("note") or finding["check"] == "records"]
+                problems = [finding for finding in problems if OPEN_STORE not in finding["what"]]
                 assert reply.status == 200 and not problems, problems or str(reply)
                 return True
 
