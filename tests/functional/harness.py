@@ -27,7 +27,8 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent.parent
 LAB = TOP / "tests" / "lab" / "lab"
-TTL_S = 3  # agent_ttl of every test cluster that sets no other
+TTL_S = 3  # agent_ttl of a cluster whose tests lose a machine, and wait for that
+DEFAULT_TTL_S = 15  # fleet's own default, which a busy host does not exceed by accident
 BUSY = 3  # everything may take this many times longer than on an idle host
 DOCTOR_PAUSE_S = 1  # for wait_for(): a run of doctor starts programs on every machine
 PREFIX = "/fleet/"
@@ -688,7 +689,7 @@ class ClusterTest(unittest.TestCase):
     etcd_guard = ()  # ("tls",): etcd requires client certificates; ("tls", "users"): and a user, whose tokens expire quickly
     etcd_env = None  # {"LAB_ETCD_QUOTA": bytes}: etcd's quota
     store_apart = False  # see Cluster
-    ttl_s = TTL_S
+    ttl_s = DEFAULT_TTL_S
     install_root = None  # set by `run`
 
     @classmethod

@@ -4,7 +4,7 @@
 import re
 import time
 
-from harness import Machine, service, wait_for
+from harness import TTL_S, Machine, service, wait_for
 from joined import PKI, JoinedTest
 
 STORE, API, AUTHORITY = 2379, 4443, 4444
@@ -30,6 +30,7 @@ def changed(token, part):
 
 class Admission(JoinedTest):
     n_machines = 3
+    ttl_s = TTL_S
 
     @classmethod
     def setUpClass(cls):

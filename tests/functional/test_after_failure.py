@@ -2,7 +2,7 @@
 """What follows a failed deployment, judged by the processes. tests/sim/test-after-failure.c has all combinations."""
 
 import tiers
-from harness import wait_for
+from harness import TTL_S, wait_for
 from updates import FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
 # As Alembic does, it refuses a schema that is newer than its own.
@@ -13,6 +13,7 @@ FAULT = f"test ! -e {SCRATCH}/bad-%p-$$VERSION || exit 1"
 
 class AfterFailure(UpdateTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

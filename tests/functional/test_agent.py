@@ -3,11 +3,12 @@
 
 import os
 
-from harness import ClusterTest, let_pass, service, sha1, wait_for
+from harness import TTL_S, ClusterTest, let_pass, service, sha1, wait_for
 
 
 class OneMachine(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def test_foreign_files_are_taken_away(self):
         machine = self.machines[0]

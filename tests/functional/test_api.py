@@ -8,7 +8,7 @@ import threading
 import time
 
 import prometheus
-from harness import ClusterTest, options_of, service, sha1, wait_for
+from harness import TTL_S, ClusterTest, options_of, service, sha1, wait_for
 
 V1 = "/fleet/v1"
 PORT = 49153
@@ -40,6 +40,7 @@ def error(status, message):
 
 class Api(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     @classmethod
     def setUpClass(cls):

@@ -8,7 +8,7 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 from watch import Watch
 
 INFRA = "/root/units/infra"
@@ -49,6 +49,7 @@ def folder_of_fifty():
 
 class Apply(ClusterTest):
     n_machines = 5
+    ttl_s = TTL_S
 
     def put_folder(self, files, folder=INFRA):
         """Replace the folder on the first machine."""

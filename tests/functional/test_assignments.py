@@ -3,7 +3,7 @@
 
 from pathlib import Path
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 TABLE = Path(__file__).resolve().parents[1] / "unit/unit/assignments.txt"
 SERVICE = "service", "[Service]\nExecStart=/bin/sleep 1\n"
@@ -20,6 +20,7 @@ STOP_JOB = "RefuseManualStop", "JobTimeoutUSec", "JobRunningTimeoutUSec"
 
 class Assignments(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def show_more(self, name, section, key):
         machine = self.machines[0]

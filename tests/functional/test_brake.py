@@ -5,7 +5,7 @@ import json
 import unittest
 
 import harness
-from harness import let_pass, service, wait_for
+from harness import TTL_S, let_pass, service, wait_for
 
 UNITS = [f"b{i}.service" for i in range(10)]
 
@@ -15,6 +15,7 @@ class Brake(harness.ClusterTest):
 
     n_machines = 5
     store_apart = True
+    ttl_s = TTL_S
 
     def placed(self):
         """Return the machine of each unit, and its main process."""

@@ -3,7 +3,7 @@
 
 import signal
 
-from harness import wait_for
+from harness import TTL_S, wait_for
 from test_dependents import NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import NEEDS_PROXY
@@ -746,6 +746,7 @@ class OfNoBackup(BackupTest):
 class OfItsOwnGlobalJob(MigrationTest):
     n_machines = 2
     placement = ["Global=true"]
+    ttl_s = TTL_S
 
     def test_all_copies_return(self):
         self.apply_site(versioned(server(0, unit=NO_LIMIT, fleet=[*QUICK, *self.placement])), "Conflicts=app.service", "Before=app.service")
@@ -815,6 +816,7 @@ class OfARepeatedJob(BackupTest):
 
     n_machines = 3
     beside_app = {"unit": ["Conflicts=app.service", "After=app.service"], "fleet": ["MachineOf=app.service"]}
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

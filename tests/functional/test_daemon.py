@@ -50,6 +50,8 @@ class Away(DaemonTest):
 
 
 class Daemon(DaemonTest):
+    ttl_s = TTL_S
+
     def test_an_idle_cluster_writes_nothing(self):
         before = self.start_units(30)
         self.wait_reported(before)

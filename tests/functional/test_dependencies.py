@@ -4,7 +4,7 @@
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import ClusterTest, wait_for
+from harness import TTL_S, ClusterTest, wait_for
 
 LOG = "/run/events"
 FOLDER = "/root/units/app"
@@ -105,6 +105,8 @@ class DependencyTest(ClusterTest):
 
 
 class Updates(DependencyTest):
+    ttl_s = TTL_S
+
     def test_an_upheld_service_gets_the_new_version(self):
         # Without ExecStartPre=, during which the new file would arrive.
         self.put(target="Upholds=worker.service", worker=unit_file([], ["Environment=VERSION=1", "ExecStart=/bin/sleep infinity", "ExecStop=/bin/sleep 0.3"]))

@@ -3,7 +3,7 @@
 
 import time
 
-from harness import wait_for
+from harness import TTL_S, wait_for
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import GLOBAL, NEEDS_DATABASE, NEEDS_PROXY, SLOW
 from tiers import trixie
@@ -582,6 +582,7 @@ class OfAJob(DependentsTest):
 
 class OnALostMachine(DependentsTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def begin_on_last(self):
         self.fleetctl("drain", self.desk.id)

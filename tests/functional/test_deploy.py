@@ -8,7 +8,7 @@ import shutil
 import signal
 
 import tiers
-from harness import TOP, wait_for
+from harness import TOP, TTL_S, wait_for
 from joined import PKI, JoinedCluster
 from test_roles import FOR_ROOT, ROUTES
 from updates import FOLDER, SCRATCH, UpdateTest, job, replicas, server
@@ -108,6 +108,7 @@ class Variables(UpdateTest):
 
 class ReturnedMigration(UpdateTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_it_runs_once_in_a_boot_and_may_fail(self):
         def assert_up(machine, n_runs):
@@ -305,6 +306,7 @@ class FormerServices(UpdateTest):
 
 class FormerOneshots(UpdateTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def start(self, former="exit 1", service=(), fleet=(), web=(), need="Requires", others=None):
         """The migration of version 1 runs `former` once the schema is newer. Version 9 of web fails."""

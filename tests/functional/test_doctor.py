@@ -14,6 +14,7 @@ CHECKS = ["store", "leader", "machines", "clocks", "versions", "access", "units"
 @tiers.twice
 class Doctor(ClusterTest):
     n_machines = 3
+    ttl_s = TTL_S
 
     def put(self, key, value):
         """Write a record by hand, and remove it after the test."""

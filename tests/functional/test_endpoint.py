@@ -3,11 +3,12 @@
 
 import threading
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 
 class Endpoint(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

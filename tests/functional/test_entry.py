@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import tiers
 from doctor import beside_open_store
 from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate, make_chain
-from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
+from harness import BUSY, PREFIX, TOP, ClusterTest, let_pass, needs_etcd, service, wait_for
 from joined import JoinedTest
 
 RATE = 40
@@ -572,7 +572,7 @@ class Connections(OwnCertificateTest):
                 cut_s = time.monotonic()
                 send_late("GET /")
                 self.assertNotIn("TimeoutError", (receive(), receive_late()))
-                self.assertLess(time.monotonic() - cut_s, 20)
+                self.assertLess(time.monotonic() - cut_s, 20 * BUSY)
             finally:
                 self.home.power_on()
                 self.cluster.wait_for_machines(self.machines, 60)

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 import examples
-from harness import LAB, ClusterTest, needs_etcd
+from harness import LAB, TTL_S, ClusterTest, needs_etcd
 
 
 # What the documentation has people run on their own host, which the tests do elsewhere or must not do here.
@@ -41,6 +41,8 @@ def build_packages():
 
 
 class OnAMachine(ClusterTest):
+    ttl_s = TTL_S
+
     def test_every_transcript_prints_what_it_shows(self):
         self.machines[2].power_off()  # like the demo's cluster at its end
         self.cluster.wait_for_machines(self.machines[:2])

@@ -6,7 +6,7 @@ the unit was last alive on one machine with when it started on the other. All pr
 """
 
 import tiers
-from harness import ClusterTest, let_pass, service, wait_for
+from harness import TTL_S, ClusterTest, let_pass, service, wait_for
 from watch import Watch
 
 NAME = "only.service"
@@ -24,6 +24,7 @@ def exclusive():
 class Exclusive(ClusterTest):
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

@@ -15,6 +15,7 @@ class PowerAndCables(ClusterTest):
     n_machines = 4
     n_etcd = 3
     store_apart = True
+    ttl_s = TTL_S
 
     def start_units(self, n=8):
         units = {f"u{i}.service": service() for i in range(n)}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Files that units bring along (File=): there before the unit starts, readable by root only, and changed with it."""
 
-from harness import ClusterTest, wait_for
+from harness import TTL_S, ClusterTest, wait_for
 
 UNIT = """[Service]
 EnvironmentFile=/run/fleet/files/%n/shop.env
@@ -17,6 +17,7 @@ File=key
 class Files(ClusterTest):
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def bring(self, version, *flags):
         machine = self.cluster.machines[0]

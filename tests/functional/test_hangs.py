@@ -6,7 +6,7 @@ import os
 import signal
 import socket
 
-from harness import ClusterTest, let_pass, service, wait_for
+from harness import TTL_S, ClusterTest, let_pass, service, wait_for
 from watch import Watch
 
 UNITS = {"w1.service": service(), "w2.service": service(), "w3.service": service(), "only.service": service(fleet_lines=["Exclusive=true"])}
@@ -22,6 +22,7 @@ def fill(path, message):
 
 class Hangs(ClusterTest):
     store_apart = True
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """HealthCheck=: the checker, its drop-in and systemd together."""
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
+from tiers import sanitized
 
 # Answers with the status in /run/status.
 SERVER = """import socket, sys
@@ -23,6 +24,7 @@ def web(*fleet_lines, address="0.0.0.0", service_lines=()):
 
 class Health(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()
@@ -55,6 +57,7 @@ class Health(ClusterTest):
     def wait_replaced(self, unit, pid):
         wait_for(lambda: self.machine.main_pid(unit) not in (0, pid) and self.machine.is_active(unit), 60, "another process has passed the check")
 
+    @sanitized
     def test_a_check_gates_the_start_and_replaces_a_frozen_or_dead_process(self):
         self.put("run/status", "503 Not yet")
         self.cluster.put_unit("web.service", web("HealthCheck=http /healthz", "HealthCheckInterval=1s"))
@@ -181,6 +184,7 @@ class Health(ClusterTest):
         wait_for(lambda: not self.machine.is_active("fleet-health.service"), 30, "the checker has stopped")
         self.assertIn(self.machine.show("crash.service", "ActiveState"), ("inactive", "failed"))
 
+    @sanitized
     def test_a_command_has_the_rights_of_its_unit_and_does_not_pile_up(self):
         self.put("etc/systemd/system/box.service.d/admin.conf", "[Service]\nSystemCallFilter=~mkdir mkdirat\nSystemCallErrorNumber=EPERM\n")
         self.put("run/check", 'case $(cat /run/status) in 200*) exit 0 ;; hang) exec sleep 4242 ;; esac\n'

@@ -10,6 +10,8 @@ EXCLUSIVE = service(fleet_lines=["Exclusive=true"])
 
 
 class Identity(ClusterTest):
+    ttl_s = 3
+
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(cls.install_root, 3, ttl_s=TTL_S)

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Invalid requests get an error that says what is wrong, and change nothing."""
 
-from harness import ClusterTest, options_of, service, wait_for
+from harness import TTL_S, ClusterTest, options_of, service, wait_for
 
 UNITS = "/fleet/v1/units"
 
 
 class BadInput(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

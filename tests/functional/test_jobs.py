@@ -2,7 +2,8 @@
 """A job, which is a oneshot service without RemainAfterExit=yes, runs once per request, whatever becomes of its machine; a global one on each
 machine, and again after a boot."""
 
-from harness import ClusterTest, let_pass, service, wait_for
+from harness import TTL_S, ClusterTest, let_pass, service, wait_for
+from tiers import sanitized
 
 # Each run leaves a line on its machine's disk when it begins, and one when it ends.
 RUN = "/bin/sh -c 'echo begins >>/root/runs; while test -e /run/go-slow; do sleep 0.1; done; echo ends >>/root/runs'"
@@ -12,6 +13,7 @@ GLOBAL_JOB = service(RUN, service_lines=["Type=oneshot"], fleet_lines=["Global=t
 
 class Jobs(ClusterTest):
     store_apart = True
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()
@@ -110,6 +112,7 @@ class Jobs(ClusterTest):
         wait_for(lambda: leaver.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
         self.assertEqual(self.runs(leaver), ["begins", "ends"])
 
+    @sanitized
     def test_a_job_that_ends_while_fleetd_is_away_is_done(self):
         for machine in self.machines:
             machine.configure(ttl_s=60)

@@ -5,7 +5,7 @@ import json
 import re
 import socket
 
-from harness import let_pass, service, wait_for
+from harness import TTL_S, let_pass, service, wait_for
 from locked import LockedTest, url
 
 TALKER = '/bin/sh -c "exec cat <>/run/%p-%i/say"'
@@ -18,6 +18,8 @@ def readers(machine):
 
 
 class Journals(LockedTest):
+    ttl_s = TTL_S
+
     def start_talkers(self, name):
         """Start NAME@HOST on each machine; it logs what say() tells it."""
         self.name = name

@@ -5,7 +5,7 @@ import json
 import time
 
 import tiers
-from harness import BUSY, ClusterTest, service, wait_for
+from harness import BUSY, TTL_S, ClusterTest, service, wait_for
 
 # Units record themselves when they start and stop, by the clock that all machines of a lab share.
 STAMP = "/bin/sh -c 'date +%%s.%%N >> /run/{name}.{what}'"
@@ -22,6 +22,7 @@ def stamped(name, start_s=0, stop_s=0, fleet_lines=()):
 
 class Leaving(ClusterTest):
     store_apart = True
+    ttl_s = TTL_S
 
     def stamps(self, machine, name, what):
         path = machine.root / f"run/{name}.{what}"

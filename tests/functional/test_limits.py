@@ -58,6 +58,8 @@ class OneMachine(ClusterTest):
 
 
 class Scarcity(OneMachine):
+    ttl_s = TTL_S
+
     def connect(self):
         client = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         client.connect(str(self.machine.root / "run/fleet.sock"))
@@ -199,6 +201,8 @@ class Scarcity(OneMachine):
 
 
 class SystemdAndUnits(OneMachine):
+    ttl_s = TTL_S
+
     def signal_init(self, number):
         os.kill(int((self.cluster.lab.state / "machine" / self.machine.name / "pid").read_text().split()[0]), number)
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Names, list-units --local, status and journal on a machine that has booted without the store."""
 
-from harness import service, wait_for
+from harness import TTL_S, service, wait_for
 from joined import JoinedTest
 
 NOBODY = "setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "fleetctl"
@@ -9,6 +9,7 @@ NOBODY = "setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "flee
 
 class WithoutTheStore(JoinedTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_units_are_found_after_a_power_cut(self):
         lost, machine = self.machines

@@ -8,11 +8,13 @@ from pathlib import Path
 
 from harness import ClusterTest, keep_journals_if_failed, wait_for
 from joined import PKI, JoinedCluster, store_arguments
+from tiers import sanitized
 
 LONG_TTL_S = 90
 
 
 class Members(unittest.TestCase):
+    @sanitized
     def test_the_first_machine_is_removed_while_it_runs(self):
         self.cluster = cluster = JoinedCluster(ClusterTest.install_root, 2, ttl_s=LONG_TTL_S, init_options=["--replicated"])
         self.addCleanup(cluster.down)

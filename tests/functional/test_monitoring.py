@@ -10,7 +10,7 @@ import subprocess
 from urllib.parse import quote
 
 import prometheus
-from harness import TOP, ClusterTest, service, wait_for
+from harness import TOP, TTL_S, ClusterTest, service, wait_for
 
 EXAMPLES = TOP / "units/examples/monitoring"
 
@@ -19,6 +19,7 @@ class Monitoring(ClusterTest):
     n_machines = 1
     store_apart = True
     options = {"m1": ["metrics_listen=127.0.0.1:9680"]}
+    ttl_s = TTL_S
 
     def get(self, path, *words, port=9680):
         out = self.machines[0].exec("curl", "-sS", "-w", "%{http_code}", f"http://127.0.0.1:{port}{path}", *words).ok()

@@ -17,6 +17,7 @@ PORT = 2379
 class NamedStore(ClusterTest):
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import jsonschema
 
-from harness import options_of, service, wait_for
+from harness import TTL_S, options_of, service, wait_for
 from joined import JoinedTest
 
 SPECIFICATION = Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
@@ -28,6 +28,7 @@ def closed(value):
 
 class OpenApi(JoinedTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

@@ -10,7 +10,7 @@ import random
 import re
 from pathlib import Path
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 FOLDERS = ("/usr/lib/systemd/system", "/usr/lib/systemd/user")
 SEED = int(os.environ.get("FLEET_ORACLE_SEED", "1"))
@@ -111,6 +111,7 @@ def comparable(line):
 
 class Oracle(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def judge(self, texts):
         """Return what systemd makes of each file: name -> lines of `systemctl show`."""

@@ -7,7 +7,7 @@ import re
 import time
 
 from browser import Browser
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 MARKUP = "<img src=x onerror=document.title=1>"
 ESCAPE, ESCAPE_SHOWN = "\x1b[2J", r"\x1b[2J"
@@ -38,6 +38,7 @@ class Watching(ClusterTest):
 
 class Events(Watching):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_events_tell_the_story_once_across_a_restart(self):
         m1, m2 = self.machines

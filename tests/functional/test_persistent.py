@@ -3,7 +3,7 @@
 
 import time
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 RUN = "/bin/sh -c 'echo begins >>/root/%N; while test -e /run/slow-%N; do sleep 0.1; done; echo ends >>/root/%N'"
 ONCE = ["begins", "ends"]
@@ -17,6 +17,7 @@ def runs(machine, name):
 class PersistentTimers(ClusterTest):
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def start(self, *names, lines=()):
         """Start timers on one machine that are not due for a year. Return that machine and the other."""

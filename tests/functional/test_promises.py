@@ -57,6 +57,8 @@ class PromiseTest(ClusterTest):
 
 
 class Daemons(PromiseTest):
+    ttl_s = TTL_S
+
     def wait_back(self, machine, since, limit_s):
         """Wait until the machine's API reports it in the cluster with all others."""
         everyone = {m.id for m in self.machines}
@@ -134,6 +136,8 @@ class Daemons(PromiseTest):
 
 
 class Store(PromiseTest):
+    ttl_s = TTL_S
+
     def delay_all(self, milliseconds):
         """Delay the packets of all machines at the same time: if one came long before the others, these would rightly take over its units."""
         with ThreadPoolExecutor(len(self.machines)) as pool:
@@ -207,6 +211,7 @@ class Store(PromiseTest):
 
 class Machines(PromiseTest):
     n_machines = 4
+    ttl_s = TTL_S
 
     def not_leading(self):
         leader = wait_for(self.cluster.leader)
@@ -310,6 +315,8 @@ class Machines(PromiseTest):
 
 @needs_etcd("its snapshots")
 class OldStore(PromiseTest):
+    ttl_s = TTL_S
+
     def n_says(self, machine):
         return machine.journal().count("etcd was emptied or restored")
 

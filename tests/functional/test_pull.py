@@ -3,7 +3,7 @@
 
 import shutil
 
-from harness import TOP, wait_for
+from harness import TOP, TTL_S, wait_for
 from updates import EXITS_1, SCRATCH, UpdateTest, server
 
 REPOSITORY = f"{SCRATCH}/infra"
@@ -15,6 +15,7 @@ class Pull(UpdateTest):
 
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

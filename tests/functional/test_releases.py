@@ -6,7 +6,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import wait_for
+from harness import TTL_S, wait_for
 from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
 
@@ -113,6 +113,7 @@ def pinned(version, *fleet, fault="true"):
 
 class WaysBack(UpdateTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

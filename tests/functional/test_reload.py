@@ -11,6 +11,7 @@ from harness import TTL_S, ClusterTest, _UnixConnection, let_pass, service, wait
 
 class Reload(ClusterTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

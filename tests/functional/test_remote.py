@@ -12,7 +12,7 @@ from pathlib import Path
 
 import harness
 import tiers
-from harness import BUSY, ClusterTest, service, wait_for
+from harness import BUSY, TTL_S, ClusterTest, service, wait_for
 
 # On a busy host, ssh alone may take longer than fleetctl waits for an answer by default (3 s).
 ENVIRONMENT = ("FLEETCTL_SSH_USERNAME=root", f"FLEETCTL_REQUEST_TIMEOUT={3 * BUSY}")
@@ -54,6 +54,7 @@ def start_sshd(machine, key, port=22):
 
 class Remote(ClusterTest):
     store_apart = True
+    ttl_s = TTL_S
 
     @classmethod
     def setUpClass(cls):

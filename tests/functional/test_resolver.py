@@ -4,6 +4,7 @@
 import shutil
 
 from harness import TOP, ClusterTest, service, wait_for
+from tiers import sanitized
 
 LOOPBACK, FOR_CONTAINERS = "127.0.0.153", "169.254.255.153"
 TOOL = "/root/dns_tool.py"
@@ -49,6 +50,7 @@ class Resolver(ClusterTest):
 
         wait_for(is_answered, 30, f"{question} gives {expected}")
 
+    @sanitized
     def test_names_through_restarts(self):
         label = self.address.replace(".", "-")
         self.wait_answer(f"NOERROR {label}:8081 {label}:8082", "_http._tcp.web.fleet.internal", "SRV", "tcp")
@@ -74,6 +76,7 @@ class Resolver(ClusterTest):
         self.assertNotIn(FOR_CONTAINERS, self.here.exec("ip", "route", "show", "table", "local").ok())
         self.assertNotIn("Sanitizer", self.here.journal("fleet-dns.service"))
 
+    @sanitized
     def test_forwarding_and_who_may_ask(self):
         for address, answer in ("127.0.0.77", "192.0.2.7"), ("127.0.0.78", "REFUSED"), ("127.0.0.79", "192.0.2.9"), ("127.0.0.80", "SILENT"):
             self.here.exec("systemd-run", f"--unit=upstream-{address}", "python3", "-S", TOOL, "serve", address, answer).ok()

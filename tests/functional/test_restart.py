@@ -4,7 +4,7 @@
 import re
 
 import tiers
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 BREAK = "/var/tmp/break"  # while this file exists, units of breakable() do not start
 
@@ -155,6 +155,8 @@ class Restart(RestartTest):
 
 
 class Moves(RestartTest):
+    ttl_s = TTL_S
+
     def mark(self, machine):
         """Give this machine the metadata that `marked` requires, and remove it from the others."""
         patch = [{"op": "remove", "path": f"/{i}/metadata/on"} for m, i in self.ids.items() if m is not machine]

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What runs is newer than the backup: the place of a unit's data, the values of secrets, and the releases."""
 
-from harness import keep_journals_if_failed, service, wait_for
+from harness import TTL_S, keep_journals_if_failed, service, wait_for
 from joined import JoinedTest
 
 WAIT_S = 60
@@ -9,6 +9,7 @@ WAIT_S = 60
 
 class NewerThanTheBackup(JoinedTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def setUp(self):
         self.addCleanup(keep_journals_if_failed, self, self.cluster)  # the only test leaves no cluster to clear

@@ -3,7 +3,7 @@
 
 import tempfile
 
-from harness import ClusterTest, let_pass, needs_etcd, service, wait_for
+from harness import TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 
 WAIT_S = 60
 DOUBT = "newer data may be on another machine"
@@ -12,6 +12,7 @@ DOUBT = "newer data may be on another machine"
 @needs_etcd("its snapshots")
 class DataHasMoved(ClusterTest):
     options = {"m2": ["keep_schedule=true"]}
+    ttl_s = TTL_S
 
     def put(self, name, *lines):
         self.cluster.put_unit(f"{name}.service", service(service_lines=["StateDirectory=%p", "ExecStartPre=sh -c 'echo %p %H >>/lab/starts'"],

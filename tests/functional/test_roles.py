@@ -6,6 +6,7 @@ import re
 from doctor import beside_open_store
 from harness import TOP, options_of, service, sha1
 from locked import LockedTest
+from tiers import sanitized
 
 ROLES = {"none": "nils", "view": "vera", "operate": "otto", "admin": "anna"}  # in rising order
 OLD, WEB, EVIL = service(description="old"), service(description="new"), service("/bin/touch /run/owned")
@@ -229,6 +230,7 @@ class Roles(LockedTest):
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
         self.assertEqual(set(commands), {row[1].split()[0] for row in COMMANDS + FRUITLESS})
 
+    @sanitized
     def test_every_route_against_every_role(self):
         self.assertEqual([self.api_as("anna", "POST", V1 + path, {})[0] for path in FOR_ROOT], [403] * len(FOR_ROOT))
         self.assertEqual(self.api_as("anna", "PUT", V1 + "/cluster/0", {})[0], 403)

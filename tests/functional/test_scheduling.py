@@ -4,12 +4,13 @@
 import os
 import re
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 
 
 class Scheduling(ClusterTest):
     store_apart = True
     options = {f"m{i}": [f"metadata=role=r{i},disk=ssd"] for i in (1, 2)}
+    ttl_s = TTL_S
 
     def test_units_spread_evenly(self):
         self.cluster.start({f"s{i}.service": service() for i in range(9)}).ok()
@@ -74,6 +75,7 @@ class Scheduling(ClusterTest):
         self.cluster.start({"x.service": service(fleet_lines=["Conflicts=y.service", "MachineMetadata=role=r1"])}).ok()
         self.cluster.put_unit("y.service", service(fleet_lines=["MachineMetadata=role=r1"]))
         self.assertEqual(self.cluster.fleetctl("start", "--block-attempts=1", "y.service").rc, 1)
+        wait_for(lambda: "conflicts with x.service" in self.cluster.units()["y.service"]["why"], what="y.service is kept out by x.service")
 
     def test_a_companion_follows_its_unit(self):
         self.cluster.start({"filler.service": service(), "main.service": service()}).ok()

@@ -32,6 +32,7 @@ class EtcdAbsent(unittest.TestCase):
 @tiers.twice
 class SameMachineId(ClusterTest):
     n_machines = 3
+    ttl_s = TTL_S
 
     def test_the_second_of_two_machines_with_one_id_stays_out_and_says_so(self):
         first, second, third = self.machines

@@ -6,6 +6,7 @@ import unittest
 
 from harness import TTL_S, Cluster, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 from joined import JoinedTest
+from tiers import sanitized
 
 STATE = "/var/lib/fleet"
 STORE = f"{STATE}/store.db"
@@ -220,6 +221,7 @@ class StoreFile(unittest.TestCase):
         self.assertEqual(self.machine.exec("fleetd", "store", "check", f"--store={STORE}.replaced").rc, 0)
         self.assertEqual(self.machine.exec("fleetd", "store", "check").rc, 0)
 
+    @sanitized
     def test_a_corrupt_file_and_a_restore(self):
         self.machine.exec("fleetd", "store", "backup", "--force", BACKUP).ok()
         self.machine.exec("kill", "-STOP", self.daemon).ok()
@@ -233,6 +235,7 @@ class StoreFile(unittest.TestCase):
 
 class ServedFromFullDisk(JoinedTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_a_restart_does_not_hide_that_reports_were_refused(self):
         store, other = self.machines

@@ -9,6 +9,7 @@ from harness import TTL_S, ClusterTest, let_pass, needs_etcd, service, wait_for
 class StoreFull(ClusterTest):
     n_machines = 2
     etcd_env = {"LAB_ETCD_QUOTA": "3000000"}
+    ttl_s = TTL_S
 
     def fill(self):
         """Write until etcd is full, and return the keys."""

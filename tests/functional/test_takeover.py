@@ -4,7 +4,7 @@
 import signal
 import time
 
-from harness import DOCTOR_PAUSE_S, needs_etcd, wait_for
+from harness import BUSY, DOCTOR_PAUSE_S, TTL_S, needs_etcd, wait_for
 from updates import EXITS_1, FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
 WAITS = f"while test -e {SCRATCH}/slow; do sleep 0.1; done"
@@ -48,7 +48,7 @@ class Owners(TakeoverTest):
         killed = time.monotonic()
         self.unmark("slow")
         self.assert_alive([("web", 1)], timeout_s=10)
-        self.assertLess(time.monotonic() - killed, 30)
+        self.assertLess(time.monotonic() - killed, 10 * BUSY)
         self.await_update("failed")
         self.assertEqual(self.runs_of("web"), [1, 2, 1])
         for command in ["list-services"], ["history", "--set=site"], ["why", "web"]:
@@ -139,6 +139,7 @@ class Owners(TakeoverTest):
 @needs_etcd("the leader stops, and then a member of etcd")
 class Leaders(TakeoverTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_the_next_leader_continues_after_an_outage_of_the_store(self):
         self.begin_migration().end(signal.SIGTERM)

@@ -17,6 +17,7 @@ TLS_LIBRARIES = ("libssl", "libcrypto", "fleet-tls.so")
 class Tls(ClusterTest):
     n_machines = 2
     etcd_guard = ("tls", "users")
+    ttl_s = TTL_S
 
     @classmethod
     def setUpClass(cls):

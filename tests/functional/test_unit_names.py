@@ -4,7 +4,7 @@
 import shutil
 
 from doctor import beside_open_store
-from harness import TOP, ClusterTest, service, wait_for
+from harness import TOP, TTL_S, ClusterTest, service, wait_for
 
 DB = service(fleet_lines=["Port=5432", "PortCheck=false"])
 LOOKUP = "getent ahostsv4 db.fleet.internal"
@@ -16,6 +16,7 @@ def named(command="/bin/sleep infinity", *lines):
 
 class UnitNames(ClusterTest):
     n_machines = 1
+    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()

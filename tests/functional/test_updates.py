@@ -4,7 +4,7 @@
 import signal
 
 import tiers
-from harness import service, wait_for
+from harness import TTL_S, service, wait_for
 from updates import (CUTS_ITS_MACHINE_OFF, EXITS_0, EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, replicas, server,
                      unit_file)
 
@@ -373,6 +373,7 @@ class Pruning(UpdateTest):
 class AcrossMachines(UpdateTest):
     n_machines = 3
     NOT_ON_THE_DESK = "MachineMetadata=hostname!=m1"
+    ttl_s = TTL_S
 
     def boot(self, machine):
         machine.power_on()

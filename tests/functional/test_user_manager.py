@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """fleetd under a user's service manager."""
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 from transfers import set_repository
 
 
 class UserManager(ClusterTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_systemd_user(self):
         """fleetd runs as an ordinary user, under that user's service manager, and its units run there, too, not under the system's."""

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """WaitFor= with real leases. The simulator has the other cases (tests/sim/test-wait-for.c)."""
 
-from harness import ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service, wait_for
 from updates import FOLDER, UpdateTest, server
 
 
 class WaitFor(ClusterTest):
     n_machines = 2
     store_apart = True
+    ttl_s = TTL_S
 
     def test_a_unit_waits_for_another_machine_also_after_a_power_cut(self):
         first, second = self.machines

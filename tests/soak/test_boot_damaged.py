@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Boots with a full disk, and with an empty fleet.conf. Run: tests/functional/run --tests tests/soak test_boot_damaged"""
 
-from harness import PREFIX, service, wait_for
+from harness import PREFIX, TTL_S, service, wait_for
 from joined import JoinedTest, join_arguments
 from test_boot import wait_kept
 
@@ -41,6 +41,7 @@ class FullStore(JoinedTest):
 
 class EmptyConfiguration(JoinedTest):
     n_machines = 2
+    ttl_s = TTL_S
 
     def test_an_empty_configuration_is_no_lost_store(self):
         m1, m2 = self.machines

@@ -2,7 +2,7 @@
 """What a shutdown, a stop and a removal leave of the schedule on disk. Run it with `tests/functional/run --tests tests/soak`."""
 
 import test_boot
-from harness import service, wait_for
+from harness import TTL_S, service, wait_for
 from joined import JoinedTest
 from test_boot import PINNED, STARTED, copy_of, wait_kept
 
@@ -10,6 +10,7 @@ from test_boot import PINNED, STARTED, copy_of, wait_kept
 class Leaving(JoinedTest):
     n_machines = 2
     options = test_boot.Boot.options
+    ttl_s = TTL_S
 
     def test_only_a_shutdown_keeps_the_schedule(self) -> None:
         m1, m2 = self.machines
