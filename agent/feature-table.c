@@ -53,6 +53,9 @@ const AgentFeature *const agent_features[] = {
         &check_wait_feature,  /* health/check-wait.c: reports a wait for the health check */
         &data_use_feature,    /* units/data-use.c: records that it has been active on its data */
 
+        /* After all that could defer its own steps, which do not touch the unit. */
+        &images_feature, /* units/images.c: keeps a container's image, and its unnamed volumes */
+
         /* The lock feature clears AgentUnit.bar, so it comes after jobs and timers, which read it. */
         &lock_feature,         /* units/exclusive.c: takes and releases the lock */
         &note_feature,         /* units/request-note.c: remembers the request for the next run */

@@ -61,6 +61,7 @@ agent = static_library('agent', [
     'units/dependencies.c',
     'units/differing.c',
     'units/exclusive.c',
+    'units/images.c',
     'units/job-file.c',
     'units/job-runs.c',
     'units/job-once.c',

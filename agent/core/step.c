@@ -118,6 +118,8 @@ static void op_note_failure(AgentOp *op, const char *why) {
 }
 
 static void op_fail(AgentOp *op, const char *why) {
+        if (op->is_upkeep)
+                log_unit(LOG_WARNING, op->unit->name, "Cannot prepare %s: %s", op->unit->name, why);
         if (!agent_features_ended(op->unit, op->step, AGENT_FAILED))
                 op_note_failure(op, why);
         op_end(op);
@@ -181,8 +183,10 @@ static void op_lack(AgentOp *op, const char *reason) {
 
         (void)snprintf(why, sizeof(why), "%s; fleet tries again by itself", reason);
 
-        if (unit->failure != AGENT_FAILURE_LACK || unit->done_generation != op->generation ||
-            !streq_optional(unit->why, why)) {
+        if (op->is_upkeep)
+                log_unit(LOG_WARNING, unit->name, "Cannot prepare %s: %s", unit->name, why);
+        else if (unit->failure != AGENT_FAILURE_LACK || unit->done_generation != op->generation ||
+                 !streq_optional(unit->why, why)) {
                 unit->agent->stats.n_failures++;
                 if (op->step == AGENT_STEP_LOAD)
                         unit->reached = JOB_STATE_INACTIVE;
@@ -495,7 +499,7 @@ void agent_begin(AgentUnit *unit, AgentStep step) {
 
         if (agent_step_loads(step) || step == AGENT_STEP_UNLOAD)
                 unit->installed = 0;
-        if (step == AGENT_STEP_REPAIR)
+        if (step == AGENT_STEP_REPAIR && !agent_unit_has_content(unit))
                 log_unit(
                         LOG_NOTICE, unit->name,
                         "The file of %s was changed or removed by hand: putting it back; the unit is not restarted",

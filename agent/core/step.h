@@ -12,6 +12,7 @@ struct AgentOp {
         HostRequest request;
         AgentStep step;
         bool reloads;        /* a REPLACE or INSTALL that makes the service reload its files */
+        bool is_upkeep;      /* no request has asked for it, so its failure is only logged */
         int status;          /* of the request or the fetch, once that has ended */
         uint64_t generation; /* of the assignment that asked for it; 0 = none */
         uint64_t asked;      /* agent_request() of that assignment */

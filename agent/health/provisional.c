@@ -56,7 +56,7 @@ static void unit_confirm(AgentUnit *unit) {
         period_free(unit);
         state_of(unit)->owes_period = false;
         unit->pace.due_us = 0;
-        agent_mark_state(unit);
+        agent_mark(unit);
 }
 
 static bool awaits_check(const AgentUnit *unit) {

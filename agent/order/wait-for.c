@@ -51,6 +51,7 @@ typedef struct Started {
         RegistryWrite write;
         LoopTimer retry;
         StrList files;    /* the content hashes in the record, as last read */
+        StrList images;   /* its other member, which units/images.c writes */
         int64_t revision; /* of the record; 0 = none */
         unsigned n_failures;
         bool has_unit;              /* the cluster has the unit */
@@ -131,8 +132,9 @@ static int started_write(Started *started) {
                 strlist_remove(&started->files, started->files.items[0]);
         agent_begin_swap(unit, &started->write, RECORD_STARTED, started->revision, false);
         registry_write_if_present(&started->write, (RecordKey){ RECORD_UNIT, .unit = unit->name });
-        registry_write_put(&started->write, &(Record){ { RECORD_STARTED, .unit = unit->name },
-                                                       .started.files = started->files });
+        registry_write_put(&started->write,
+                           &(Record){ { RECORD_STARTED, .unit = unit->name },
+                                      .started = { started->files, started->images } });
         return registry_write_commit(&started->write, on_started_written);
 }
 
@@ -140,6 +142,7 @@ static void on_started_reset(RegistryFollow *follow) {
         Started *started = container_of(follow, Started, follow);
 
         strlist_done(&started->files);
+        strlist_done(&started->images);
         started->revision = 0;
         started->has_unit = false;
 }
@@ -153,7 +156,8 @@ static void on_started_record(RegistryFollow *follow, const Record *record) {
                 return;
         }
         started->revision = record->mod_revision;
-        if (strlist_copy(&record->started.files, &started->files) < 0)
+        if (strlist_copy(&record->started.files, &started->files) < 0 ||
+            strlist_copy(&record->started.images, &started->images) < 0)
                 registry_follow_restart(follow);
 }
 
@@ -253,6 +257,7 @@ static void gate_free(AgentUnit *unit) {
         gate_close(unit);
         registry_write_clear(&gate_of(unit)->started.write);
         strlist_done(&gate_of(unit)->started.files);
+        strlist_done(&gate_of(unit)->started.images);
         free(gate_detach(unit));
 }
 

@@ -12,7 +12,8 @@ static const DataRecord *own_record(const ClusterUnit *unit) {
         return cluster_data_record(unit->extra->data);
 }
 
-/* A service can go on using its data after its file has ceased to say so. A container cannot. */
+/* A service can go on using its data after its file has ceased to say so. A container cannot,
+ * but it may have volumes that its file has never named. */
 bool affinity_has_local_data(const ClusterUnit *unit) {
         const DataRecord *record;
 
@@ -22,7 +23,7 @@ bool affinity_has_local_data(const ClusterUnit *unit) {
                 return unit->file->has_local_data;
         record = affinity_record(unit);
         return record && !record->is_forgotten && !unit->file->waives_data &&
-               quadlet_kind(unit->name) == QUADLET_NONE;
+               (quadlet_kind(unit->name) == QUADLET_NONE || record->image_volumes.n_items > 0);
 }
 
 const DataRecord *affinity_record(const ClusterUnit *unit) {
@@ -128,7 +129,8 @@ bool affinity_returns_to(const ClusterUnit *unit, const ClusterMachine *machine)
 }
 
 bool affinity_is_given_up(const ClusterUnit *unit) {
-        return own_record(unit) && own_record(unit)->is_forgotten && unit->file->has_local_data;
+        return own_record(unit) && own_record(unit)->is_forgotten &&
+               (unit->file->has_local_data || own_record(unit)->image_volumes.n_items > 0);
 }
 
 /* If several companions have a home, the first by name wins, so that all leaders agree. */

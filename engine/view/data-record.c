@@ -6,6 +6,7 @@
 #include "engine/view/data-rename.h"
 #include "lib/base/text.h"
 #include "lib/unit/data/data.h"
+#include "lib/unit/data/image-volumes.h"
 
 void data_change_done(DataChange *change) {
         data_record_done(&change->record);
@@ -110,7 +111,10 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
         DataRecord next = {
                 .machine = home,
                 .hostname = machine ? machine->hostname : NULL,
-                .names = unit->file->has_local_data || !former ? own->names : former->names,
+                .names = unit->file->has_local_data || !former ||
+                                         quadlet_kind(unit->name) != QUADLET_NONE
+                                 ? own->names
+                                 : former->names,
                 .id = identity.id,
                 .use = identity.use,
                 .from = own->record.from,
@@ -120,11 +124,13 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
 
         if (!next.hostname && former && streq(former->machine, home))
                 next.hostname = former->hostname;
+        if (former && !former->is_forgotten)
+                next.image_volumes = former->image_volumes;
         if (former && former->id == next.id)
                 next.backup = former->backup;
         next.claimed = former && former->id == next.id ? former->claimed : claim_of(unit, machine);
         next.may_return = may_return(unit, former, &next, machine);
-        return data_record_copy(&next, ret_record) ?: leave_all(ret_record, &own->record);
+        return data_record_copy(&next, ret_record) ?: image_volumes_add_names(&next.image_volumes, &ret_record->names) ?: leave_all(ret_record, &own->record);
 }
 
 /* Moves the source's names to the new record. The source keeps those that the unit does not have. */

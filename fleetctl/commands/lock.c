@@ -15,7 +15,6 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
-#include "lib/unit/data/image-volumes.h"
 
 enum {
         SKOPEO_TIMEOUT_S = 120,
@@ -58,55 +57,6 @@ static int ask_registry(const char *image, StrList *lock, Diag *diag) {
                 return diag_set(diag, -EBADMSG, "skopeo has printed no SHA-256 digest");
         xstrlist_addf(lock, "%s %s", image, text_trim(digest.data));
         return 0;
-}
-
-/* Only the image for one architecture lists volumes. Any will do, since each machine checks its own. */
-static int ask_for_volumes(const char *image, const char *digest, StrList *lock, Diag *diag) {
-        static const char format[] =
-                "--format={{range $path, $_ := .Config.Volumes}}{{println $path}}{{end}}";
-        static const char *const architectures[] = { "--override-arch=", "--override-arch=amd64",
-                                                     "--override-arch=arm64" };
-        _cleanup_(freep) char *url = xformat("docker://%.*s@%s", (int)image_repository_bytes(image),
-                                             image, digest);
-        _cleanup_(buf_done) Buf paths = buf_make(MANIFEST_MAX_BYTES);
-        int r = -EIO;
-
-        for (size_t i = 0; r == -EIO && i < ELEMENTSOF(architectures); i++)
-                r = run_skopeo((const char *[]){ "skopeo", "--override-os=linux", architectures[i],
-                                                 "inspect", "--config", format, url, NULL },
-                               &paths, diag);
-        for (char *rest = paths.data, *volume; r == 0 && (volume = strsep(&rest, "\n"));) {
-                char path[PATH_MAX];
-
-                if (image_volume_path(volume, path) && lock_volume_is_valid(path))
-                        xstrlist_addf(lock, "%s %s", image, path);
-                else if (*volume)
-                        cli_warn(
-                                "%s has a VOLUME with an unusual path, which needs a Volume= of your own",
-                                image);
-        }
-        return r;
-}
-
-/* Adds the volumes for units with ImageVolumes=, also if Image= has a digest of its own. */
-static void find_volumes(const Folder *folder, StrList *lock, StrList *ret_faults) {
-        _cleanup_(strlist_done) StrList images = { 0 };
-
-        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
-                _cleanup_(freep) char *image = image_of_unit(unit->name, unit->file);
-
-                if (image && image_is_valid(image) && image_volumes_prefix(unit->file))
-                        xstrlist_add_once(&images, image);
-        }
-        FOREACH_IN_ARRAY (char *, image, images.items, images.n_items) {
-                const char *at = strchr(*image, '@');
-                Diag diag = { 0 };
-                const int r = ask_for_volumes(*image, at ? at + 1 : lock_find(lock, *image), lock,
-                                              &diag);
-
-                if (r < 0)
-                        faults_add(ret_faults, *image, "%s", diag_cause(&diag, r));
-        }
 }
 
 static void find_images(const Folder *folder, StrList *ret_images, StrList *ret_faults) {
@@ -167,14 +117,6 @@ static void print_changes(const char *path, const StrList *images, const StrList
                 else
                         (void)printf("+ %s  %.*s\n", *image, DIGEST_SHOWN_BYTES, now);
         }
-        FOREACH_IN_ARRAY (char *, line, lock->items, lock->n_items) {
-                const char *volume = strstr(*line, " /");
-
-                if (!volume || strlist_has(former, *line))
-                        continue;
-                n_changed++;
-                (void)printf("+ %.*s  VOLUME%s\n", (int)(volume - *line), *line, volume);
-        }
         if (n_changed > 0)
                 text_print_line(stdout, "Wrote fleet.lock. To use it: fleetctl apply %s", path);
         else
@@ -201,8 +143,6 @@ static int run(Cli *cli) {
                 if (r < 0)
                         faults_add(&faults, images.items[i], "%s", diag_cause(&diag, r));
         }
-        if (faults.n_items == 0)
-                find_volumes(&folder, &lock, &faults);
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("%s", faults.items[i]);
         if (faults.n_items > 0)
@@ -224,10 +164,9 @@ const Command cmd_lock = {
         .usage = "[--var=NAME=VALUE] [--var-file=FILE] FOLDER",
         .summary = "Fix a folder's images at their present digests",
         .description = "Asks the registries what each tag stands for now, and writes the\n"
-                       "digests to FOLDER/fleet.lock. 'plan' and 'apply' use them, so a revert\n"
-                       "or a failover starts the same image even if the tag has moved. To\n"
-                       "update the images, run it again and apply the folder. For imported\n"
-                       "containers it also lists each VOLUME, which then gets a named volume.\n"
+                       "digests to FOLDER/fleet.lock. 'plan' and 'apply' use them, so every\n"
+                       "cluster gets the same images from the folder. To update the images, run\n"
+                       "it again and apply the folder.\n"
                        "\n"
                        "Deployable tags are left out. The command needs skopeo, and no cluster.\n",
         .examples = { { "Look for new images of the folder wiki", "wiki" } },

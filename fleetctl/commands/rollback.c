@@ -223,7 +223,6 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         take_back_spare_jobs(&intent->changes);
         r = r ?: check_newer(cli, intent, diag);
         r = r ?: check_data(cli->client, &intent->changes, diag);
-        r = r ?: data_check_earlier_image_volumes(intent, diag);
         r = r ?: check_starts(cli->client, intent, diag);
         return r ?: check_reached(cli, intent, diag);
 }

@@ -145,8 +145,7 @@ static void verify_folder(const char *path, Report *report) {
         int r = folder_read_with(path, &report->options->var_files, &report->options->vars, &folder,
                                  ret_findings);
 
-        if (!lock_apply(path, &folder, ret_findings))
-                lock_warn_of_moving_tags(path, &folder);
+        lock_apply(path, &folder, ret_findings);
         variables_finish(&folder, ret_findings);
         check_deployed_as_root(&folder, ret_warnings);
         for (size_t i = 0; i < folder.warnings.n_items; i++)

@@ -38,12 +38,6 @@ const char *lock_find(const StrList *lock, const char *image);
 /* Can it be locked: is it valid, and has a registry and no digest? NULL cannot. */
 bool lock_is_possible(const char *image);
 
-/* Can Volume= have this path of an image's VOLUME as it is? */
-bool lock_volume_is_valid(const char *path);
-
 /* Add the digests and volumes of fleet.lock to the units of the folder, which was read from `path`, and
- * a warning for each image that it lacks. Returns whether there is a fleet.lock. */
-bool lock_apply(const char *path, Folder *folder, StrList *ret_faults);
-
-/* For a folder without a lock: add a warning for each tag that is meant to move, such as "latest". */
-void lock_warn_of_moving_tags(const char *path, Folder *folder);
+ * a warning for each image that it lacks. */
+void lock_apply(const char *path, Folder *folder, StrList *ret_faults);

@@ -33,7 +33,7 @@ const char *lock_find(const StrList *lock, const char *image) {
 }
 
 /* Brackets and commas come from a list in a Dockerfile that was not valid JSON. */
-bool lock_volume_is_valid(const char *path) {
+static bool volume_is_valid(const char *path) {
         for (const char *c = path; *c; c++)
                 if (!isalnum((unsigned char)*c) && !strchr("/-_.+@ [],", *c))
                         return false;
@@ -50,7 +50,7 @@ static int on_line(char *line, unsigned number, void *userdata, Diag *diag) {
         StrList *lock = userdata;
 
         (void)number;
-        if (image_is_valid(image) && lock_volume_is_valid(value)) {
+        if (image_is_valid(image) && volume_is_valid(value)) {
                 xstrlist_addf(lock, "%s %s", image, value);
                 return 0;
         }
@@ -116,6 +116,7 @@ static void keep_peers_local(const Folder *folder, const FolderUnit *unit) {
         }
 }
 
+/* A lock of 2.4.0 also lists volumes. They stay in the content, or an apply would restart the unit. */
 static void add_volumes(const Folder *folder, const FolderUnit *unit, const char *image,
                         const StrList *lock) {
         const FolderUnit *pod = folder_find(
@@ -134,7 +135,7 @@ static void add_volumes(const Folder *folder, const FolderUnit *unit, const char
         }
 }
 
-bool lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
+void lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
         _cleanup_(strlist_done) StrList lock = { 0 };
         const bool has_lock = lock_read(path, &lock, ret_faults);
 
@@ -155,19 +156,4 @@ bool lock_apply(const char *path, Folder *folder, StrList *ret_faults) {
                                    "fleet.lock lacks its Image=: run 'fleetctl lock %s'", path);
         }
         faults_sort(&folder->warnings);
-        return has_lock;
-}
-
-void lock_warn_of_moving_tags(const char *path, Folder *folder) {
-        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
-                _cleanup_(freep) char *image = image_of_unit(unit->name, unit->file);
-                const char *tag = lock_is_possible(image) ? image + image_repository_bytes(image)
-                                                          : NULL;
-
-                if (tag && (!strpbrk(tag, "0123456789") || strstr(tag, "latest")))
-                        faults_add(
-                                &folder->warnings, unit->path,
-                                "the tag of Image= names no version, so a revert or a failover may start another image: run 'fleetctl lock %s'",
-                                path);
-        }
 }

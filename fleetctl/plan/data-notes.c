@@ -162,7 +162,8 @@ static bool note_targets(const Case *c, const Unit *old) {
                 const char *source = before.sources.items[i], *target = before.targets.items[i];
                 bool has_new_source = false;
 
-                if (has_mount(&after, source, target))
+                if (has_mount(&after, source, target) ||
+                    data_keeps_image_volume(c->record, c->change, target))
                         continue;
                 for (size_t k = 0; k < after.sources.n_items; k++)
                         has_new_source |= streq(after.targets.items[k], target) &&

@@ -54,11 +54,13 @@ static void list_names(const Snapshot *cluster, const Intent *after, const UnitF
 void data_names_before(const Intent *intent, const UnitFile *file, const char *unit,
                        StrList *ret_names) {
         list_names(&intent->cluster, NULL, file, unit, ret_names);
+        data_add_image_volumes(intent, file, unit, ret_names);
 }
 
 void data_names_after(const Intent *intent, const UnitFile *file, const char *unit,
                       StrList *ret_names) {
         list_names(&intent->cluster, intent, file, unit, ret_names);
+        data_add_image_volumes(intent, file, unit, ret_names);
 }
 
 /* --- renames --- */
@@ -215,6 +217,7 @@ static bool names_data(const UnitFile *file) {
 
 bool data_is_concerned(const Change *change) {
         return change_has_local_data(change) || names_data(change->file) ||
+               quadlet_kind(change->name) == QUADLET_CONTAINER ||
                (change->kind == CHANGE_CONTENT && quadlet_kind(change->name) == QUADLET_VOLUME);
 }
 

@@ -53,8 +53,12 @@ int data_refuse_files(const Cli *cli, const Changes *changes);
 
 /* --- image-volumes.c */
 
-/* Append "PATH: fault" for each change that would leave a volume of ImageVolumes= behind. Pure. */
-void data_check_image_volumes(const Intent *intent, StrList *ret_faults);
+/* Add the names of the volumes that the unit has from its image, and keeps with this content. */
+void data_add_image_volumes(const Intent *intent, const UnitFile *file, const char *unit,
+                            StrList *names);
 
-/* The same for a rollback. Returns 0, or -EBUSY with the first fault as its message. Pure. */
-int data_check_earlier_image_volumes(const Intent *intent, Diag *diag);
+/* Does the unit of the record keep such a volume at this path after the change? */
+bool data_keeps_image_volume(const DataRecord *record, const Change *change, const char *path);
+
+/* Append "PATH: fault" for each rename that would leave such a volume behind. */
+void data_check_image_volumes(Client *client, const Intent *intent, StrList *ret_faults);

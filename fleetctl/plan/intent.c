@@ -65,7 +65,7 @@ static int read_folder(Cli *cli, Intent *intent) {
                                  &intent->folder, &faults);
 
         if (r == 0)
-                (void)lock_apply(intent->name, &intent->folder, &faults);
+                lock_apply(intent->name, &intent->folder, &faults);
         if (r == 0)
                 values_reset(intent, &cli->options.reset_vars, &faults);
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
@@ -190,7 +190,7 @@ static int compare(const Cli *cli, Intent *intent) {
                 (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
                                    &faults);
         if (faults.n_items == 0)
-                data_check_image_volumes(intent, &faults);
+                data_check_image_volumes(cli->client, intent, &faults);
         if (faults.n_items == 0)
                 check_domains(cli->client, intent, &faults);
         if (faults.n_items == 0 && contents_spare_jobs(cli->client, intent, &diag) < 0)

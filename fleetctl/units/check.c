@@ -467,7 +467,6 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
         check_variables(file, ret_warnings);
         check_attached_program(file, ret_warnings);
         check_exclusive(name, file, ret_warnings);
-        must(undeclared_data_find(file, name, ret_warnings));
         if (unchecked_data_is_accepted(file, name))
                 must(unchecked_data_find(file, name, ret_warnings));
         check_empty_boolean(file, "Global", ret_warnings);
@@ -524,6 +523,7 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
                 add(ret_findings, "%s", finding.message);
 
         check_spelling(name, file, ret_findings, ret_findings);
+        must(undeclared_data_find(file, name, ret_findings));
 }
 
 void unit_check_submitted(Pins *pins, const char *name, const UnitFile *file, StrList *ret_refusals,
@@ -531,6 +531,7 @@ void unit_check_submitted(Pins *pins, const char *name, const UnitFile *file, St
         Diag refusal = { 0 };
 
         check_spelling(name, file, ret_refusals, ret_warnings);
+        must(undeclared_data_find(file, name, ret_refusals));
         if (pins_check_repository(pins, file, &refusal) < 0)
                 add(ret_refusals, "%s", refusal.message);
         unit_check_warnings(name, file, ret_warnings);

@@ -109,6 +109,9 @@ typedef struct HostVtable {
         int (*expect_data)(Host *host, const char *name, DataExpectation expected);
         const char *(*data_message)(const Host *host, const char *name, const char *suffix);
 
+        /* See host_tell_image(); NULL if the backend runs no containers. */
+        int (*tell_image)(Host *host, const char *name, const char *known);
+
         /* See host_guard_until() and host_guarded_until_us(). */
         int (*guard_until)(Host *host, uint64_t until_us);
         uint64_t (*guarded_until_us)(const Host *host);

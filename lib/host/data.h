@@ -18,5 +18,16 @@ const char *host_missing_data(const Host *host, const char *name);
 /* That text while a restore or a move holds the data. Such a wait is no fault. */
 static const char data_why_held[] = "waits for its data, which is being moved or restored";
 
-/* Likewise, which data the unit has begun without, loses at each restart, or lacks after a boot. */
+/* Likewise, which data the unit lacks after a boot. */
 const char *host_data_warning(const Host *host, const char *name);
+
+/* Does this host run real containers? Otherwise host_tell_image() must not be called. */
+bool host_has_images(const Host *host);
+
+/* Leave generated_known (lib/host/files/generated.h) for the next host_prepare() of the Quadlet unit;
+ * NULL removes it. Returns 0 or a negative errno. */
+int host_tell_image(Host *host, const char *name, const char *known);
+
+/* Read the loaded service that was generated from this Quadlet unit. The caller frees it, also after an
+ * error. Returns 0 or a negative errno. */
+int host_read_service(const Host *host, const char *name, char **ret_text);

@@ -9,6 +9,7 @@ static const struct {
         const char *name;
 } features[] = {
         [FEATURE_NONE] = { 0 },
+        [FEATURE_IMAGE_REVISION] = { LEVEL_3_0, "ImageRevision=" },
         [FEATURE_INSPECT] = { LEVEL_3_0, "an inspection of folders" },
 };
 
@@ -27,7 +28,8 @@ const char *feature_name(Feature feature) {
 }
 
 Feature feature_of_content(const UnitFile *file) {
-        (void)file;
+        if (unit_file_get_last(file, "X-Fleet", "ImageRevision"))
+                return FEATURE_IMAGE_REVISION;
         return FEATURE_NONE;
 }
 

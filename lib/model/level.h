@@ -29,6 +29,7 @@ enum {
 /* The features that daemons of LEVEL_OLDEST lack. The table in level.c has the level of each. */
 typedef enum Feature {
         FEATURE_NONE,
+        FEATURE_IMAGE_REVISION,
         FEATURE_INSPECT,
 } Feature;
 

@@ -67,7 +67,7 @@ static UnitChange option_change(const UnitOption *option, const StrList *reload_
         if (attached_is_option(option))
                 return reload_on_covers(reload_on, option) ? UNIT_CHANGE_RELOAD_UNIT
                                                            : UNIT_CHANGE_RESTART;
-        if (secret_is_option(option))
+        if (secret_is_option(option) || unit_option_is(option, "X-Fleet", "ImageRevision"))
                 return UNIT_CHANGE_RESTART;
         /* Neither fleet's own section nor [Install] affects a running unit. */
         if (STREQ_ANY(option->section, "X-Fleet", "Install"))

@@ -9,6 +9,7 @@
 #include "lib/base/system/file.h"
 #include "lib/host/files/data.h"
 #include "lib/host/files/generated.h"
+#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
@@ -99,7 +100,7 @@ static const char *origin_of(const char *service, const char *text, QuadletName 
 
 int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 }, volumes = { 0 };
         _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];
         QuadletName room;
@@ -111,11 +112,13 @@ int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit) {
         (void)snprintf(ret_unit->name.text, sizeof(ret_unit->name.text), "%s",
                        origin_of(arguments->service, text, &room));
         ret_unit->n_items = 0;
+        r = generated_list(text, generated_volume, &volumes);
         (void)generated_unseal(text);
-        r = unit_file_parse(text, strlen(text), &file, NULL);
+        r = r ?: unit_file_parse(text, strlen(text), &file, NULL);
         ret_unit->has_second_check = r == 0 && data_second_check_prefix(file);
         r = r ?: unit_data_list(file, arguments->service, &names);
-        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+        r = r ?: image_volumes_add_names(&volumes, &names);
+        for (size_t i = 0; r == 0 && i < names.n_items && i < DATA_NAMES_MAX; i++)
                 r = data_unit_add(arguments, ret_unit, file, names.items[i]);
         return r;
 }

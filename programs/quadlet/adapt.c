@@ -170,6 +170,39 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file) {
         return r;
 }
 
+bool source_has_policy(const Source *source, const char *policy) {
+        return quadlet_says(source->file, "Container", "Pull", policy) ||
+               quadlet_says(source->file, "Image", "Policy", policy);
+}
+
+const Source *task_image_source(const Task *task) {
+        if (task->sources->kind != QUADLET_CONTAINER)
+                return NULL;
+        FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
+                if (source->kind == QUADLET_IMAGE &&
+                    quadlet_says(task->sources->file, "Container", "Image", source->name))
+                        return source;
+        return task->sources;
+}
+
+bool source_follows_tag(const Source *source) {
+        return source_has_policy(source, "always") || source_has_policy(source, "newer");
+}
+
+int adapt_image(const Task *task, const Source *source, UnitFile *file) {
+        int r = 0;
+
+        if (!task->image)
+                return 0;
+        if (source == task_image_source(task))
+                r = unit_file_add(file, source->section,
+                                  source->kind == QUADLET_IMAGE ? "ImageTag" : "Image",
+                                  task->image);
+        if (r == 0 && source == task->sources && source_follows_tag(source))
+                r = unit_file_add(file, "Container", "Pull", "missing");
+        return r;
+}
+
 /* With CgroupsMode=no-conmon a container is outside the service's control group, where systemd's
  * SIGKILL misses it. So the generator's ExecStopPost=, which is the last one, must not wait for
  * StopTimeout= again once ExecStop= has run out of time. */
@@ -205,19 +238,6 @@ static int quote_mount_paths(const Source *source, UnitFile *file) {
                 option->value = quoted;
         }
         return 0;
-}
-
-/* systemd restarts a container without fleetd, and anybody may have pulled its tag since. */
-static int add_recheck(const Task *task, UnitFile *file) {
-        _cleanup_(freep) char *command = NULL;
-        char hash[UNIT_HASH_BYTES];
-
-        unit_text_hash(task->sources->text, strlen(task->sources->text), hash);
-        command = text_format("%s recheck %s \"%s\" \"%s\" %s", FLEET_QUADLET, task->name,
-                              task->quadlet_directory, task->files_directory, hash);
-        if (!command || task_replace(&command, "\\", "\\\\") < 0)
-                return -ENOMEM;
-        return unit_file_add(file, "Service", "ExecStartPre", command);
 }
 
 const char *source_kind_word(const Source *unit) {
@@ -309,8 +329,6 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
                 r = kill_if_exclusive(source, file) ?: add_name_check(task, source, file);
         if (r == 0 && source->kind == QUADLET_VOLUME)
                 r = add_first_try(file);
-        if (r == 0 && source == task->sources && task->needs_recheck)
-                r = add_recheck(task, file);
         if (r == 0)
                 r = adapt_service_names(task, source, file);
         if (r < 0 || !source->is_installed_here)

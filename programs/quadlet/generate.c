@@ -31,6 +31,8 @@ static int write_source(const Task *task, const Source *source, const char *inpu
         if (r == 0)
                 r = adapt_secrets(task, source, file);
         if (r == 0)
+                r = adapt_image(task, source, file) ?: adapt_volumes(task, source, file);
+        if (r == 0)
                 r = adapt_project(task, source, file) ?: unit_file_print(file, &text);
         return r < 0 ? r
                      : file_write(task_join(input, ".", source->name, path), text.data,
@@ -114,6 +116,13 @@ static int print_create_command(const Task *task, const Source *named, const cha
         return buf_printf(out, "[Service]\nExecStartPre=-%s\n\n", expanded);
 }
 
+int task_print_findings(const Task *task, Buf *out) {
+        const int r = task->pin ? buf_printf(out, "%s%s\n", generated_pin, task->pin) : 0;
+
+        return r ?: generated_print(generated_volume, &task->volumes, out)
+                 ?: buf_printf(out, "%s\n", generated_examined);
+}
+
 static int write_service(const Task *task, const Source *source, const char *output,
                          const char *path) {
         _cleanup_(buf_done) Buf service = buf_make(UNIT_FILE_MAX_BYTES),
@@ -131,6 +140,8 @@ static int write_service(const Task *task, const Source *source, const char *out
                 if (quadlet_is_resource(task->sources[i].kind))
                         r = buf_printf(&service, "%s%s\n%s%s\n", task_uses, task->sources[i].name,
                                        task_uses, task->sources[i].service.text);
+        if (r == 0 && source == task->sources && task->is_settled)
+                r = task_print_findings(task, &service);
         if (r == 0)
                 r = generated_seal(source->name, source->text, service.data, &sealed);
         return r < 0 ? r : file_write(path, sealed.data, sealed.n_bytes, 0644);

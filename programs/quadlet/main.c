@@ -4,11 +4,9 @@
  * (lib/host/systemd/helper.c), and they exchange files (lib/host/files/generated.h).
  *
  *   prepare   generate the services of the unit and of its networks and volumes; pull its images
- *   inspect   look for volumes in the image of a unit that an older version has prepared
  *   explain   find what podman said when the unit failed to start
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this
- *   recheck   fail if the image has gained a VOLUME that would be lost; the service runs this, too
  *   name      before a start: check that no foreign container or pod has its name
  *   project   around a start: treat an imported container as Docker would (project.c)
  *
@@ -18,87 +16,88 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
 #include "programs/quadlet/project.h"
 
-/* With the hash of the unit's file, names the copy of its sources that recheck() reads. */
-static const char copy_prefix[] = "sources-";
-
 /* The task borrows `ret_sources`, which the caller frees even after an error. */
-static int read_sources_in(Task *task, const char *file, char **ret_sources, Diag *diag) {
+static int read_sources(Task *task, char **ret_sources, Diag *diag) {
         char path[PATH_MAX];
         size_t n_bytes;
         int r;
 
-        r = file_read(task_join(task->quadlet_directory, task->name, file, path),
+        r = file_read(task_join(task->quadlet_directory, task->name, generated_sources, path),
                       UNIT_FILE_MAX_BYTES, ret_sources, &n_bytes);
         return r < 0 ? r : task_parse(task, *ret_sources, n_bytes, diag);
 }
 
-static int read_sources(Task *task, char **ret_sources, Diag *diag) {
-        return read_sources_in(task, generated_sources, ret_sources, diag);
+static void known_done(Known *known) {
+        strlist_done(&known->pins);
+        strlist_done(&known->volumes);
 }
 
-/* Keeps only the copy whose hash the loaded service names. */
-static void remove_unused_copies(const Task *task) {
-        _cleanup_(directory_closep) DIR *stream = NULL;
-        _cleanup_(freep) char *loaded = NULL;
-        const struct dirent *item;
+/* For a boot without the store, the machine has a copy of what it has last known. */
+static const char *copy_path(const Task *task, char room[PATH_MAX]) {
+        (void)path_format(room, "%s/%s.known", state_path(STATE_DATA).text, task->name);
+        return room;
+}
+
+static int read_known(const Task *task, Known *ret_known) {
+        _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];
-        const int r = file_read(
-                task_join(task->units_directory, ".", task->sources->service.text, path),
-                UNIT_FILE_MAX_BYTES, &loaded, NULL);
+        int r = file_read(task_join(task->quadlet_directory, task->name, generated_known, path),
+                          UNIT_FILE_MAX_BYTES, &text, NULL);
 
-        if (r < 0 && r != -ENOENT)
+        if (r == -ENOENT)
+                r = file_read(copy_path(task, path), UNIT_FILE_MAX_BYTES, &text, NULL);
+        if (r != 0)
+                return r == -ENOENT ? 0 : r;
+        ret_known->is_restart = generated_says(text, generated_restart);
+        ret_known->is_adoption = generated_says(text, generated_adoption);
+        return generated_list(text, generated_pin, &ret_known->pins)
+                       ?: generated_list(text, generated_volume, &ret_known->volumes);
+}
+
+/* The pins of the other versions are kept, too: this one may never be loaded. */
+static void save_known(const Task *task, const Known *known) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        char path[PATH_MAX];
+
+        if (!task->pin && task->volumes.n_items == 0) {
+                (void)unlink(copy_path(task, path));
                 return;
-        stream = opendir(task_join(task->quadlet_directory, ".", task->name, path));
-        while (stream && (item = readdir(stream)))
-                if (begins_with(item->d_name, copy_prefix) &&
-                    !strstr(loaded ?: "", item->d_name + strlen(copy_prefix)))
-                        (void)unlinkat(dirfd(stream), item->d_name, 0);
+        }
+        if (task_print_findings(task, &text) < 0 ||
+            generated_print(generated_pin, &known->pins, &text) < 0 ||
+            file_has_text(copy_path(task, path), text.data))
+                return;
+        (void)mkdir(state_path(STATE_DATA).text, 0700);
+        (void)durable_write(path, text.data, text.n_bytes, 0600);
 }
 
-/* fleetd replaces the sources for each next version, even for one that is then never loaded. */
-static int copy_sources(const Task *task, const char *sources) {
-        const char *last = task->sources[task->n_sources - 1].text;
-        char path[PATH_MAX], file[PATH_MAX], hash[UNIT_HASH_BYTES];
-
-        remove_unused_copies(task);
-        unit_text_hash(task->sources->text, strlen(task->sources->text), hash);
-        (void)path_format(file, "%s%s", copy_prefix, hash);
-        return file_write(task_join(task->quadlet_directory, task->name, file, path), sources,
-                          (size_t)(last - sources) + strlen(last) + 1, 0600);
-}
-
+/* The service is generated twice: podman should refuse a file before a pull that may take an hour. */
 static int prepare(Task *task, int lock_fd, Diag *diag) {
+        _cleanup_(known_done) Known known = { 0 };
         _cleanup_(freep) char *sources = NULL;
-        int r = read_sources(task, &sources, diag);
+        int r = read_sources(task, &sources, diag) ?: read_known(task, &known);
 
-        task->needs_recheck = r == 0 && task_needs_recheck(task);
-        if (r == 0)
-                r = task_own_secrets(task, diag);
-        if (r == 0)
-                r = task_generate(task, diag);
+        r = r ?: task_own_secrets(task, diag) ?: task_generate(task, diag);
         if (r != 0)
                 return r;
 
         (void)task_tidy(task, false);
         (void)flock(lock_fd, LOCK_UN);
-        r = task_check_container_name(task, diag) ?: task_pull(task, diag);
-        return r == 0 && task->needs_recheck ? copy_sources(task, sources) : r;
-}
-
-static int inspect(Task *task, Diag *diag) {
-        _cleanup_(freep) char *sources = NULL;
-        int r = read_sources(task, &sources, diag);
-
-        if (r == 0)
-                task_inspect(task);
-        return r;
+        r = known.is_adoption ? 0 : task_check_container_name(task, diag);
+        r = r ?: task_settle(task, &known, diag);
+        if (r != 0 || quadlet_is_resource(task->sources->kind))
+                return r;
+        save_known(task, &known);
+        return flock(lock_fd, LOCK_EX) < 0 ? -errno : task_generate(task, diag);
 }
 
 static int run(Task *task, const char *command, Diag *diag) {
@@ -110,10 +109,7 @@ static int run(Task *task, const char *command, Diag *diag) {
                 return -errno;
         if (streq(command, "prepare"))
                 return prepare(task, lock_fd, diag);
-        if (streq(command, "inspect"))
-                return inspect(task, diag);
 
-        (void)volumes_report(task, NULL);
         r = file_remove_tree(task_join(task->quadlet_directory, ".", task->name, path));
         return r < 0 ? r : task_tidy(task, true);
 }
@@ -159,27 +155,6 @@ static void report(const Task *task, int error, Diag *diag) {
         (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
 }
 
-/* Returns the exit code. An image that could not be checked does not start either. */
-static int recheck(Task *task, const char *loaded_hash) {
-        _cleanup_(freep) char *sources = NULL;
-        char file[PATH_MAX];
-        Diag diag = { 0 };
-        int r = path_format(file, "%s%s", copy_prefix, loaded_hash);
-
-        r = r ?: read_sources_in(task, file, &sources, &diag);
-        r = r ?: task_pull(task, &diag);
-        if (r == 0)
-                return 0;
-        if (!*diag.message)
-                (void)diag_set(
-                        &diag, r,
-                        "cannot check the volumes of its image (%s): run 'fleetctl lock FOLDER' and apply again",
-                        strerror(-r));
-        make_plain(diag.message);
-        (void)fprintf(stderr, "Error: %s\n", diag.message);
-        return 1;
-}
-
 static int check_name(const NameUse *use) {
         Diag diag = { 0 };
 
@@ -203,18 +178,15 @@ int main(int argc, char **argv) {
                                       argv[4], argv[2], strerror(-r));
                 return r < 0;
         }
-        if (argc == 6 && streq(argv[1], "recheck")) {
-                task = (Task){ .name = argv[2],
-                               .quadlet_directory = argv[3],
-                               .files_directory = argv[4] };
-                return recheck(&task, argv[5]);
-        }
+        /* A service that 2.4.0 has generated runs this, until fleetd has replaced it. */
+        if (argc == 6 && streq(argv[1], "recheck"))
+                return 0;
         if (argc == 6 && streq(argv[1], "name"))
                 return check_name(&(NameUse){ argv[2], argv[3], argv[4], argv[5] });
-        if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "inspect", "explain", "remove") ||
+        if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "explain", "remove") ||
             unit_name_check(argv[2], NULL) < 0) {
                 (void)fputs(
-                        "Usage, by fleetd: fleet-quadlet prepare|inspect|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
+                        "Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
                         stderr);
                 return 2;
         }

@@ -9,7 +9,6 @@
 #include "lib/base/text.h"
 #include "lib/host/files/secret-files.h"
 #include "lib/model/registry-login.h"
-#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
@@ -34,8 +33,8 @@ static const struct {
         { "Variant", "--variant" },
 };
 
-static const char volumes_format[] =
-        "--format={{range $path, $_ := .Config.Volumes}}{{println $path}}{{end}}";
+static const char inspect_format[] =
+        "--format={{.ID}} {{.Digest}} {{println .RepoTags}}{{range $path, $_ := .Config.Volumes}}{{println $path}}{{end}}";
 
 /* A command being built. After an error nothing more is added. */
 typedef struct Command {
@@ -176,16 +175,11 @@ static void add_settings(Command *command) {
         }
 }
 
-static bool has_policy(const Source *source, const char *policy) {
-        return quadlet_says(source->file, "Container", "Pull", policy) ||
-               quadlet_says(source->file, "Image", "Policy", policy);
-}
-
 /* Is a variable or specifier left in podman's arguments? */
 static bool needs_systemd(const StrList *words) {
         for (size_t i = words->n_items; i > 0 && !streq(words->items[i - 1], "podman"); i--)
                 if (strpbrk(words->items[i - 1], "$%") &&
-                    !streq(words->items[i - 1], volumes_format))
+                    !streq(words->items[i - 1], inspect_format))
                         return true;
         return false;
 }
@@ -202,14 +196,14 @@ int pull_command(const Task *task, const Source *source, bool inspects, StrList 
         const char *image = images.n_items > 0 ? images.items[images.n_items - 1] : NULL;
 
         if (!image || quadlet_kind(image) == QUADLET_IMAGE ||
-            (!inspects && has_policy(source, "never")) || has_own_user(source->file))
+            (!inspects && source_has_policy(source, "never")) || has_own_user(source->file))
                 return command.error;
 
         add_program(&command);
         add(&command, NULL, inspects ? "image" : "pull");
         add(&command, NULL, inspects ? "inspect" : "--quiet");
         if (inspects)
-                add(&command, NULL, volumes_format);
+                add(&command, NULL, inspect_format);
         else
                 add_settings(&command);
         add(&command, NULL, "--");
@@ -251,28 +245,35 @@ static void check_login(const Task *task, const char *image, Diag *ret_hint) {
         }
 }
 
-/* Returns as podman_run(); 0 for an empty command. */
-static int run(const StrList *words, int fd, Buf *out) {
-        _cleanup_(freep) const char **argv = NULL;
+/* As pull_command(), for the image `name` unless that is NULL. */
+static int command_for(const Task *task, const Source *source, bool inspects, const char *name,
+                       StrList *ret_words) {
+        const int r = pull_command(task, source, inspects, ret_words);
 
-        if (words->n_items == 0)
-                return 0;
-        argv = calloc(words->n_items + 1, sizeof(*argv));
+        if (r < 0 || !name || ret_words->n_items == 0)
+                return r;
+        free(ret_words->items[--ret_words->n_items]);
+        return strlist_add(ret_words, name);
+}
+
+/* Returns as podman_run(). */
+static int run(const StrList *words, int fd, Buf *out) {
+        _cleanup_(freep) const char **argv = calloc(words->n_items + 1, sizeof(*argv));
+
         if (!argv)
                 return -ENOMEM;
         memcpy(argv, words->items, words->n_items * sizeof(*argv));
         return podman_run(argv, fd, out);
 }
 
-/* Returns as podman_run(). */
-static int pull(const Task *task, const Source *source, Diag *diag) {
+int image_pull(const Task *task, const Source *source, const char *name, Diag *diag) {
         _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         _cleanup_(strlist_done) StrList words = { 0 };
         Diag hint = { 0 };
         char *error;
-        int r = pull_command(task, source, false, &words);
+        int r = command_for(task, source, false, name, &words);
 
-        if (r < 0)
+        if (r < 0 || words.n_items == 0)
                 return r;
         r = run(&words, STDERR_FILENO, &said);
         if (r <= 0)
@@ -281,105 +282,39 @@ static int pull(const Task *task, const Source *source, Diag *diag) {
         error = text_trim(strstr(said.data, "\nError: ") ?: said.data);
         task_mask(task, error, sizeof(diag->message));
         check_login(task, words.items[words.n_items - 1], &hint);
-        return diag_set(diag, r, "cannot pull %s%s: %s", words.items[words.n_items - 1],
+        return diag_set(diag, -EAGAIN, "cannot pull %s%s: %s", words.items[words.n_items - 1],
                         *hint.message ? hint.message : pull_advice(source), error);
 }
 
-/* Is this the source whose image the unit itself runs? */
-static bool has_own_image(const Task *task, const Source *source) {
-        return source == task->sources ||
-               (source->kind == QUADLET_IMAGE &&
-                quadlet_says(task->sources->file, "Container", "Image", source->name));
+void image_done(Image *image) {
+        strlist_done(&image->paths);
+        *image = (Image){ 0 };
 }
 
-static bool must_keep_volumes(const Task *task, const Source *source) {
-        const char *image = unit_file_get_last(source->file, source->section, "Image");
-
-        return image && quadlet_kind(image) != QUADLET_IMAGE && has_own_image(task, source) &&
-               image_volumes_prefix(task->sources->file);
-}
-
-/* Returns as podman_run(), so 0 if the image is there; or as volumes_require(). A warning that is lost
- * delays no start. */
-static int inspect(const Task *task, const Source *source, Diag *diag) {
-        _cleanup_(buf_done) Buf volumes = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+int image_inspect(const Task *task, const Source *source, const char *name, Image *image) {
+        _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         _cleanup_(strlist_done) StrList words = { 0 };
-        int r = pull_command(task, source, true, &words) ?: run(&words, STDOUT_FILENO, &volumes);
+        _cleanup_(freep) char *local = NULL;
+        char *rest, *line;
+        int r = command_for(task, source, true, name, &words);
 
-        if (r != 0 || !has_own_image(task, source))
+        image_done(image);
+        if (r < 0 || words.n_items == 0)
                 return r;
-        if (!must_keep_volumes(task, source)) {
-                (void)volumes_report(task, volumes.data);
-                return 0;
-        }
-        if (words.n_items == 0)
-                return diag_set(
-                        diag, -EBADMSG,
-                        "fleet cannot inspect its image in advance (see Images in fleet.unit(5)): replace ImageVolumes= by a Volume= for each VOLUME");
-        (void)volumes_report(task, NULL);
-        return volumes_require(task, volumes.data, diag);
-}
-
-void task_inspect(const Task *task) {
-        for (size_t i = 0; i < task->n_sources; i++)
-                if (has_own_image(task, &task->sources[i]))
-                        (void)inspect(task, &task->sources[i], NULL);
-}
-
-static bool has_digest(const Source *source) {
-        return strchr(unit_file_get_last(source->file, source->section, "Image") ?: "", '@');
-}
-
-bool task_needs_recheck(const Task *task) {
-        for (size_t i = 0; i < task->n_sources; i++)
-                if (must_keep_volumes(task, &task->sources[i]) && !has_digest(&task->sources[i]))
-                        return true;
-        return false;
-}
-
-/* May podman replace the image after fleet has inspected it? */
-static bool updates_itself(const Source *source) {
-        bool pulls = has_policy(source, "always") || has_policy(source, "newer") ||
-                     !quadlet_says(source->file, "Container", "AutoUpdate", "");
-
-        FOREACH_OPTION_IN_FORCE (option, source->file, source->section, "PodmanArgs")
-                for (const char *at = option->value; (at = strstr(at, "--pull"));) {
-                        at += strlen("--pull");
-                        at += strspn(at, "= \t\"'");
-                        pulls |= begins_with(at, "always") || begins_with(at, "newer");
-                }
-        return pulls && !has_digest(source);
-}
-
-/* Returns as inspect(). */
-static int provide_image(const Task *task, const Source *source, Diag *diag) {
-        int r;
-
-        if (must_keep_volumes(task, source) && updates_itself(source))
-                return diag_set(
-                        diag, -EBADMSG,
-                        "a restart may pull an image with a VOLUME that ImageVolumes= does not keep: remove the pull policy or AutoUpdate=, and update with 'fleetctl lock FOLDER'");
-        if (!has_policy(source, "always")) {
-                r = inspect(task, source, diag);
-                if (r == 0 || r == -EBADMSG)
-                        return r;
-        }
-        r = pull(task, source, diag);
+        r = run(&words, STDOUT_FILENO, &said);
         if (r != 0)
-                return r;
-        r = inspect(task, source, diag);
-        if (!must_keep_volumes(task, source))
-                return 0;
-        return r > 0 ? diag_set(diag, r,
-                                "podman does not find its image: pull or load it on the machine")
-                     : r;
-}
+                return r < 0 ? r : 0;
+        name = words.items[words.n_items - 1];
+        local = text_format("localhost/%s", name);
+        if (!local)
+                return -ENOMEM;
 
-int task_pull(const Task *task, Diag *diag) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < task->n_sources; i++)
-                if (i == 0 || task->sources[i].is_installed_here)
-                        r = provide_image(task, &task->sources[i], diag);
-        return r > 0 ? -EAGAIN : r;
+        rest = said.data;
+        line = strsep(&rest, "\n");
+        (void)snprintf(image->id, sizeof(image->id), "%s", strsep(&line, " ") ?: "");
+        (void)snprintf(image->digest, sizeof(image->digest), "%s", strsep(&line, " ") ?: "");
+        image->is_local = begins_with(name, "localhost/") || strstr(line ?: "", local);
+        while (r == 0 && (line = strsep(&rest, "\n")))
+                r = *line ? strlist_add(&image->paths, line) : 0;
+        return r ?: 1;
 }

@@ -57,6 +57,9 @@ int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag) {
 void task_done(Task *task) {
         while (task->n_sources > 0)
                 unit_file_free(task->sources[--task->n_sources].file);
+        free(TAKE(task->image));
+        free(TAKE(task->pin));
+        strlist_done(&task->volumes);
 }
 
 const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]) {

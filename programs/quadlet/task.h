@@ -29,6 +29,21 @@ typedef struct Source {
         bool is_installed_here; /* fleet-quadlet installs that service itself, and not fleetd */
 } Source;
 
+enum { IMAGE_HASH_BYTES = 72 /* "sha256:", 64 digits and a NUL */ };
+
+/* What the cluster and the machine know of the unit's image (lib/host/files/generated.h). */
+typedef struct Known {
+        StrList pins, volumes;
+        bool is_restart, is_adoption;
+} Known;
+
+/* An image on this machine; zeroed if it is missing, or cannot be inspected in advance. */
+typedef struct Image {
+        char id[IMAGE_HASH_BYTES], digest[IMAGE_HASH_BYTES];
+        StrList paths; /* of its VOLUMEs */
+        bool is_local; /* its name stands for one in localhost/ */
+} Image;
+
 /* The arguments and sources of one run. The strings are borrowed. */
 typedef struct Task {
         const char *name;    /* of the unit */
@@ -36,7 +51,11 @@ typedef struct Task {
         const char *quadlet_directory, *units_directory, *link_directory, *files_directory;
         Source sources[1 + QUADLET_NAMED_MAX]; /* the unit's own comes first */
         size_t n_sources;
-        bool needs_recheck; /* task_needs_recheck(), if the service is generated to be run */
+        /* Set by task_settle(), and owned. */
+        bool is_settled;
+        char *image;     /* what the service runs in place of the tag, or NULL */
+        char *pin;       /* as generated_pin; NULL with `image` */
+        StrList volumes; /* as generated_volume */
 } Task;
 
 /* task.c */
@@ -44,7 +63,7 @@ typedef struct Task {
 /* Parse the sources (see host_prepare()). `bytes` stay borrowed. Returns -EBADMSG if malformed. */
 int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag);
 
-/* Free the parsed sources. */
+/* Free what the task owns. */
 void task_done(Task *task);
 
 /* Write "A/B/C" to `room`, and return it. A path that is too long becomes "", which names no file. */
@@ -64,6 +83,16 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file);
 /* For a container or pod: podman's word for it; its ContainerName= or PodName=, as quadlet_get(). */
 const char *source_kind_word(const Source *unit);
 int source_given_name(const Source *unit, char **ret_pattern);
+
+/* The source whose image the unit itself runs, or NULL. */
+const Source *task_image_source(const Task *task);
+
+/* Does the source have this Pull=, or Policy=? Is that "always" or "newer"? */
+bool source_has_policy(const Source *source, const char *policy);
+bool source_follows_tag(const Source *source);
+
+/* Put Task.image into a copy of the source's file, after adapt_source(). */
+int adapt_image(const Task *task, const Source *source, UnitFile *file);
 
 /* explain.c */
 
@@ -97,6 +126,17 @@ int task_check_container_name(const Task *task, Diag *diag);
  * images. Returns -EBADMSG if podman refuses the files, and `diag` says why. */
 int task_generate(const Task *task, Diag *diag);
 
+/* Append the lines that tell fleetd what task_settle() has found. Errors as buf_append(). */
+int task_print_findings(const Task *task, Buf *out);
+
+/* image.c */
+
+/* Provide the unit's images, and find what its service must run and keep. Runs podman. */
+int task_settle(Task *task, const Known *known, Diag *diag);
+
+/* Write the key under which the versions with the same image have their pin. Returns 0 or -ENOMEM. */
+int image_pin_key(const Task *task, const char *name, char ret_key[UNIT_HASH_BYTES]);
+
 /* names.c */
 
 /* Returns -EBADMSG if the unit has Names=true, but its pod or network rules that out. Pure. */
@@ -118,18 +158,16 @@ int address_record(const char *path, const char *kind, const char *name, const c
 
 /* pull.c */
 
-/* Build the command that pulls a source's image or, with `inspects`, lists its volumes. It
+/* Build the command that pulls a source's image or, with `inspects`, describes it. It
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
 int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
 
-/* Pull the images that are missing, and check the volumes of the unit's own (volumes.c). */
-int task_pull(const Task *task, Diag *diag);
+/* Pull the source's image, or the image `name` as if it were that. Returns -EAGAIN if podman fails. */
+int image_pull(const Task *task, const Source *source, const char *name, Diag *diag);
 
-/* Does the unit have ImageVolumes=, and an image whose tag may move on the machine? Pure. */
-bool task_needs_recheck(const Task *task);
-
-/* Only call volumes_report(), if the image is there. */
-void task_inspect(const Task *task);
+/* Likewise, look it up on the machine, and replace `image`. Returns 1 if it is there, else 0. */
+int image_inspect(const Task *task, const Source *source, const char *name, Image *image);
+void image_done(Image *image);
 
 /* secrets.c */
 
@@ -148,13 +186,27 @@ int task_own_secrets(const Task *task, Diag *diag);
  * unused networks too. With `is_thorough` (the unit is gone), always do so, and delete its files. */
 int task_tidy(const Task *task, bool is_thorough);
 
-/* volumes.c. `paths` has a line for each VOLUME of the unit's image, and is modified. */
+/* volumes.c */
 
-/* For a unit with image_volumes_prefix(): return -EBADMSG if it does not keep them all. Pure. */
-int volumes_require(const Task *task, char *paths, Diag *diag);
+/* Set Task.volumes, from those that the unit has had, and the VOLUMEs of its image. Pure. */
+int volumes_choose(Task *task, const StrList *former, const StrList *paths);
 
-/* Append a warning about the first few that the unit does not keep, if there are any. Pure. */
-int volumes_describe(const Task *task, char *paths, Buf *out);
+/* Put Task.volumes into a copy of the source's file, after adapt_source(). Pure. */
+int adapt_volumes(const Task *task, const Source *source, UnitFile *file);
 
-/* Leave that warning for fleetd, or remove it. `paths` may be NULL, for none. */
-int volumes_report(const Task *task, char *paths);
+/* running.c */
+
+/* What the unit has on this machine already. Volumes are as generated_volume. */
+typedef struct Running {
+        char image
+                [IMAGE_HASH_BYTES]; /* ID of its container's image; empty if its service has a pin */
+        StrList kept;               /* by its service */
+        StrList saved;              /* those of its container that had no name */
+} Running;
+
+/* Fill in a zeroed Running, and give the data in volumes without a name to named ones. Runs podman. */
+int running_adopt(const Task *task, Running *ret_running, Diag *diag);
+void running_done(Running *running);
+
+/* Give the data in a volume's folder to another one, while it may be mounted. */
+int running_hand_over(const char *from, const char *to);

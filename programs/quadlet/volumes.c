@@ -1,95 +1,157 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* For each VOLUME of an image at whose path nothing is mounted, podman makes a volume without a name,
- * and removes it with the container. A mount above or below that path does not prevent it. */
+ * and removes it with the container. A mount above or below that path does not prevent it. So the
+ * service gets a named volume there, and keeps it even if a later image lacks that VOLUME. */
 
-#include <stdio.h>
-
-#include "lib/base/system/file.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
-#include "lib/host/files/data.h"
-#include "lib/host/files/generated.h"
 #include "lib/unit/data/image-volumes.h"
 #include "lib/unit/data/undeclared.h"
 #include "programs/quadlet/task.h"
 
-enum { NAMED_MAX = 3, PATH_SHOWN_BYTES = 80 };
+static const char mount_keys[][8] = { "Volume", "Mount" };
+
+/* Writes the path of a volume without a source, with its specifiers expanded. Returns 1, or 0 for any
+ * other option, or -ENOMEM. */
+static int path_of(const Source *source, const UnitOption *option, char room[PATH_MAX]) {
+        _cleanup_(freep) char *path = NULL;
+
+        if (!image_volume_without_source(option, room))
+                return 0;
+        return specifier_expand(room, source->service.text, &path)
+                       ?: !!image_volume_path(path, room);
+}
+
+static bool has_unnamed(const Source *source, const char *path) {
+        char room[PATH_MAX];
+
+        for (size_t i = 0; i < ELEMENTSOF(mount_keys); i++)
+                FOREACH_OPTION_IN_FORCE (option, source->file, source->section, mount_keys[i])
+                        if (path_of(source, option, room) > 0 && streq(room, path))
+                                return true;
+        return false;
+}
 
 /* A container also has the volumes of its pod. */
 static bool is_covered(const Task *task, const char *path) {
-        for (size_t i = 0; i < task->n_sources; i++)
-                if ((i == 0 || task->sources[i].kind == QUADLET_POD) &&
-                    image_volume_is_mounted(task->sources[i].file, task->sources[i].section, path))
+        const Source *unit = task->sources;
+
+        if (image_volume_is_mounted(unit->file, unit->section, path))
+                return true;
+        if (has_unnamed(unit, path))
+                return false;
+        FOREACH_IN_ARRAY (const Source, pod, task->sources, task->n_sources)
+                if (pod->kind == QUADLET_POD &&
+                    (image_volume_is_mounted(pod->file, "Pod", path) || has_unnamed(pod, path)))
                         return true;
         return false;
 }
 
-/* Takes lines from `*paths` until one is not covered, and returns that, fit for printing; or NULL. */
-static char *next_uncovered(const Task *task, char **paths, char room[PATH_MAX]) {
-        for (const char *volume; (volume = strsep(paths, "\n"));)
-                if (image_volume_path(volume, room) && !is_covered(task, room)) {
-                        text_mask(room);
-                        return room;
-                }
+static const char *find_volume(const Task *task, const char *path) {
+        FOREACH_IN_ARRAY (char *, volume, task->volumes.items, task->volumes.n_items)
+                if (streq(image_volume_target(*volume), path))
+                        return *volume;
         return NULL;
 }
 
-int volumes_require(const Task *task, char *paths, Diag *diag) {
-        char room[PATH_MAX];
-        const char *path = next_uncovered(task, &paths, room);
-        _cleanup_(freep) char *name = NULL;
-
-        if (!path)
-                return 0;
-        name = image_volume_name(image_volumes_prefix(task->sources->file), path);
-        if (!name)
-                return -ENOMEM;
-        return diag_set(
-                diag, -EBADMSG,
-                "its image has a VOLUME that each restart would empty: run 'fleetctl lock FOLDER' and apply again, or add Volume=%s:%s",
-                name, path);
+/* Can the text be part of a Volume= as it is? */
+static bool is_plain(const char *text) {
+        for (const char *c = text; *c; c++)
+                if ((unsigned char)*c < ' ' || strchr("\"$%:\\", *c))
+                        return false;
+        return true;
 }
 
-int volumes_describe(const Task *task, char *paths, Buf *out) {
-        _cleanup_(buf_done) Buf lines = buf_make(UNIT_FILE_MAX_BYTES);
+/* `name` is NULL for the usual one. */
+static int keep(Task *task, const char *name, const char *path) {
+        _cleanup_(freep) char *usual = NULL;
+
+        if (*path != '/' || !is_plain(path) || find_volume(task, path) || is_covered(task, path))
+                return 0;
+        name = name
+                       ?: (usual = image_volume_name_in(task->sources->file, task->sources->name,
+                                                        path));
+        return name ? strlist_addf(&task->volumes, "%.*s:%s", (int)strcspn(name, ":"), name, path)
+                    : -ENOMEM;
+}
+
+/* An older fleet.lock has made a Volume= of each VOLUME, which goes when the lock is written again. */
+static int keep_locked(Task *task, const UnitOption *option) {
+        const char *path = image_volume_target(option->value);
         const Source *unit = task->sources;
-        size_t n_named = 0;
-        char room[PATH_MAX], *path;
+        _cleanup_(freep) char *name = NULL, *volume = NULL;
+
+        if (!image_volumes_prefix(unit->file) || *path != '/' || find_volume(task, path))
+                return 0;
+        name = image_volume_name_in(unit->file, unit->name, path);
+        if (!name || specifier_expand(option->value, unit->name, &volume) < 0)
+                return -ENOMEM;
+        return is_plain(path) && begins_with(volume, name) && volume[strlen(name)] == ':'
+                       ? strlist_add(&task->volumes, volume)
+                       : 0;
+}
+
+static bool mounts_no_image_volumes(const Source *unit) {
+        FOREACH_OPTION_IN_FORCE (option, unit->file, unit->section, "PodmanArgs")
+                if (strstr(option->value, "--image-volume") &&
+                    (strstr(option->value, "ignore") || strstr(option->value, "tmpfs")))
+                        return true;
+        return false;
+}
+
+int volumes_choose(Task *task, const StrList *former, const StrList *paths) {
+        const Source *unit = task->sources;
+        char room[PATH_MAX];
         int r = 0;
 
-        if (unit->kind != QUADLET_CONTAINER || unit_data_is_disposable(unit->file))
+        if (unit_data_is_disposable(unit->file))
                 return 0;
-        while (r == 0 && n_named < NAMED_MAX && (path = next_uncovered(task, &paths, room))) {
-                char line[VOLUME_LINE_BYTES];
-
-                r = buf_printf(out, "%s VOLUME %.*s", n_named == 0 ? "its image has" : " and",
-                               PATH_SHOWN_BYTES, path);
-                if (r == 0)
-                        r = buf_printf(&lines, "%s%s", n_named == 0 ? "" : " and ",
-                                       undeclared_volume_line(unit->name, path, line));
-                n_named++;
-        }
-        if (r < 0 || n_named == 0)
-                return r;
-        return buf_printf(
-                out,
-                ", which each restart deletes. " UNDECLARED_KEEP_ADVICE
-                " Then add %s to [Container]. If it may be lost, add Data=disposable to [X-Fleet]",
-                lines.data);
+        for (size_t i = 0; r == 0 && i < former->n_items; i++)
+                r = keep(task, former->items[i], image_volume_target(former->items[i]));
+        for (size_t i = 0; r == 0 && i < paths->n_items && !mounts_no_image_volumes(unit); i++)
+                if (image_volume_path(paths->items[i], room))
+                        r = keep(task, NULL, room);
+        for (size_t i = 0; i < ELEMENTSOF(mount_keys); i++)
+                FOREACH_OPTION_IN_FORCE (option, unit->file, unit->section, mount_keys[i]) {
+                        r = r ?: path_of(unit, option, room);
+                        if (r >= 0)
+                                r = r > 0 ? keep(task, NULL, room) : keep_locked(task, option);
+                }
+        strlist_sort(&task->volumes);
+        return r;
 }
 
-int volumes_report(const Task *task, char *paths) {
-        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
-        char path[PATH_MAX];
-        QuadletName room;
-        int r = paths ? volumes_describe(task, paths, &text) : 0;
+static int give_source(const Task *task, UnitOption *option) {
+        char room[PATH_MAX], *value;
+        const int r = path_of(task->sources, option, room);
+        const char *volume = r > 0 ? find_volume(task, room) : NULL;
 
-        if (r == 0)
-                r = data_file_set(task_join(task->quadlet_directory, "..", "data", path),
-                                  quadlet_service(task->name, &room), data_file_image,
-                                  text.n_bytes > 0 ? text.data : NULL);
-        return r
-                       ?: file_write(task_join(task->quadlet_directory, task->name,
-                                               generated_inspected, path),
-                                     "", 0, 0600);
+        if (!volume)
+                return r < 0 ? r : 0;
+        value = streq(option->name, "Volume") ? strdup(volume)
+                                              : text_format("%s,source=%.*s", option->value,
+                                                            (int)strcspn(volume, ":"), volume);
+        if (!value)
+                return -ENOMEM;
+        free(option->value);
+        option->value = value;
+        return 0;
+}
+
+int adapt_volumes(const Task *task, const Source *source, UnitFile *file) {
+        int r = 0;
+
+        if (source != task->sources)
+                return 0;
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                if (streq(file->options[i].section, source->section))
+                        r = give_source(task, &file->options[i]);
+        for (size_t i = 0; r == 0 && i < task->volumes.n_items; i++) {
+                const char *volume = task->volumes.items[i], *path = image_volume_target(volume);
+
+                if (!has_unnamed(source, path) && !is_covered(task, path))
+                        r = unit_file_add(file, source->section, "Volume", volume);
+        }
+        return r;
 }

@@ -124,7 +124,7 @@ def describe(machine, container):
     environment = dict(entry.split("=", 1) for entry in (process / "environ").read_text().split("\0") if entry)
     generated = {container["Id"][:12], machine.name}
     return {
-        "image": container["ImageName"],
+        "image": container["Image"],
         "command": (process / "cmdline").read_text().split("\0"),
         "environment": {name: value for name, value in environment.items() if name not in ("HOSTNAME", "TERM")},
         "user": re.findall(r"(?m)^(?:Uid|Gid|CapBnd|NoNewPrivs):.*", (process / "status").read_text()),

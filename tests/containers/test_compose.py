@@ -63,65 +63,25 @@ class Compose(OracleTest):
         machine.fleetctl("apply", "--healthy-for=0", "wiki", timeout_s=180).ok()
         self.assertEqual(podman(machine, "exec", "systemd-wiki-web", "cat", "/pages/page"), "from Docker")
 
-    def test_a_volume_of_the_image_is_kept_or_nothing_runs(self):
+    def test_a_volume_of_the_image_is_kept(self):
         machine, image = self.machine, self.registry.push("queue:1", {"/data/seed": ""}, volumes=["./x/..//data/"])
 
-        def import_with(volumes):
+        def import_and_apply(volumes):
             write(machine, "/root/units/queue.yaml", f"services: {{db: {{image: '{image}', volumes: [{volumes}]}}}}")
             machine.fleetctl("import", "--force", "queue.yaml", "queue").ok()
-
-        def apply():
-            return machine.fleetctl("apply", "--healthy-for=0", "queue", timeout_s=180)
-
-        def assert_refused():
-            refused = apply()
-            self.assertEqual(refused.rc, 1, refused)
-            self.assertIn("add Volume=queue_db.data:/data", refused.out + refused.err)
+            machine.fleetctl("apply", "--healthy-for=0", "queue", timeout_s=180).ok()
 
         def assert_kept():
             self.assertEqual(podman(machine, "exec", "systemd-queue-db", "ls", "/data").split(), ["row", "seed"])
 
-        install(machine, "skopeo")
-        import_with("'/srv/my disk:/disk'")
-        assert_refused()
-        self.assertFalse(machine.is_active("queue-db.service"))
-        self.assertIn("VOLUME /data\n", machine.fleetctl("lock", "queue").ok())
-        apply().ok()
+        import_and_apply("'/srv/my disk:/disk'")
         self.assertIn("/srv/my disk", machine.exec("systemctl", "show", "-p", "RequiresMountsFor", "queue-db").ok())
         podman(machine, "exec", "systemd-queue-db", "touch", "/data/row")
-        machine.fleetctl("restart", "--healthy-for=0", "queue-db.container", timeout_s=180).ok()
-        assert_kept()
-
-        (machine.root / "root/units/queue/fleet.lock").unlink()
-        assert_refused()
-        assert_kept()
-        import_with("'/srv/my disk:/disk', /data")
-        apply().ok()
-        assert_kept()
-
-        write(machine, "/root/units/queue/container.d/pull.conf", "[Container]\nPull=always\n")
-        refused = apply()
-        self.assertIn("a restart may pull", refused.out + refused.err)
-        assert_kept()
-
-        (machine.root / "root/units/queue/container.d/pull.conf").unlink()
-        machine.exec("systemctl", "restart", "queue-db").ok()
         podman(machine, "pull", self.registry.push("queue:1", volumes=["/data", "[/more]"]))
-        self.assertEqual(machine.exec("systemctl", "restart", "queue-db").rc, 1)
-        machine.fleetctl("lock", "queue").ok()
-        apply().ok()
+        machine.exec("systemctl", "restart", "queue-db").ok()
         assert_kept()
-
-    def test_the_first_start_is_checked_after_a_refused_update(self):
-        machine, image = self.machine, self.registry.push("late:1")
-        for line, code in ("User=1", 0), ("User=2", 0), ("", 0), ("Pull=always", 1):
-            write(machine, "/root/units/late.container", f"[Container]\nImage={image}\n{line}\n[X-Fleet]\nImageVolumes=late\n")
-            self.assertEqual(machine.fleetctl("load", "--replace", "late.container", timeout_s=180).rc, code)
-        self.assertLessEqual(machine.exec("ls", "/run/fleet/quadlet/late.container").ok().count("sources-"), 2)
-        podman(machine, "pull", self.registry.push("late:1", volumes=["/data"]))
-        self.assertEqual(machine.exec("systemctl", "start", "late").rc, 1)
-        podman(machine, "pull", self.registry.push("late:1"))
-        machine.exec("systemctl", "start", "late").ok()
+        import_and_apply("'/srv/my disk:/disk', /data")
+        assert_kept()
 
     def test_a_revert_returns_to_the_locked_image(self):
         machine = self.machine

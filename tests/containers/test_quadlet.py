@@ -94,7 +94,7 @@ class QuadletLife(QuadletTest):
         host.put_unit("web.image", f"[Image]\nImage={newer}\n")
         fleetctl("submit", "--replace", "web.image").ok()
         fleetctl("restart", "web@2.container").ok()
-        self.assertEqual(containers(host)["systemd-web_2"][0], newer)
+        self.assertEqual(podman(host, "exec", "systemd-web_2", "cat", "/www/index.html"), "web:2")
         fleetctl("destroy", "web@2.container").ok()
         self.assertEqual(containers(host), {})
         wait_for(lambda: names(host, "network") == {"podman", "own"}, 30)
@@ -131,7 +131,7 @@ class QuadletLife(QuadletTest):
         host.exec("mount", "-o", "remount,bind,noexec", "/run").ok()
         self.addCleanup(host.exec, "mount", "-o", "remount,bind,exec", "/run")
         unit = container(self.good, "User=1000", "RunInit=true", "Exec=sleep 1000", "EnvironmentFile=.env", "Volume=./conf/a.conf:/a.conf:ro",
-                         "Volume=./hook.sh:/hook.sh", "Mount=type=bind,src=./site/bin,dst=/b", "Volume=./own:/own:U", "[X-Fleet]")
+                         "Volume=./hook.sh:/hook.sh", "Mount=type=bind,src=./site/bin,dst=/b", "Volume=./own:/own:U", "[X-Fleet]", "Data=disposable")
         files = {".env": "WHO=anna\n", "conf/a.conf": "a\n", "hook.sh": script, "site/bin/.d/run": script + "\n", "own/d/x": "1\n"}
         for name, text in {**files, "user.container": unit}.items():
             write(host, f"/srv/hinted/{name}", text)
@@ -229,7 +229,7 @@ class QuadletChanges(QuadletTest):
                           r"did not (become healthy|pass) in time.*; see: fleetctl journal web@1.container\n"
                           r"Last lines of web@1.container on m\d:\n    .*: no database\nNot")
         after = self.all_containers()
-        self.assertEqual(after["systemd-web_1"][0], self.good)
+        self.assertEqual(after["systemd-web_1"][0], before["systemd-web_1"][0])
         self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])
 
         self.machines[1].power_off()

@@ -3,7 +3,7 @@
 
 from harness import ClusterTest, wait_for
 from podman import podman
-from rows import IMAGE, Story, import_redis, make_cluster
+from rows import IMAGE, Story, make_cluster
 
 WAIT_S = 30
 
@@ -50,25 +50,6 @@ class Volumes(ClusterTest):
         machine.exec("sh", "-ec", "mv /usr/bin/podman /root; cat >/usr/bin/podman; chmod +x /usr/bin/podman", stdin="#!/bin/sh\n" + loser).ok()
         self.cluster.start({"twice.volume": "[Volume]\nLabel=a=b\n[X-Fleet]\nMachineMetadata=hostname=m1\n"}).ok()
         machine.exec("rmdir", "/run/lost-race").ok()
-
-    def test_a_volume_of_the_image_is_named(self):
-        machine, image, line = self.machines[0], "localhost/declares:1", "Volume=cache-data:/data"
-        import_redis(machine, image, "--change", "VOLUME /data")
-        result = self.cluster.start({"cache.container": self.redis(image=image)})
-        self.assertEqual(result.rc, 0, result)
-        self.assertIn(line, result.err)
-        self.assertIn(line, machine.fleetctl("doctor").out)
-        self.assertIn(line, machine.fleetctl("rebalance", "--dry-run").err)
-
-        # As after an upgrade: the image of the running container was never looked at.
-        machine.exec("sh", "-ec", "rm /run/fleet/data/cache.service.image /run/fleet/quadlet/cache.container/inspected").ok()
-        wait_for(lambda: "dataWarning" not in self.cluster.states()[0], WAIT_S, "the warning is gone")
-        machine.exec("systemctl", "restart", "fleet").ok()
-        self.await_reason("cache.container", line)
-
-        machine.put_unit("cache.container", self.redis(line, image=image))
-        machine.fleetctl("start", "--replace", "--healthy-for=0", "cache.container").ok()
-        self.assertNotIn("VOLUME", machine.fleetctl("doctor").out)
 
     def test_a_container_name_is_taken_like_a_port(self):
         machine, text = self.machines[0], self.redis("ContainerName=redis", "Tmpfs=/data")

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What fleetd exchanges with fleet-data and fleet-quadlet about the data of units. Each file is in the
+/* What fleetd exchanges with fleet-data about the data of units. Each file is in the
  * folder "data" of the runtime directory, and is named after the service: db.service.missing. */
 
 #include <limits.h>
@@ -14,10 +14,9 @@
 static const char data_file_expected[] = ".expected";
 
 /* Messages for people. From fleet-data: why the start waits; that a boot would not bring its disk back.
- * From fleet-quadlet: which volumes of its image the unit does not keep. */
+ */
 static const char data_file_missing[] = ".missing";
 static const char data_file_boot[] = ".boot";
-static const char data_file_image[] = ".image";
 
 /* Between the runs of fleet-data: the mounts before the last start; and, empty, that it has ended that
  * start because the unit did not mount its data. */

@@ -60,3 +60,38 @@ bool generated_unseal(char *text) {
         *text = '\0';
         return true;
 }
+
+int generated_list(const char *text, const char *beginning, StrList *list) {
+        const size_t n_skipped = strlen(beginning);
+        int r = 0;
+
+        for (; r == 0 && *text; text += line_bytes(text))
+                if (begins_with(text, beginning))
+                        r = strlist_add_bytes(list, text + n_skipped,
+                                              strcspn(text + n_skipped, "\n"));
+        return r;
+}
+
+int generated_print(const char *beginning, const StrList *list, Buf *out) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < list->n_items; i++)
+                r = buf_printf(out, "%s%.*s\n", beginning, (int)strcspn(list->items[i], "\n"),
+                               list->items[i]);
+        return r;
+}
+
+bool generated_says(const char *text, const char *line) {
+        while (*text && !begins_with(text, line))
+                text += line_bytes(text);
+        return *text != '\0';
+}
+
+const char *generated_find_pin(const StrList *pins, const char *pin) {
+        const size_t n_bytes = strcspn(pin, " ");
+
+        for (size_t i = 0; i < pins->n_items; i++)
+                if (strncmp(pins->items[i], pin, n_bytes) == 0 && pins->items[i][n_bytes] == ' ')
+                        return pins->items[i];
+        return NULL;
+}

@@ -27,7 +27,6 @@
 #include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/files/generated.h"
-#include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/data/backup.h"
 #include "lib/unit/data/data.h"
@@ -37,7 +36,6 @@
 #define CHECK_PREFIX "fleet-data@"
 #define NOTE_PREFIX  "fleet-data-note@"
 #define MOUNT_PREFIX "fleet-data-disk@"
-#define IMAGE_PREFIX "fleet-data-image@"
 
 #define TEMPLATE_HEAD                                                           \
         "# Written by fleet: looks after the data of a unit (fleet.unit(5)).\n" \
@@ -76,12 +74,6 @@
         "Type=oneshot\n"                                           \
         "ExecStart=-" FLEET_DATA " prepared %s\n"
 
-#define IMAGE_TEMPLATE                                               \
-        TEMPLATE_HEAD                                                \
-        "Description=fleet: looks for volumes in the image of %%i\n" \
-        "[Service]\n"                                                \
-        "ExecStart=-" FLEET_QUADLET " inspect %%i %s \"%s\" \"%s\" \"%s\" \"%s\"\n"
-
 static const char drop_in_name[] = "50-fleet-data.conf";
 static const char drop_in_text[] = "# Written by fleet: the unit has local data (fleet.unit(5)).\n"
                                    "[Unit]\n"
@@ -112,7 +104,7 @@ static void read_message(HostSystemd *host, const char *file) {
         HostEntry *entry;
         size_t n_bytes;
 
-        if (!STREQ_ANY(suffix, data_file_missing, data_file_boot, data_file_image))
+        if (!STREQ_ANY(suffix, data_file_missing, data_file_boot))
                 return;
         if (former)
                 hash_map_remove(&host->data->messages, former);
@@ -258,7 +250,7 @@ static int needs_check(const HostSystemd *host, const char *name, const char *te
                        const char **ret_prefix) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 }, volumes = { 0 };
         _cleanup_(freep) char *source = strdup(text);
         DataExpectation expected;
         int r;
@@ -267,14 +259,17 @@ static int needs_check(const HostSystemd *host, const char *name, const char *te
                 return -ENOMEM;
         (void)generated_unseal(source);
         r = unit_file_parse(source, strlen(source), &file, NULL);
-        r = r ?: unit_data_list(file, name, &names);
-        if (r < 0 || names.n_items == 0)
+        r = r ?: unit_data_list(file, name, &names)
+              ?: generated_list(text, generated_volume, &volumes);
+        if (r < 0 || names.n_items + volumes.n_items == 0)
                 return r == -ENOMEM ? r : 0;
         if (requirements_new(&requirements, file, name) < 0)
                 return -ENOMEM;
         (void)data_expectation_read(host->data_directory, name, &expected);
         *ret_prefix = host->use_user_manager ? NULL : data_second_check_prefix(file);
-        return expected.id != 0 || (unit_data_is_local(file) && !requirements->global);
+        if (expected.id != 0 || requirements->global)
+                return expected.id != 0;
+        return unit_data_is_local(file) || (volumes.n_items > 0 && !unit_data_is_waived(file));
 }
 
 int systemd_data_admit(const HostSystemd *host, const UnitFile *file, Diag *why) {
@@ -384,22 +379,4 @@ int systemd_data_adopt(HostSystemd *host) {
                                  strerror(-r));
         }
         return 0;
-}
-
-void systemd_data_inspect_images(HostSystemd *host) {
-        if (!host->data_directory || !host->link_directory)
-                return;
-        FOREACH_IN_MAP (const HostUnit, unit, &host->base.origins, node) {
-                char path[PATH_MAX];
-
-                (void)path_format(path, "%s/%s/%s", host->quadlet_directory, unit->name,
-                                  generated_inspected);
-                if (quadlet_kind(unit->name) == QUADLET_CONTAINER && access(path, F_OK) < 0 &&
-                    systemd_data_follow(host) == 0 &&
-                    write_template(host, IMAGE_PREFIX, IMAGE_TEMPLATE,
-                                   host->use_user_manager ? "--user" : "--system",
-                                   host->quadlet_directory, host->directory.path,
-                                   host->link_directory, host->files_directory) == 0)
-                        run_service(host, IMAGE_PREFIX, unit->name, ".service");
-        }
 }

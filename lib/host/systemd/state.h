@@ -182,8 +182,8 @@ void systemd_checks_clear(HostSystemd *host);
 /* Give the check to the units of an older daemon, and follow the messages. Returns 0 or -ENOMEM. */
 int systemd_data_adopt(HostSystemd *host);
 
-/* Have fleet-quadlet look at the images of the containers that an older daemon has prepared. */
-void systemd_data_inspect_images(HostSystemd *host);
+/* See host_tell_image(). */
+int systemd_quadlet_tell(Host *base, const char *name, const char *known);
 
 /* Begin to follow the messages of lib/host/files/data.h, if not done yet. Returns 0 or -ENOMEM. */
 int systemd_data_follow(HostSystemd *host);

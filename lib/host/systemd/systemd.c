@@ -61,8 +61,6 @@ static void connection_ready(HostSystemd *host) {
                         host_entry_changed(&host->base, entry);
         systemd_names_connect(host);
         systemd_checks_connect(host);
-        if (!host->is_adopted)
-                systemd_data_inspect_images(host);
         systemd_relations_renew_all(host);
         host->is_adopted = true;
         host_set_ready(&host->base, true, NULL);
@@ -505,6 +503,7 @@ static const HostVtable host_systemd_vtable = {
         .await_finish = systemd_outcome_await,
         .expect_data = systemd_data_expect,
         .data_message = systemd_data_message,
+        .tell_image = systemd_quadlet_tell,
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
         .address = systemd_names_address,

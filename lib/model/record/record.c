@@ -291,7 +291,8 @@ const Schema tries_record_schema = { SCHEMA(TriesRecord, tries_fields), .finish 
 
 /* started/ */
 
-static const Field started_fields[] = { { "files", MEMBER(StartedRecord, files), FIELD_ALWAYS } };
+static const Field started_fields[] = { { "files", MEMBER(StartedRecord, files), FIELD_ALWAYS },
+                                        { "images", MEMBER(StartedRecord, images) } };
 const Schema started_record_schema = { SCHEMA(StartedRecord, started_fields) };
 
 /* set/ */

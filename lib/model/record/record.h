@@ -197,6 +197,9 @@ DECLARE_RECORD(TriesRecord, tries_record)
  * unit. */
 typedef struct StartedRecord {
         StrList files; /* their hashes, the newest last; at most VERSIONS_MAX are written */
+        /* Of a container, or of a template for all its instances: the images with which it has passed,
+         * as generated_pin, the newest last (agent/units/images.c). */
+        StrList images;
 } StartedRecord;
 DECLARE_RECORD(StartedRecord, started_record)
 

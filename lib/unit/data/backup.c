@@ -77,7 +77,8 @@ int backup_check(const UnitFile *file, Diag *diag) {
                         "Backup= is for local data: it cannot be used with Global=, Data=shared or Data=disposable");
         if (unit_data_list(file, NULL, &names) < 0)
                 return -ENOMEM;
-        if (names.n_items == 0)
+        /* Only its machine knows the volumes of an image. */
+        if (names.n_items == 0 && !unit_file_get_last(file, "Container", "Image"))
                 return diag_set(
                         diag, -EINVAL,
                         "Backup= finds no data: name it by StateDirectory=, Volume= or DataPath=");

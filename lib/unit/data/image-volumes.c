@@ -4,9 +4,11 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 
 #include "lib/base/text.h"
 #include "lib/unit/data/undeclared.h"
+#include "lib/unit/unit-name.h"
 
 static bool is_name_character(char c) {
         return isalnum((unsigned char)c) || c == '-' || c == '_' || c == '.';
@@ -69,6 +71,62 @@ char *image_volume_name(const char *prefix, const char *path) {
         return name;
 }
 
+char *image_volume_name_in(const UnitFile *file, const char *unit, const char *path) {
+        const char *usual = unit_name_is_instance(unit) ? "systemd-%p_%i" : "systemd-%N";
+        _cleanup_(freep) char *prefix = NULL;
+
+        if (specifier_expand(image_volumes_prefix(file) ?: usual, unit, &prefix) < 0)
+                return NULL;
+        for (char *c = prefix; *c; c++)
+                if (!is_name_character(*c))
+                        *c = '_';
+        return image_volume_name(prefix, path);
+}
+
+const char *image_volume_target(const char *volume) {
+        const char *colon = strchr(volume, ':');
+
+        return colon ? colon + 1 : "";
+}
+
+int image_volumes_add_names(const StrList *volumes, StrList *names) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < volumes->n_items; i++) {
+                const char *volume = volumes->items[i];
+                _cleanup_(freep) char *name = text_format("volume:%.*s", (int)strcspn(volume, ":"),
+                                                          volume);
+
+                r = name ? strlist_add_once(names, name) : -ENOMEM;
+        }
+        strlist_sort(names);
+        return r;
+}
+
+const char *image_volume_without_source(const UnitOption *option, char room[PATH_MAX]) {
+        char fields[PATH_MAX], *rest = fields;
+        const char *target = NULL;
+        bool is_volume = false;
+
+        if (streq(option->name, "Volume"))
+                return *option->value == '/' && !strchr(option->value, ':')
+                               ? image_volume_path(option->value, room)
+                               : NULL;
+        if (!streq(option->name, "Mount"))
+                return NULL;
+        (void)snprintf(fields, sizeof(fields), "%s", option->value);
+        for (char *value; (value = strsep(&rest, ","));) {
+                const char *key = strsep(&value, "=");
+
+                if (STREQ_ANY(key, "source", "src"))
+                        return NULL;
+                if (STREQ_ANY(key, "target", "destination", "dest", "dst"))
+                        target = value;
+                is_volume |= streq(key, "type") && streq_optional(value, "volume");
+        }
+        return is_volume && target ? image_volume_path(target, room) : NULL;
+}
+
 /* Does the value have the path as the target of a mount, in any of podman's notations? */
 static bool has_target(const char *value, const char *path) {
         for (const char *found = value; (found = strstr(found, path)); found++) {
@@ -84,10 +142,12 @@ static bool has_target(const char *value, const char *path) {
 
 bool image_volume_is_mounted(const UnitFile *file, const char *section, const char *path) {
         static const char keys[][12] = { "Volume", "Mount", "Tmpfs", "PodmanArgs" };
+        char room[PATH_MAX];
 
         for (size_t i = 0; i < ELEMENTSOF(keys); i++)
                 FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
-                        if (has_target(option->value, path) ||
+                        if ((has_target(option->value, path) &&
+                             !image_volume_without_source(option, room)) ||
                             strstr(option->value, "--volumes-from"))
                                 return true;
         return false;

@@ -2,11 +2,10 @@
 
 #include "lib/unit/data/undeclared.h"
 
-#include <ctype.h>
-#include <stdio.h>
-
 #include "lib/base/text.h"
+#include "lib/unit/data/backup.h"
 #include "lib/unit/data/data.h"
+#include "lib/unit/data/image-volumes.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
@@ -14,20 +13,6 @@
 
 bool unit_data_is_disposable(const UnitFile *file) {
         return streq_optional(unit_file_get_last(file, "X-Fleet", "Data"), "disposable");
-}
-
-const char *undeclared_volume_line(const char *name, const char *target,
-                                   char room[VOLUME_LINE_BYTES]) {
-        const char *at = strchr(name, '@'), *end = at ?: strrchr(name, '.');
-        char volume[VOLUME_LINE_BYTES / 3];
-
-        (void)snprintf(volume, sizeof(volume), "%.*s%s", (int)(end - name), name, target);
-        for (char *c = volume; *c; c++)
-                if (!isalnum((unsigned char)*c))
-                        *c = '-';
-        (void)snprintf(room, VOLUME_LINE_BYTES, "Volume=%s%s:%.112s", volume, at ? "-%i" : "",
-                       target);
-        return room;
 }
 
 __attribute__((format(printf, 2, 3))) static int warn(StrList *warnings, const char *format, ...) {
@@ -38,26 +23,6 @@ __attribute__((format(printf, 2, 3))) static int warn(StrList *warnings, const c
         text = text_vformat(format, args);
         va_end(args);
         return text ? strlist_add(warnings, text) : -ENOMEM;
-}
-
-static int check_unnamed(const UnitOption *option, const char *name, StrList *warnings) {
-        const char *value = option->value;
-        char line[VOLUME_LINE_BYTES];
-
-        if (streq(option->name, "Volume") && *value == '/' && !strchr(value, ':'))
-                return warn(
-                        warnings,
-                        "Volume=%s has no source, so each restart deletes it. " UNDECLARED_KEEP_ADVICE
-                        " Then write %s. If it may be lost, add Data=disposable to [X-Fleet]",
-                        value, undeclared_volume_line(name, value, line));
-        if (streq(option->name, "Mount") && strstr(value, "type=volume") &&
-            !strstr(value, "source=") && !strstr(value, "src="))
-                return warn(
-                        warnings,
-                        "Mount=%s has no source, so each restart deletes it. " UNDECLARED_KEEP_ADVICE
-                        " Then add source=NAME. If it may be lost, add Data=disposable to [X-Fleet]",
-                        value);
-        return 0;
 }
 
 /* Returns 1 if the source of a mount is an attached file or folder, 0 if not, or -ENOMEM. */
@@ -73,6 +38,15 @@ static int is_attached(const UnitFile *file, const char *path) {
                 return -ENOMEM;
         attached_path_to_name(name);
         return attached_find(file, &(const char *){ name }) != NULL;
+}
+
+static bool has_other_data(const UnitFile *file) {
+        char room[PATH_MAX];
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (image_volume_without_source(&file->options[i], room))
+                        return true;
+        return unit_data_is_local(file) || unit_data_is_waived(file);
 }
 
 static int check_attached(const UnitFile *file, const UnitOption *option, StrList *warnings) {
@@ -92,8 +66,11 @@ static int check_attached(const UnitFile *file, const UnitOption *option, StrLis
                 return r;
         return warn(
                 warnings,
-                "%s= mounts the attached %s writable, but an update or a move deletes what is written there: add the option ro, use a named volume, or add Data=disposable to [X-Fleet]",
-                option->name, path);
+                "%s= mounts the attached %s writable, but an update or a move deletes what is written there: add %s, or keep that data in a named volume%s",
+                option->name, path, colon ? ":ro" : ",ro",
+                has_other_data(file)
+                        ? ""
+                        : ". If all that the unit writes may be lost, even in a VOLUME of its image, add Data=disposable to [X-Fleet]");
 }
 
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings) {
@@ -105,7 +82,7 @@ int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnin
                 return 0;
         for (size_t i = 0; *section && i < ELEMENTSOF(keys); i++)
                 FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
-                        r = r ?: check_unnamed(option, name, warnings) ?: check_attached(file, option, warnings);
+                        r = r ?: check_attached(file, option, warnings);
         return r;
 }
 
@@ -141,7 +118,9 @@ int unchecked_data_find(const UnitFile *file, const char *name, StrList *warning
         if (r < 0 || requirements->global)
                 return r;
         r = unit_data_list(file, name, &names);
-        if (r == 0 && names.n_items == 0 && !quadlet_is_resource(quadlet_kind(name)))
+        /* The backup of a container may be meant for the volumes of its image. */
+        if (r == 0 && names.n_items == 0 && !quadlet_is_resource(quadlet_kind(name)) &&
+            !(quadlet_kind(name) == QUADLET_CONTAINER && backup_calendar(file)))
                 return strlist_add(
                         warnings,
                         "no option names its local data, so fleet cannot check it before a start, or keep another unit off it: add DataPath=FOLDER to [X-Fleet]");

@@ -201,6 +201,7 @@ static const Key keys[] = {
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
         { "DataPath", 0, .check = unit_data_check_paths },
+        { "ImageRevision", .flags = KEY_SINGLE | KEY_STAYS },
         { "ImageVolumes", KEY_SINGLE, .check = image_volumes_check },
         { "Backup", KEY_SINGLE | KEY_STAYS, .check = backup_check },
         { "BackupCommand", KEY_SINGLE | KEY_STAYS, .check = backup_check },

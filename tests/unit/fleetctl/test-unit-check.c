@@ -107,11 +107,7 @@ START_TEST(test_warnings) {
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nData=shared\n" },
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nDataPath=/srv/a\n" },
                 { "a.service", "[Service]\nStateDirectory=a\n[X-Fleet]\nGlobal=true\n" },
-                { "a@.container", "[Container]\nVolume=/var/db\n",
-                  "write Volume=a-var-db-%i:/var/db." },
-                { "a.container", "[Container]\nVolume=/db\n[X-Fleet]\nData=disposable\n" },
-                { "a.container", "[Container]\nMount=type=volume,dst=/db\n", "has no source" },
-                { "a.container", "[Container]\nVolume=/db\n", "first copy it" },
+                { "a@.container", "[Container]\nVolume=/var/db\n" },
                 { "a.container", "[Container]\nVolume=/srv/%H:/db\n[X-Fleet]\nData=local\n",
                   "even if /srv/%H is missing" },
                 { "a.container",
@@ -119,12 +115,6 @@ START_TEST(test_warnings) {
                   "even if volume:db is missing" },
                 { "a@.container", "[Container]\nVolume=/srv/db-%i:/db\n", NULL },
                 { "a.volume", "[Volume]\nDriver=cloud\n", "cannot check" },
-                { "a.pod", "[Pod]\nVolume=./up:/up:z\n[X-Fleet]\nFile=up/a " HASH "\n",
-                  "./up writable" },
-                { "a.pod", "[Pod]\nVolume=./up:/up:z,ro\n[X-Fleet]\nFile=up/a " HASH "\n" },
-                { "a.container",
-                  "[Container]\nMount=type=bind,src=./up,dst=/up\n[X-Fleet]\nFile=up/a " HASH "\n",
-                  "./up writable" },
                 { "a.socket", "[Socket]\nListenStream=[::1]:80\n[X-Fleet]\nPort=80\n",
                   "ListenStream=" },
                 { "a.socket", "[Socket]\nListenStream=[::1]:80\nListenStream=10.0.0.1:80\n[X-Fleet]"
@@ -155,6 +145,39 @@ START_TEST(test_warnings) {
 END_TEST
 
 /* Settings that an Exclusive unit loses, and booleans that an empty value turns off. */
+START_TEST(test_attached_files_are_not_mounted_writable) {
+        static const struct {
+                const char *lines, *advice;
+                bool may_be_disposable;
+        } rows[] = {
+                { "Volume=./up:/up:z", "add :ro", true },
+                { "Mount=type=bind,src=./up,dst=/up", "add ,ro", true },
+                { "Volume=./up:/up\nVolume=db:/db", "add :ro" },
+                { "Volume=./up:/up\nVolume=/db", "add :ro" },
+                { "Volume=./up:/up:z,ro" },
+                { "Volume=./up:/up\n[X-Fleet]\nData=disposable" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+                _cleanup_(strlist_done) StrList findings = { 0 };
+                char text[256];
+
+                (void)snprintf(text, sizeof(text),
+                               "[Container]\nImage=a\n%s\n[X-Fleet]\nFile=up/a " HASH "\n",
+                               rows[i].lines);
+                file = parse(text);
+                unit_check("a.container", file, &findings);
+                ck_assert_msg(findings.n_items == (rows[i].advice != NULL), "%s", text);
+                if (!rows[i].advice)
+                        continue;
+                ck_assert_ptr_nonnull(strstr(findings.items[0], rows[i].advice));
+                ck_assert((strstr(findings.items[0], "disposable") != NULL) ==
+                          rows[i].may_be_disposable);
+        }
+}
+END_TEST
+
 START_TEST(test_exclusive_warnings) {
 #define EXCLUSIVE "[X-Fleet]\nExclusive=true\n"
         static const char *const rows[][2] = {
@@ -211,8 +234,11 @@ START_TEST(test_findings_are_limited) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_unit_check_findings, test_warnings,
-                                       test_exclusive_warnings, test_name,
+        const TTest *const tests[] = { test_unit_check_findings,
+                                       test_warnings,
+                                       test_attached_files_are_not_mounted_writable,
+                                       test_exclusive_warnings,
+                                       test_name,
                                        test_findings_are_limited };
 
         return tests_run("unit-check", tests, ELEMENTSOF(tests));

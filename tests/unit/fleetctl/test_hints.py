@@ -158,10 +158,11 @@ class Apart(HintTest):
         self.refuses({"db.container": BOX + "Volume=${KEYS}:/k\n"}, "spell it out; or accept that with Data=local")
         self.expect({"db.container": keys, "web.container": keys + fleet("MachineOf=db.container")})
         self.expect({"db.container": BOX + "Volume=v:/v\n", "web.container": VOLUME})
-        for source in ("/%N:", "%N:", "${KEYS}:", ".:", ""):
+        for source in ("/%N:", "%N:", "${KEYS}:", ""):
             files = {name: BOX + "Volume=%s/k\n" % source + fleet("File=a.env", "Data=local" * ("$" in source)) for name in ("db.container", "web.container")}
-            warning = {"": "add Data=disposable", ".:": "add Data=disposable", "${KEYS}:": "spell it out"}.get(source)
+            warning = {"${KEYS}:": "spell it out"}.get(source)
             self.expect(files | {"a.env": ""}, *[warning] * (2 if warning else 0))
+        self.refuses({"db.container": BOX + "Volume=.:/k\n" + fleet("File=a.env"), "a.env": ""}, "add :ro")
 
     def test_names_of_podman(self):
         for line, name, text, *parts in (

@@ -288,7 +288,7 @@ class Translating(ImportTest):
         self.translate()
         self.assertIn("with own.service", self.say("apply --prune app", 1))
 
-    def test_the_lock_names_the_volumes_of_an_image(self):
+    def test_a_lock_of_2_4_names_the_volumes_of_an_image(self):
         self.translate("depends_on: [db]", "tmpfs: /cache", rest="  db: {image: a}\n")
         self.file("app/fleet.lock", "".join(f"docker.io/library/nginx:1 {value}\n" for value in ("/cache", "/var/my rows", DIGEST)))
         self.say("apply app")
@@ -297,43 +297,26 @@ class Translating(ImportTest):
         self.assertIn("Data=local", db)
 
     def test_apply_leaves_no_volume_of_an_image_behind(self):
-        def prepare(text, lock="docker.io/library/nginx:1 /data\n"):
+        def prepare(text):
             self.file("compose.yaml", text)
             self.say("import --force compose.yaml app")
-            self.file("app/fleet.lock", lock)
-
-        def assert_refused():
-            self.assertIn("add Volume=app_web.data:/data", self.say("apply app", 1))
 
         prepare(WEB)
         self.say("apply app")
-        prepare(WEB, lock="")
-        assert_refused()
-        for text in WEB.replace(":1", ":2"), WEB + "    volumes: ['/srv/a:/data']\n", WEB.replace("web", "site"):
-            prepare(text)
-            assert_refused()
-        self.file("app/app-site.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
-        self.say("plan --prune=all app")
-        shutil.rmtree(Path(self.directory, "app/app-site.container.d"))
-        for text in WEB + "    volumes: [/data]\n", WEB + "  second: {image: 'nginx:1'}\n":
+        self.cluster.replies["GET", "/fleet/v1/data"] = {"data": [{
+            "unit": "app-web.container", "hasUnit": True, "machine": self.cluster.units["app-web.container"]["machineID"], "id": 1, "use": "used",
+            "names": ["volume:app_web.data"], "imageVolumes": ["app_web.data:/data"]}]}
+        for text in WEB.replace(":1", ":2"), WEB + "    volumes: [/data]\n", WEB + "  second: {image: 'nginx:1'}\n":
             prepare(WEB)
             prepare(text)
-            self.say("plan app")
-        prepare(WEB, lock="")
-        self.say("destroy app-web.container")
-        self.say("apply app")
-
-    def test_a_rollback_leaves_no_volume_of_an_image_behind(self):
-        self.translate()
-        self.say("apply app")
-        self.file("app/fleet.lock", "docker.io/library/nginx:1 /data\n")
-        self.say("apply app")
-        self.assertIn("with Volume=app_web.data:/data", self.say("rollback app-web.container", 1))
-        self.translate("user: app")
-        self.say("apply app")
-        self.assertIn("without the data", self.say("rollback --to=2 app-web.container", 1))
-        self.say("rollback app-web.container")
-        self.assertEqual(self.cluster.option(self.cluster.units["app-web.container"], "Container", "Volume"), "app_web.data:/data")
+            self.assertNotIn("app_web.data;", self.say("plan app"))
+        prepare(WEB)
+        prepare(WEB + "    volumes: ['/srv/a:/data']\n")
+        self.assertIn("app_web.data", self.say("apply app", 1))
+        prepare(WEB.replace("web", "site"))
+        self.assertIn("add Volume=app_web.data:/data", self.say("apply app", 1))
+        self.file("app/app-site.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
+        self.assertIn("takes over the data of app-web.container", self.say("plan --prune=all app"))
 
     def test_a_volume_in_a_drop_in_keeps_the_project_on_its_machine(self):
         self.translate("depends_on: [db]", rest="  db: {image: a}\n")
@@ -415,7 +398,7 @@ class WrittenByHand(ImportTest):
         self.file("app/b.container", '[Container]\nImage=localhost/b\nExec=sh -c \'a "" b\' c=""\nHealthCmd=["true"]\n')
         self.file("app/c.container", "[Container]\nImage=a.org:5000/c\n")
         self.assertEqual(re.findall(r"warning: app/(.)\.container: .*?(\w+=)", self.say("verify app")),
-                         [("a", "Exec="), ("a", "HealthCmd="), ("a", "Image="), ("c", "Image=")])
+                         [("a", "Exec="), ("a", "HealthCmd="), ("a", "Image=")])
 
     def test_apply_uses_the_lock_except_for_deployable_tags(self):
         self.file("app/fleet.set", "app\nA=latest\nB=latest\nDeploy=B\n")

@@ -3,8 +3,13 @@
 /* The pure parts of fleet-quadlet; tests/containers has it with podman. */
 
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
 #include "programs/quadlet/task.h"
 #include "tests/unit/fault.h"
@@ -59,38 +64,116 @@ START_TEST(test_pull_commands) {
 }
 END_TEST
 
-START_TEST(test_volumes_of_an_image_that_are_not_kept) {
+static void parse_container(Task *task, Buf *sources, const char *container, const char *pod) {
+        ck_assert_int_eq(buf_printf(sources,
+                                    "a@1.container%c[Container]\n%s\n%cp.pod%c[Pod]\n%s\n%c", 0,
+                                    container, 0, 0, pod, 0),
+                         0);
+        ck_assert_int_eq(task_parse(task, sources->data, sources->n_bytes, NULL), 0);
+}
+
+#define USUAL "systemd-a_1.var.db:/var/db"
+
+/* The image has the VOLUME /var/db. */
+START_TEST(test_volumes_without_a_name_get_one) {
         static const struct {
                 const char *container, *pod;
-                bool warns;
+                const char *former, *kept, *line;
         } rows[] = {
-                { "Volume=a:/var", "", true },
-                { "Volume=a:/var/db/17", "", true },
-                { "Volume=/var/db:/other", "", true },
-                { "Volume=a:/var/db\nVolume=", "", true },
-                { "Volume=a:/var/db/:Z", "", false },
-                { "Volume=/var/db:/var/db", "", false },
-                { "Mount=type=volume,dst=/var/db,src=a", "", false },
-                { "Tmpfs=/var/db", "", false },
-                { "PodmanArgs=-v a:/var/db -t", "", false },
-                { "Pod=p.pod", "Volume=a:/var/db", false },
-                { "[X-Fleet]\nData=disposable", "", false },
+                { "Volume=a:/var", "", NULL, USUAL, "Volume=" USUAL },
+                { "Volume=a:/var/db/17", "", NULL, USUAL },
+                { "Volume=/var/db:/other", "", NULL, USUAL },
+                { "Volume=a:/var/db\nVolume=", "", NULL, USUAL },
+                { "Volume=a:/var/db/:Z", "", NULL, "" },
+                { "Volume=/var/db:/var/db", "", NULL, "" },
+                { "Mount=type=volume,dst=/var/db,src=a", "", NULL, "" },
+                { "Tmpfs=/var/db", "", "old:/var/db", "" },
+                { "PodmanArgs=-v a:/var/db -t", "", NULL, "" },
+                { "PodmanArgs=--image-volume=ignore", "", NULL, "" },
+                { "Pod=p.pod", "Volume=a:/var/db", NULL, "" },
+                { "Pod=p.pod", "Volume=/var/db", NULL, "" },
+                { "Volume=/a\n[X-Fleet]\nData=disposable", "", "old:/var/db", "" },
+                { "Volume=/var/db/", "", NULL, USUAL, "[Container]\nVolume=" USUAL "\n" },
+                { "Volume=/%i", "", NULL, "systemd-a_1.1:/1 " USUAL, "Volume=systemd-a_1.1:/1\n" },
+                { "Mount=type=volume,dst=/var/db,U", "", NULL, USUAL,
+                  "Mount=type=volume,dst=/var/db,U,source=systemd-a_1.var.db\n" },
+                { "Volume=a:/a", "", "old:/var/db", "old:/var/db", "Volume=old:/var/db" },
+                { "Volume=a:/a", "", "old:/gone", "old:/gone " USUAL, "Volume=old:/gone" },
+                { "Volume=a:/a\n[X-Fleet]\nImageVolumes=x%i", "", NULL, "x1.var.db:/var/db" },
+                { "Volume=x.var.db:/var/db\n[X-Fleet]\nImageVolumes=x", "", NULL,
+                  "x.var.db:/var/db", "[Container]\nVolume=x.var.db:/var/db\n\n" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(buf_done) Buf sources = buf_make(1024), text = buf_make(1024);
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
                 _cleanup_(task_done) Task task = { 0 };
-                char paths[] = "/var/db/\n\n";
+                _cleanup_(freep) char *kept = NULL;
+                _cleanup_(freep) char *former = rows[i].former ? strdup(rows[i].former) : NULL;
+                char *path = (char[]){ "./var/db/" };
 
-                ck_assert_int_eq(buf_printf(&sources,
-                                            "a.container%c[Container]\n%s\n%cp.pod%c[Pod]\n%s\n%c",
-                                            0, rows[i].container, 0, 0, rows[i].pod, 0),
+                parse_container(&task, &sources, rows[i].container, rows[i].pod);
+                ck_assert_int_eq(volumes_choose(&task, &(StrList){ &former, former != NULL },
+                                                &(StrList){ &path, 1 }),
                                  0);
-                ck_assert_int_eq(task_parse(&task, sources.data, sources.n_bytes, NULL), 0);
-                ck_assert_int_eq(volumes_describe(&task, paths, &text), 0);
-                ck_assert_msg((text.n_bytes > 0) == rows[i].warns, "%s", rows[i].container);
-                ck_assert(!rows[i].warns || strstr(text.data, "add Volume=a-var-db:/var/db to"));
+                kept = strlist_join(&task.volumes, " ");
+                ck_assert_msg(streq(kept, rows[i].kept), "%s: %s", rows[i].container, kept);
+                ck_assert_int_eq(unit_file_copy(task.sources->file, &file), 0);
+                ck_assert_int_eq(adapt_volumes(&task, task.sources, file), 0);
+                ck_assert_int_eq(unit_file_print(file, &text), 0);
+                ck_assert_msg(strstr(text.data, rows[i].line ?: ""), "%s", text.data);
         }
+}
+END_TEST
+
+START_TEST(test_which_versions_share_an_image) {
+        static const struct {
+                const char *a, *b;
+                bool shares;
+        } rows[] = {
+                { "Environment=A=1", "Environment=A=2", true },
+                { "User=1", "User=1\n[X-Fleet]\nImageRevision=2", false },
+                { "Pull=always\nUser=1", "Pull=always\nUser=2", false },
+                { "Pull=always", "Pull=always\n[Unit]\nDescription=restarts nothing", true },
+                { "User=1", "PodmanArgs=--arch=arm64", false },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                char keys[2][UNIT_HASH_BYTES];
+
+                for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
+                        _cleanup_(buf_done) Buf sources = buf_make(1024);
+                        _cleanup_(task_done) Task task = { 0 };
+
+                        parse_container(&task, &sources, k ? rows[i].b : rows[i].a, "");
+                        ck_assert_int_eq(image_pin_key(&task, "a.org/a:1", keys[k]), 0);
+                }
+                ck_assert_msg(streq(keys[0], keys[1]) == rows[i].shares, "%s", rows[i].b);
+        }
+}
+END_TEST
+
+START_TEST(test_a_folder_is_handed_over_while_it_is_open) {
+        char top[] = "/tmp/fleet-test-XXXXXX", from[PATH_MAX], to[PATH_MAX], path[PATH_MAX];
+        _cleanup_(fd_closep) int mounted = -1;
+
+        ck_assert_ptr_nonnull(mkdtemp(top));
+        ck_assert_int_eq(mkdir(task_join(top, ".", "from", from), 0700), 0);
+        ck_assert_int_eq(mkdir(task_join(top, ".", "to", to), 0700), 0);
+        ck_assert_int_eq(mkdir(task_join(to, ".", "older", path), 0700), 0);
+        mounted = open(from, O_DIRECTORY | O_CLOEXEC);
+        for (int i = 0; i < 2; i++)
+                ck_assert_int_eq(running_hand_over(from, to), 0);
+        ck_assert_int_eq(mkdirat(mounted, "row", 0700), 0);
+        ck_assert_int_eq(access(task_join(from, ".", "row", path), F_OK), 0);
+        ck_assert_int_eq(unlink(from), 0);
+        ck_assert_int_eq(access(task_join(to, ".", "row", path), F_OK), 0);
+
+        glob_t aside;
+
+        ck_assert_int_eq(glob(task_join(top, "to.*", "older", path), 0, NULL, &aside), 0);
+        globfree(&aside);
+        ck_assert_int_eq(file_remove_tree(top), 0);
 }
 END_TEST
 
@@ -253,7 +336,9 @@ int main(void) {
         const TTest *const tests[] = { test_pull_commands,
                                        test_a_mounted_path_stays_one_word,
                                        test_a_removal_by_name_is_checked,
-                                       test_volumes_of_an_image_that_are_not_kept,
+                                       test_volumes_without_a_name_get_one,
+                                       test_which_versions_share_an_image,
+                                       test_a_folder_is_handed_over_while_it_is_open,
                                        test_the_address_is_that_in_the_first_network,
                                        test_an_instance_gets_a_name_that_every_podman_takes,
                                        test_dependencies_get_their_names_on_the_machine,

@@ -59,6 +59,22 @@ int systemd_quadlet_adopt(HostSystemd *host) {
 
 /* Preparing */
 
+int systemd_quadlet_tell(Host *base, const char *name, const char *known) {
+        const char *directory = systemd_of(base)->quadlet_directory;
+        char path[PATH_MAX];
+
+        if (!directory)
+                return 0;
+        (void)mkdir(directory, 0700);
+        (void)path_format(path, "%s/%s", directory, name);
+        if (known)
+                (void)mkdir(path, 0700);
+        (void)path_format(path, "%s/%s/%s", directory, name, generated_known);
+        if (known)
+                return file_write(path, known, strlen(known), 0600);
+        return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+}
+
 static void prepare_end(SystemdOp *op, const char *result) {
         _cleanup_(freep) char *text = NULL;
         HostOrigin *origin = op_origin(op);

@@ -34,6 +34,7 @@ static const Field data_fields[] = {
         { "hasUnit", MEMBER(DataRecord, has_unit) },
         { "hostname", MEMBER(DataRecord, hostname) },
         { "id", MEMBER(DataRecord, id) },
+        { "imageVolumes", MEMBER(DataRecord, image_volumes) },
         { "inDoubt", MEMBER(DataRecord, is_in_doubt) },
         { "left", MEMBER_ARRAY(DataRecord, left, n_left), .max = DATA_LEFT_MAX },
         { "machine", MEMBER(DataRecord, machine), FIELD_REQUIRED },

@@ -59,6 +59,9 @@ typedef struct DataRecord {
         const char *machine;  /* ID of the machine with the data */
         const char *hostname; /* of that machine, or NULL */
         StrList names;        /* from unit_data_list(); empty if the unit's file names none */
+        /* From the agent: "NAME:PATH" of each volume that the file of a container does not name
+         * (lib/unit/data/image-volumes.h). The leader adds them to `names`. */
+        StrList image_volumes;
         /* Identifies this copy of the data; never 0. It stays when the unit is renamed, and changes
          * when the unit moves or its data is forgotten. */
         uint32_t id;

@@ -226,6 +226,7 @@ int transfer_switch_data(const TransferPart *part, const DataRecord *former, con
                 .machine = machine,
                 .hostname = hostname,
                 .names = part->names,
+                .image_volumes = former->image_volumes,
                 .id = part->new_id,
                 .use = DATA_USED,
                 .from = former->from,
