@@ -201,13 +201,17 @@ void engine_report(const Engine *engine, ReportRecord *report) {
 
 static void count_backups(const Engine *engine, EngineStats *stats) {
         const uint64_t now_s = env_wall_us(loop_env(engine->loop)) / US_PER_S;
+        DataCheck last = { 0 };
 
         FOREACH_IN_LIST (const ClusterData, data, &engine->cluster.data, node) {
                 const BackupState state = data_backup_state(&data->record, now_s);
 
                 stats->n_backups_failed += data->unit->is_known && state == BACKUP_FAILED;
                 stats->n_backups_overdue += data->unit->is_known && state == BACKUP_OVERDUE;
+                if (data->unit->is_known && data_check_is_later(&data->record, &last))
+                        last = data->record.backup.check;
         }
+        stats->has_check_failed = last.fault;
 }
 
 EngineStats engine_stats(const Engine *engine) {

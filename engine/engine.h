@@ -57,6 +57,7 @@ typedef struct EngineStats {
         uint64_t n_units;         /* units in the leader's view */
         uint64_t n_unplaced;      /* units in the view that fit on no machine */
         uint64_t n_backups_failed, n_backups_overdue; /* units, by data_backup_state() */
+        bool has_check_failed;                        /* the last check of their repository */
         uint64_t n_missing;  /* vanished machines that still count towards the limit */
         uint64_t n_retained; /* of n_missing, those that keep their units */
         bool is_retaining;   /* the eviction pause retains all missing machines */

@@ -71,7 +71,24 @@ void check_backups(Findings *findings, const DoctorView *view) {
                              PLURAL(age_s / HOUR_S), label.text, PLURAL(n_copies));
 }
 
+static void check_repository(Findings *findings, const DoctorView *view) {
+        const char *unit = NULL;
+        DataCheck last = { 0 };
+
+        for (size_t i = 0; i < view->backups.n_items; i++)
+                if (data_check_is_later(&view->backups.items[i], &last)) {
+                        last = view->backups.items[i].backup.check;
+                        unit = view->backups.items[i].unit;
+                }
+        if (last.fault)
+                findings_add(
+                        findings, unit,
+                        "see what is damaged with 'restic check --read-data', and repair it; then check again with: fleetctl data backup UNIT",
+                        "the check of the repository of all backups has failed: %s", last.fault);
+}
+
 void check_data_backups(Findings *findings, const DoctorView *view) {
+        check_repository(findings, view);
         for (size_t i = 0; i < view->backups.n_items; i++) {
                 const DataRecord *data = &view->backups.items[i];
                 const BackupState state = data_backup_state(data, view->asked_ms / 1000);

@@ -41,6 +41,10 @@ static int note_backup(ApiCall *call) {
         next.backup.fault = self->transfer.why;
         if (self->transfer.n_snapshots > 0)
                 next.backup.made_s = next.backup.tried_s;
+        if (self->transfer.check.part > 0) {
+                next.backup.check = self->transfer.check;
+                next.backup.check.at_s = next.backup.tried_s;
+        }
         if (next.machine && next.id == self->transfer.parts[0].id)
                 put_data(self, 0, &next);
         return api_call_commit(call);
@@ -67,7 +71,7 @@ static int on_stored(ApiCall *call, const Record *record) {
                 transfer_call_notify(call, next->source);
         if (next->stage == TRANSFER_SWITCHED && record->transfer.stage != TRANSFER_SWITCHED)
                 return transfer_call_fetch(call, switch_data);
-        if (next->verb == TRANSFER_BACKUP && transfer_has_ended(next))
+        if (next->verb == TRANSFER_BACKUP && (transfer_has_ended(next) || next->n_snapshots > 0))
                 return transfer_call_fetch(call, note_backup);
         return api_call_commit(call);
 }

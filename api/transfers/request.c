@@ -89,9 +89,10 @@ static int take_other(ApiCall *call, const Record *record) {
         }
         if (has_ended || !transfer_conflicts(other, &self->base.transfer))
                 return 0;
-        if (other->is_waiting && transfer_switches(&self->base.transfer))
-                put_failure(call, record,
-                            "it has waited for a lock, and a restore or move has replaced it");
+        /* A backup that has its snapshot only prunes or checks. */
+        if ((other->is_waiting || (other->verb == TRANSFER_BACKUP && other->n_snapshots > 0)) &&
+            transfer_switches(&self->base.transfer))
+                put_failure(call, record, "a restore or move has replaced it");
         else if (!is_dead)
                 (void)diag_set(
                         &self->conflict, 0,

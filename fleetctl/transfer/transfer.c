@@ -88,6 +88,9 @@ int transfer_backup(const Cli *cli, const char *unit, Diag *diag) {
         if (request.outcome.n_snapshots > 0)
                 text_print_line(stdout, "Backed up %s as snapshot %.*s", request.unit,
                                 SNAPSHOT_SHORT, request.outcome.snapshots[0].id);
+        if (request.outcome.check.fault)
+                return diag_set(diag, -EIO, "the check of the repository has failed: %s",
+                                request.outcome.check.fault);
         return r;
 }
 

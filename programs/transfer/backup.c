@@ -17,8 +17,8 @@
 /* How long to wait for the locks of others. */
 enum {
         SNAPSHOT_WAIT_S = 6 * 3600, /* for a prune */
-        THINNING_WAIT_S = 3600, /* for backups; those of all machines may begin at the same time */
-        THINNING_WAIT_OF_PERSON_S = 5,
+        UPKEEP_WAIT_S = 3600, /* for backups; those of all machines may begin at the same time */
+        UPKEEP_WAIT_OF_PERSON_S = 5,
 };
 
 static int find_origin(const Job *job, Path *ret_origin, Diag *diag) {
@@ -137,6 +137,10 @@ static bool has_files(const Job *job) {
         return false;
 }
 
+static uint64_t upkeep_wait_s(const Job *job) {
+        return job->record.is_scheduled ? UPKEEP_WAIT_S : UPKEEP_WAIT_OF_PERSON_S;
+}
+
 static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(restic, "forget");
         const size_t n_words = run.words.n_items;
@@ -150,8 +154,7 @@ static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *di
                 return 0;
         }
         words_add(&run.words, "--prune", "--group-by=tags", tag_flag(job, origin).text, NULL);
-        r = locks_run(restic, &run, NULL,
-                      job->record.is_scheduled ? THINNING_WAIT_S : THINNING_WAIT_OF_PERSON_S, diag);
+        r = locks_run(restic, &run, NULL, upkeep_wait_s(job), diag);
         if (r == -EBUSY)
                 job_note(job, "The repository is in use, so a later backup removes old snapshots");
         if (r == 0 || r == -EBUSY)
@@ -172,5 +175,9 @@ int backup_run(Job *job, Diag *diag) {
         r = r ?: find_origin(job, &origin, diag);
         r = r ?: restic_open(&restic, job, creates, diag);
         r = r ?: make_snapshot(job, &restic, origin.text, diag);
-        return r ?: thin_out(job, &restic, origin.text, diag);
+        if (r < 0)
+                return r;
+        r = thin_out(job, &restic, origin.text, diag);
+        proof_run(&restic, upkeep_wait_s(job));
+        return r;
 }

@@ -120,6 +120,7 @@ static int send_report(const Job *job, TransferStage stage, uint64_t retry_us, D
         next.done_bytes = news->done_bytes ?: next.done_bytes;
         next.total_bytes = news->total_bytes ?: next.total_bytes;
         next.is_waiting = news->is_waiting;
+        next.check = news->check;
         next.notes = news->notes;
         next.snapshots = news->snapshots;
         next.n_snapshots = news->n_snapshots;

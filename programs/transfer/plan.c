@@ -116,7 +116,8 @@ static int plan_calendar(Plan *plan, const DataRecord *data, const char *calenda
         Diag fault = { 0 };
 
         if (!streq_optional(times.calendar, calendar))
-                times = (DataBackup){ calendar, .made_s = times.made_s, .tried_s = times.tried_s };
+                times = (DataBackup){ calendar, .made_s = times.made_s, .tried_s = times.tried_s,
+                                      .check = times.check };
         if (calendar && next_elapse(calendar, env_system_wall_s(), &upcoming_s, &fault) < 0)
                 times.fault = fault.message;
         /* A time beyond the upcoming one is from a clock that was wrong. */

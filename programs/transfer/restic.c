@@ -168,9 +168,7 @@ int restic_list(const Restic *restic, const char *kind, StrList *ids, Diag *diag
 
 /* Opening */
 
-/* Two `restic init` at once would leave a repository with two master keys. So only the oldest of the
- * running backups may do it. Returns 1, 0 or a negative errno. */
-static int may_create(const Job *job, Diag *diag) {
+int restic_is_oldest(const Job *job, Diag *diag) {
         _cleanup_(transfer_list_done) TransferList list = { 0 };
         const int r = daemon_get("transfers", &transfer_list_schema, &list, API_RETRY_US, diag);
 
@@ -202,11 +200,12 @@ static int create(const Restic *restic, Diag *diag) {
         return r;
 }
 
+/* Two `restic init` at once would leave a repository with two master keys. */
 static int open_or_create(const Restic *restic, Diag *diag) {
         const Retry retry = retry_for((uint64_t)2 * ANSWER_S * US_PER_S, CREATE_PAUSE_MS);
 
         for (;;) {
-                const int is_first = may_create(restic->job, diag);
+                const int is_first = restic_is_oldest(restic->job, diag);
                 const int r = is_first < 0 ? is_first : read_config(restic, diag);
 
                 if (r == -ENOMEDIUM && is_first)

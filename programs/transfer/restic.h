@@ -23,6 +23,9 @@ void restic_close(Restic *restic);
 /* restic_begin(), and check that the repository answers. With `creates`, make it if there is none. */
 int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
 
+/* Is the job the oldest of the running backups? Returns 1, 0 or a negative errno. */
+int restic_is_oldest(const Job *job, Diag *diag);
+
 /* A run of this command of restic, without a cache, to which the caller adds words. */
 Run restic_command(const Restic *restic, const char *command);
 
@@ -47,6 +50,9 @@ int locks_run(const Restic *restic, Run *run, ResticAttempt attempt, uint64_t wa
 
 /* Remove the locks that this job has left when it was killed, if the repository answers. */
 void locks_tidy(Job *job);
+
+/* proof.c: after a snapshot, check the repository if that is due, and add the outcome to the news. */
+void proof_run(const Restic *restic, uint64_t wait_s);
 
 /* cache.c */
 

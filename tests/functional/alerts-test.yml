@@ -17,6 +17,7 @@ tests:
       - {series: fleet_engine_unplaced_units, values: 0x10 1x10}
       - {series: fleet_engine_data_backups_failed, values: 0x20}
       - {series: fleet_engine_data_backups_overdue, values: 0x10 1x10}
+      - {series: fleet_engine_data_check_failed, values: 0x10 1x10}
       - {series: fleet_engine_evictions_held, values: 0x10 1x10}
       - {series: fleet_entry_faults, values: 0x10 1x10}
       - {series: fleet_store_full, values: 0x10 1x10}
@@ -28,4 +29,4 @@ tests:
       - {series: fleet_store_disk_size_bytes, values: 100x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 15}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 16}]}

@@ -387,6 +387,29 @@ class SharedRepository(TransferTest):
             await_idle(self.cluster)
         self.assertEqual(list(self.shared.glob("repository/locks/*")), [])
 
+    def test_a_damaged_pack_is_reported_until_its_part_passes(self):
+        self.start_db("proved", "Backup=2199-01-01")
+        back_up(self.cluster, "proved")
+        weaken_key(self.m1)
+        # The first check reads the packs whose first byte is a multiple of 12. Only reading finds the damage of one without folders.
+        while not (pack := next((path for path in self.shared.glob("repository/data/*/*")
+                                 if int(path.name[:2], 16) % 12 == 0 and path.stat().st_size > 200_000), None)):
+            (self.shared / "noise").write_bytes(os.urandom(200_000))
+            restic(self.m1, "backup", "/lab/noise").ok()
+        whole = pack.read_bytes()
+        pack.write_bytes(bytes(100) + whole[100:])
+        self.addCleanup(pack.write_bytes, whole)
+        record = wait_for(lambda: self.record("proved").get("backup") and self.record("proved"), WAIT_S)
+        request = {"verb": "backup", "scheduled": True, "machine": self.m2.id, "parts": [{key: record[key] for key in ("unit", "id", "names")}]}
+        self.assertEqual(self.m1.api("PUT", "/fleet/v1/transfers/0123456789ab", request).status, 204)
+        wait_for(lambda: self.record("proved").get("checkFault"), WAIT_S, pause_s=0.5)
+        self.assertRegex(self.cluster.fleetctl("doctor").out, f"the check of the repository.* has failed.*{pack.name[:8]}")
+        self.assertIn("fleet_engine_data_check_failed 1", str(self.cluster.leader().api("GET", "/metrics").body))
+
+        pack.write_bytes(whole)
+        self.assertIn("Checked the repository, and part 1 of", self.data("backup", "proved").ok())
+        self.assertNotIn("the check of the repository", self.cluster.fleetctl("doctor").out)
+
     def test_a_key_that_cannot_read_creates_no_repository(self):
         self.start_on(self.m2, "blinded")
         self.log_in("blind")

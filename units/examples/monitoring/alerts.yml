@@ -32,6 +32,14 @@ groups:
           summary: 'the backups of {{ $value }} units have failed or are overdue'
           description: 'fleetctl doctor names them, with the reasons.'
 
+      - alert: FleetDataRepositoryDamaged
+        expr: fleet_engine_data_check_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'the check of the repository of backups has failed'
+          description: 'fleetctl doctor has the reason.'
+
       - alert: FleetUnitsUnplaced
         expr: fleet_engine_unplaced_units > 0 and fleet_engine_leading == 1
         for: 5m

@@ -36,6 +36,13 @@ typedef struct DataCopy {
 } DataCopy;
 DECLARE_RECORD(DataCopy, data_copy)
 
+/* A check of the repository, which a backup has made. Zeroed is none. */
+typedef struct DataCheck {
+        uint64_t at_s;
+        uint32_t part;     /* of the repository's data, which it has read; from 1 on */
+        const char *fault; /* why it has failed, or NULL */
+} DataCheck;
+
 /* The backups of the data, as its machine reports them. Times are since the epoch; 0 = none. */
 typedef struct DataBackup {
         const char *calendar; /* the unit's Backup=; NULL if none is scheduled */
@@ -43,6 +50,7 @@ typedef struct DataBackup {
         uint64_t made_s;      /* of the last one */
         uint64_t tried_s;     /* when the last attempt has ended */
         const char *fault;    /* why that has failed, or NULL */
+        DataCheck check;      /* the last one by a backup of this data */
 } DataBackup;
 
 /* Whether the scheduled backups of some data need attention. */
@@ -132,3 +140,8 @@ const DataRecord *data_list_find(const DataList *list, const char *unit);
 
 /* The state of the backups at this time. It means nothing if the unit no longer exists. */
 BackupState data_backup_state(const DataRecord *record, uint64_t now_s);
+
+/* Has a backup of this data made a later check than `check`? Only those of existing units count. */
+static inline bool data_check_is_later(const DataRecord *record, const DataCheck *check) {
+        return record->backup.calendar && record->backup.check.at_s > check->at_s;
+}

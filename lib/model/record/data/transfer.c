@@ -90,6 +90,8 @@ static const Field transfer_fields[] = {
         { "address", MEMBER(TransferRecord, address) },
         { "at", MEMBER(TransferRecord, at_s) },
         { "by", MEMBER(TransferRecord, by) },
+        { "checkFault", MEMBER(TransferRecord, check.fault) },
+        { "checkPart", MEMBER(TransferRecord, check.part) },
         { "created", MEMBER(TransferRecord, created) },
         { "doneBytes", MEMBER(TransferRecord, done_bytes) },
         { "down", MEMBER(TransferRecord, is_down) },

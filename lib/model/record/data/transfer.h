@@ -104,6 +104,7 @@ typedef struct TransferRecord {
         StrList notes;   /* sentences for the user */
         DataSnapshot *snapshots; /* owned array, the newest last */
         size_t n_snapshots;
+        DataCheck check; /* that a backup has made, without its time */
 
         /* Only in the API. */
         const char *id;
