@@ -145,7 +145,17 @@ static int read_machines(ApiCall *call) {
         return api_call_read_machines(call, api_call_attempt);
 }
 
-/* To an older daemon, the record of an inspection would look damaged. */
+/* To an older daemon, the record of an inspection or one without parts would look damaged. It would
+ * ignore `from`. */
+static Feature feature_of(const TransferRecord *asked) {
+        if (asked->verb == TRANSFER_INSPECT)
+                return FEATURE_INSPECT;
+        for (size_t i = 0; i < asked->n_parts; i++)
+                if (asked->parts[i].from)
+                        return FEATURE_OTHER_SNAPSHOTS;
+        return asked->n_parts == 0 ? FEATURE_OTHER_SNAPSHOTS : FEATURE_NONE;
+}
+
 static int request_start(ApiCall *call) {
         TransferRecord *asked = &transfer_call_of(call)->transfer;
 
@@ -153,17 +163,16 @@ static int request_start(ApiCall *call) {
             !api_call_decode_json(call, &transfer_record_schema, asked))
                 return 0;
         asked->stage = TRANSFER_ASKED;
-        return api_call_require_level(
-                call,
-                (LevelNeed){ asked->verb == TRANSFER_INSPECT ? FEATURE_INSPECT : FEATURE_NONE,
-                             LEVEL_OF_ALL },
-                read_machines);
+        return api_call_require_level(call, (LevelNeed){ feature_of(asked), LEVEL_OF_ALL },
+                                      read_machines);
 }
 
 static void request_audit(ApiCall *call) {
         const TransferRecord *asked = &transfer_call_of(call)->transfer;
         LogSubject subject = call->logged;
 
+        if (subject.action && asked->n_parts == 0)
+                api_call_log(call, subject, NULL);
         for (size_t i = 0; subject.action && i < asked->n_parts; i++) {
                 subject.unit = asked->parts[i].unit;
                 api_call_log(call, subject, subject.unit);

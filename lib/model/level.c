@@ -11,6 +11,7 @@ static const struct {
         [FEATURE_NONE] = { 0 },
         [FEATURE_IMAGE_REVISION] = { LEVEL_3_0, "ImageRevision=" },
         [FEATURE_INSPECT] = { LEVEL_3_0, "an inspection of folders" },
+        [FEATURE_OTHER_SNAPSHOTS] = { LEVEL_3_0, "the snapshots of other units" },
 };
 
 const char *level_release(FeatureLevel level) {

@@ -31,6 +31,7 @@ typedef enum Feature {
         FEATURE_NONE,
         FEATURE_IMAGE_REVISION,
         FEATURE_INSPECT,
+        FEATURE_OTHER_SNAPSHOTS,
 } Feature;
 
 /* The first release with this level, for messages: "3.0.0". Static; only for the levels above. */

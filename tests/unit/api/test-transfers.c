@@ -74,6 +74,23 @@ START_TEST(test_a_unit_has_one_transfer_at_a_time) {
 }
 END_TEST
 
+START_TEST(test_the_snapshots_of_other_units_need_new_machines) {
+        static const char all[] = "{\"verb\":\"snapshots\",\"machine\":\"m1\"}";
+        static const char other[] =
+                "{\"verb\":\"snapshots\",\"machine\":\"m1\",\"parts\":[{\"unit\":\"a.service\",\"from\":\"db.service\"}]}";
+        Fixture *f = cluster_new();
+
+        add_machine(f, "/fleet/machine/m1", LEVEL_3_0);
+        add_machine(f, "/fleet/machine/m2", LEVEL_2_4);
+        expect(f, "PUT", FIRST, all, 409, NULL);
+        expect(f, "PUT", FIRST, other, 409, NULL);
+        add_machine(f, "/fleet/machine/m2", LEVEL_3_0);
+        expect(f, "PUT", FIRST, all, 204, "");
+        expect(f, "PUT", SECOND, other, 204, "");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_a_switch_cannot_be_cancelled) {
         Fixture *f = cluster_new();
 
@@ -156,6 +173,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_a_bad_request_for_a_transfer_is_refused,
                 test_a_unit_has_one_transfer_at_a_time,
+                test_the_snapshots_of_other_units_need_new_machines,
                 test_a_switch_cannot_be_cancelled,
                 test_a_start_that_hangs_does_not_bar_the_way_back,
                 test_old_transfers_make_room,
