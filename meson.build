@@ -1,5 +1,5 @@
 project('fleet', 'c',
-  version: '2.4.0',
+  version: '3.0.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: [

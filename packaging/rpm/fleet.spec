@@ -8,7 +8,7 @@
 %global enabled_units fleet-secure.service fleet-authority.socket fleet.socket fleet.service fleet-host-names.service fleet-etcd.service
 
 Name:           fleet
-Version:        2.4.0
+Version:        3.0.0
 Release:        1%{?snapshot:.%{snapshot}}%{?dist}
 Summary:        Runs systemd units on a cluster of machines
 License:        Apache-2.0
@@ -163,5 +163,5 @@ fi
 %{_datadir}/selinux/packages/fleet.cil
 
 %changelog
-* Thu Dec 31 2026 The fleet maintainers <maintainers@fleet.example> - 2.4.0-1
+* Sat Jan 09 2027 The fleet maintainers <maintainers@fleet.example> - 3.0.0-1
 - NEWS.md says what changed.

@@ -138,7 +138,7 @@ START_TEST(test_a_later_unit_that_is_stopped_by_hand_is_unloaded) {
         sim_submit(sim, "a.service", plain, LAUNCHED);
         restore(&scene, future);
         follow(sim, 0);
-        sim_wait_state(sim, 0, "a.service", "active", 5000);
+        sim_wait_state(sim, 0, "a.service", "\"active\":\"active\"", 5000);
         fake_machine_unit_stop(sim->machines[0].fake, "a.service");
         sim_wait_state(sim, 0, "a.service", NULL, 5000);
         scene_done(&scene);
