@@ -90,7 +90,8 @@ class Stored:
     def check_doctor(self):
         """One unit fits nowhere, db lacks its data, the backup may lack its copies, and the first releases had an open store."""
         findings = [one for one in self.m1.get("doctor").get("findings", []) if one["check"] == "records" or not one.get("note")]
-        self.assertEqual([one for one in findings if one.get("subject") not in ("unplaced.service", "db.service") and one["check"] not in ("backups", "access")], [])
+        findings = [one for one in findings if one["check"] not in ("backups", "access")]
+        self.assertEqual([one for one in findings if one.get("subject") not in ("unplaced.service", "db.service")], [])
 
     def check_history(self):
         if "/fleet/history/" in (self.folder / "records.txt").read_text():
