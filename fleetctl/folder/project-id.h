@@ -5,7 +5,7 @@
 
 #include "fleetctl/folder/folder.h"
 #include "lib/model/entity/entity.h"
-#include "lib/unit/imported.h"
+#include "lib/unit/quadlet.h"
 
 /* The ID in a folder's units, borrowed; NULL if it was not imported. */
 const char *project_id_of_folder(const Folder *folder);

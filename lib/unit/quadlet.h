@@ -7,6 +7,10 @@
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
+/* Each container that `fleetctl import` has written has its project's ID in [Unit], as this option,
+ * which podman and systemd ignore. */
+#define PROJECT_ID_OPTION "X-ProjectID"
+
 /* The type of a Quadlet file. */
 typedef enum QuadletKind {
         QUADLET_NONE, /* an ordinary systemd unit */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 #include "programs/transfer/wire.h"
 
 #define SNAPSHOT_DIRECTORY WORK_DIRECTORY "/snapshot"

@@ -12,7 +12,7 @@
 
 #include "lib/unit/data/backup.h"
 #include "programs/transfer/checks.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 typedef struct Dump {
         Job *job;

@@ -11,7 +11,7 @@
 #include <signal.h>
 
 #include "lib/host/files/data.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 #include "programs/transfer/wire.h"
 
 enum { CONCLUDE_PAUSE_MS = 2000 };

@@ -7,7 +7,7 @@
 
 #include "lib/unit/data/data.h"
 #include "programs/transfer/counterpart.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 enum { READ_ATTEMPTS = 5 };
 

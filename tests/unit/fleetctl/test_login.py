@@ -207,7 +207,6 @@ class Commands(CommandTest):
         self.assertEqual(self.sent("POST", V1 + "/revocations"), [{"fingerprint": keys[1]["fingerprint"]}])
 
 
-
 class Remove(CommandTest):
     ID = "9" * 32
 

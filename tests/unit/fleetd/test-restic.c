@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 #include "tests/unit/fault.h"
 
 enum { MINUTE_S = 60, BEGIN_S = 1800000000, BACKUP_MINUTES = 40 };

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 #define CACHE_DIRECTORY "/var/cache/fleet-restic"
 

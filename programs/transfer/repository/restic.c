@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 #include <unistd.h>
 

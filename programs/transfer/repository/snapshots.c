@@ -3,7 +3,7 @@
 /* Lists the snapshots of units. Those that were made under a former name count, too. */
 
 #include "lib/base/collections/array.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 /* What follows the prefix in one of the snapshot's tags, or NULL. */
 static const char *tag_of(const json_t *snapshot, const char *prefix) {

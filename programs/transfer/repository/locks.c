@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/retry.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 enum {
         LOOK_AGE_S = 10 * 60,

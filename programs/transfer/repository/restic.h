@@ -5,7 +5,7 @@
  * "data=ORIGIN", and "dump" if it has the output of BackupCommand=. */
 
 #include "programs/transfer/job.h"
-#include "programs/transfer/restic-output.h"
+#include "programs/transfer/repository/restic-output.h"
 
 /* The repository. Zeroed is closed. */
 typedef struct Restic {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/transfer/restic-output.h"
+#include "programs/transfer/repository/restic-output.h"
 
 #include <time.h>
 

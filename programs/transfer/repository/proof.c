@@ -5,7 +5,7 @@
 
 #include "lib/base/text.h"
 #include "lib/unit/data/backup.h"
-#include "programs/transfer/restic.h"
+#include "programs/transfer/repository/restic.h"
 
 enum { DAY_S = 24 * 3600, N_PARTS = 12 };
 
