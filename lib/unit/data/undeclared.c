@@ -97,12 +97,24 @@ static const char *why_unchecked(const UnitFile *file, const char *data) {
         return NULL;
 }
 
+/* Why can the machine not look at a container's image before the start? NULL if it can. */
+static const char *why_image_unknown(const UnitFile *file) {
+        const char *image = unit_file_get_last(file, "Container", "Image");
+
+        if (image && strchr(image, '$'))
+                return "Image= has a variable of systemd: write {{NAME}} instead, and declare it in fleet.set";
+        if (image && !sandbox_runs_as_root(file))
+                return "[Service] has another user than root: set User= in [Container] instead";
+        return NULL;
+}
+
 bool unchecked_data_is_accepted(const UnitFile *file, const char *name) {
         return unit_file_get_last(file, "X-Fleet", "Data") || quadlet_kind(name) == QUADLET_VOLUME;
 }
 
 int unchecked_data_find(const UnitFile *file, const char *name, StrList *warnings) {
         const char *driver = unit_file_get_last(file, "Volume", "Driver");
+        const char *unknown = why_image_unknown(file);
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
         int r;
@@ -112,6 +124,11 @@ int unchecked_data_find(const UnitFile *file, const char *name, StrList *warning
                         warnings,
                         "a unit starts even if this volume has lost its data, since fleet cannot check a volume with Driver=%s",
                         driver);
+        if (unknown && !unchecked_data_is_accepted(file, name))
+                return warn(
+                        warnings,
+                        "fleet can keep neither its image nor a VOLUME of that, since %s; or add Data=disposable to [X-Fleet] if it has no data",
+                        unknown);
         if (!unit_data_is_local(file))
                 return 0;
         r = requirements_new(&requirements, file, name);

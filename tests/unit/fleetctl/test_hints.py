@@ -156,6 +156,9 @@ class Apart(HintTest):
         self.refuses({"db.container": keys + fleet("Data=shared")}, "Data=shared needs Exclusive=")
         self.expect({"db@.container": keys + fleet("Data=shared", "Instances=2")})
         self.refuses({"db.container": BOX + "Volume=${KEYS}:/k\n"}, "spell it out; or accept that with Data=local")
+        for unknown in "[Container]\nImage=localhost/a:${TAG}\n", BOX + "[Service]\nUser=db\n":
+            self.refuses({"db.container": unknown}, "can keep neither its image nor a VOLUME")
+            self.expect({"db.container": unknown + fleet("Data=disposable")})
         self.expect({"db.container": keys, "web.container": keys + fleet("MachineOf=db.container")})
         self.expect({"db.container": BOX + "Volume=v:/v\n", "web.container": VOLUME})
         for source in ("/%N:", "%N:", "${KEYS}:", ""):
