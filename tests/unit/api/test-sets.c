@@ -55,6 +55,43 @@ START_TEST(test_set_refusals) {
 }
 END_TEST
 
+#define REVISED                                                                         \
+        "{\"options\":[{\"name\":\"Image\",\"section\":\"Container\",\"value\":\"a\"}," \
+        "{\"name\":\"ImageRevision\",\"section\":\"X-Fleet\",\"value\":\"2\"}]}"
+#define REFUSAL(machines)                                            \
+        "{\"error\":{\"code\":409,\"message\":\"fleetd on " machines \
+        " is in the cluster, and is too old for ImageRevision=: it needs fleet 3.0.0\"}}"
+
+START_TEST(test_a_new_feature_is_refused_with_the_machines_to_upgrade) {
+        static const char unit[] = "/fleet/v1/units/a.container";
+        Fixture *f = fixture_new(100);
+        char key[64], value[128];
+        Reply reply;
+
+        put(f, "/fleet/machine/0123456789", "{\"hostname\":\"web1\",\"level\":5}");
+        expect(f, "PUT", unit, REVISED, 409, REFUSAL("machine web1 (01234567)"));
+        for (int i = 100; i < 350; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/m%d", i);
+                put(f, key, i % 40 == 0 ? "{\"level\":5}" : "{\"level\":6}");
+        }
+        expect(f, "PUT", unit, REVISED, 409,
+               REFUSAL("machines web1 (01234567), m120, m160, m200, m240 and 2 more"));
+        ck_assert_ptr_null(get(f, "/fleet/unit/a.container"));
+
+        /* With long host names, fewer are named. */
+        for (int i = 0; i < 5; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/00000000%d", i);
+                (void)snprintf(value, sizeof(value), "{\"hostname\":\"%064d\",\"level\":5}", i);
+                put(f, key, value);
+        }
+        reply = request(f, "PUT", unit, NULL, REVISED);
+        ck_assert_msg(strstr(reply.body, "2 (00000000), web1 (01234567), m120 and 7 more is in"),
+                      "%s", reply.body);
+        reply_free(&reply);
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_machines_have_levels) {
         Fixture *f = fixture_new(100);
 
@@ -72,6 +109,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_life_of_a_set, test_set_refusals,
+                                       test_a_new_feature_is_refused_with_the_machines_to_upgrade,
                                        test_machines_have_levels };
 
         return tests_run("api sets", tests, ELEMENTSOF(tests));

@@ -259,9 +259,41 @@ START_TEST(test_a_gained_machine_never_runs_the_former_content) {
 }
 END_TEST
 
+static void set_level(Cluster *cluster, const char *id, FeatureLevel level) {
+        const Record record = { .key = { .kind = RECORD_MACHINE, .machine = id },
+                                .machine.level = level };
+
+        ck_assert_int_eq(cluster_apply(cluster, &record), 0);
+        view_plan(cluster);
+        view_commit(cluster);
+}
+
+START_TEST(test_an_old_machine_gets_no_unit_that_it_would_misread) {
+        const ClusterUnit *unit;
+        Cluster cluster;
+
+        set_up(&cluster, "ImageRevision=2\n");
+        for (char id[] = "n0"; id[1] < '7'; id[1]++)
+                set_level(&cluster, id, LEVEL_2_4);
+        unit = cluster_find_unit(&cluster, "a.service");
+        ck_assert_ptr_null(unit->wanted->machine);
+        ck_assert_ptr_nonnull(strstr(unit->wanted->why,
+                                     ": its fleetd does not support ImageRevision=: upgrade it"));
+        ck_assert_ptr_nonnull(strstr(unit->wanted->why, "more: with too old a fleetd"));
+
+        set_level(&cluster, "m3", LEVEL_3_0);
+        ck_assert_pstr_eq(unit->wanted->machine, "m3");
+        view_machine_bad(&cluster, "m3", 1);
+        view_plan(&cluster);
+        ck_assert_pstr_eq(unit->wanted->machine, "m3");
+        cluster_done(&cluster);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_verdict_rewrites_no_row,
+                test_an_old_machine_gets_no_unit_that_it_would_misread,
                 test_keeps_names_the_last_request_for_that_machine,
                 test_failover_waits_for_the_verdict,
                 test_a_machine_that_has_left_holds_nothing_back,
