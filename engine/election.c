@@ -16,7 +16,7 @@
  * run may still be on its way, and must be refused.
  *
  * Every daemon watches the record, so it also carries the cluster's TTL. A new leader repeats the last
- * TTL that it has seen. A record without a TTL, as older leaders write it, changes nothing.
+ * TTL that it has seen. A record without a TTL changes nothing.
  *
  * The record may also name a standby (engine/standby.h), which stands at once; the others wait. */
 

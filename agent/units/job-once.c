@@ -492,7 +492,7 @@ static void once_report(const AgentUnit *unit, StateRecord *state) {
                 return;
         state->active = "inactive";
         state->sub = ONESHOT_SUB_SKIPPED;
-        /* A plain start, as from an older client, has not run it either. */
+        /* A plain start has not run it either. */
         if (once_of(unit)->former >= FORMER_TO_START && !unit->assignment.skips_jobs &&
             unit->assignment.keeps == 0)
                 state->why = state->why ?: "it has failed, and is skipped; a restart runs it again";

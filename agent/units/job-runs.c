@@ -257,7 +257,7 @@ static void record_write(JobRuns *runs, JobRecord record, bool is_claim) {
 
         record.machine = agent->machine;
         record.name = agent_own_name(unit, &name);
-        /* No boot ID for a failed run: release 2.0 could mistake it for one that ended unobserved. */
+        /* No boot ID for a failed run: that marks a run whose end was not seen. */
         record.boot_id = record.generation > 0 && record.last_us > 0 ? NULL : agent->boot_id;
 
         agent_begin_swap(unit, &runs->write, RECORD_JOB, runs->revision, is_claim);

@@ -4,9 +4,8 @@
  *
  * After the change is decided, this reads the versions of the units whose content or set changes,
  * and each content that is replaced. The transaction that writes the units writes both again: the
- * versions with one more entry, and the replaced content under kept/, where the 2.0.0 preview does
- * not remove it. A new unit needs no read; whatever versions/ has of its name belonged to a
- * unit that was destroyed.
+ * versions with one more entry, and the replaced content under kept/. A new unit needs no read;
+ * whatever versions/ has of its name belonged to a unit that was destroyed.
  */
 
 #include <stdio.h>

@@ -57,7 +57,8 @@ typedef struct MissingSet {
         size_t n_missing;
         size_t n_present;
         EvictRule rule;
-        uint64_t own_ttl_us; /* the leader's agent_ttl, which older daemons are assumed to share */
+        uint64_t
+                own_ttl_us; /* the leader's agent_ttl, which counts for a machine that names none */
         /* The longest TTL of all machines, and of the machines that follow the cluster's TTL.
          * `window_us` is twice the longest TTL, including the leader's own. missing_evaluate()
          * updates all three. */

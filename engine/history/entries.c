@@ -60,7 +60,7 @@ static bool is_between_runs(const Event *state) {
 }
 
 /* Is the unit down, or up again after a failure that may not have been reported? The facts may describe
- * a run that failed long ago, so their times are checked. Older daemons report only `fell`. */
+ * a run that failed long ago, so their times are checked. */
 static bool shows_failure(const Event *state) {
         const UnitFacts *facts = &state->facts;
 

@@ -5,8 +5,8 @@
  * no other machine, unless a person asks for that: by MachineID=, Data=shared or disposable, or
  * `fleetctl data forget`.
  *
- * The home is in the unit's placement, which leaders of older releases keep up to date, too. A unit
- * without a placement finds it in the record of its data, or in that of the unit which it replaces
+ * The home is in the unit's placement. A unit without a placement
+ * finds it in the record of its data, or in that of the unit which it replaces
  * (data-rename.h). */
 
 #include "engine/view/cluster.h"

@@ -275,7 +275,7 @@ void history_name_machines(HistoryPage *page, const Page *known);
 /* Positive result of client_select(). */
 enum {
         _SELECTION_E_OK,
-        SELECTION_E_WHOLE, /* a small cluster, older daemons, or too much: list all units instead */
+        SELECTION_E_WHOLE, /* a small cluster, or too much: list all units instead */
 };
 
 /* What to read. Borrowed; each member may be NULL. */

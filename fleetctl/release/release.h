@@ -14,7 +14,7 @@
 /* --- log.c. A failure to record something is only a warning, and the update continues.
  *
  * The API records the heartbeats and the outcome of a stored update in that update's transactions.
- * These functions do so only for other updates, and for daemons up to 2.3.0. */
+ * These functions do so only for other updates. */
 
 /* Records one update in the releases of its set. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {

@@ -233,7 +233,6 @@ static int await_copy(Client *client, const Trail *trail, WaitSpec spec, LostWat
         if (r != 0)
                 return r;
 
-        /* An older daemon ignores the machine in a wait for "loaded". */
         r = check_running(client, trail, diag);
         if (r <= 0)
                 return r;

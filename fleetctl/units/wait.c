@@ -404,7 +404,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
                 wait.all[i].item = items[i];
                 items[i]->has_more_time = false;
                 r = hash_map_put(&wait.awaited, &wait.all[i].node, items[i]->unit.name);
-                /* The request has the longest healthy period, which is all that fleetd 2.0.0 reads. */
+                /* The request has the longest healthy period. */
                 request.healthy_ms = MAX(request.healthy_ms, items[i]->unit.healthy_ms);
         }
         if (r < 0)

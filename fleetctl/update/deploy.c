@@ -486,7 +486,7 @@ static int deploy(Update *update) {
                 return update_fail(update, "Stopped", r, &diag);
         if (update_is_retried(record))
                 return retry(update);
-        /* It pauses only if it was stopped before its first plan, or by a daemon of 2.3.0. */
+        /* It pauses only if it was stopped before its first plan, or was stored by 2.3.0. */
         if (record->progress.is_reverting || record->state == UPDATE_PAUSING)
                 return fail(update);
 

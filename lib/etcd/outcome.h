@@ -15,7 +15,7 @@
 /* A built-in store has this in the version it reports, after the version of etcd's API. */
 #define STORE_SERVED_MARK "+fleet-"
 
-/* Its version ends with this for StoreStatus.was_full. An error would mean "full" to older clients. */
+/* Its version ends with this for StoreStatus.was_full. An error would mean that it is full. */
 #define STORE_WAS_FULL_MARK ".was-full"
 
 enum {

@@ -24,7 +24,7 @@ typedef enum UnitResult {
         _UNIT_RESULT_MAX,
 } UnitResult;
 
-/* The facts of one unit. Zero means none, or not known, as with an older daemon. Times are seconds
+/* The facts of one unit. Zero means none, or not known. Times are seconds
  * since the epoch, by the clock of the unit's machine. Owns nothing. */
 typedef struct UnitFacts {
         uint32_t since_s; /* "since": when the unit's state last changed */

@@ -13,8 +13,8 @@ enum {
 /* The reason given when a copy exceeds HEALTH_OVERDUE_MS. */
 extern const char health_why_silent[];
 
-/* The text in StateRecord.waits when `is_differing` is set. It must not change: early builds of 2.1.0
- * recognize such a unit only by this text. */
+/* The text in StateRecord.waits when `is_differing` is set. It must not change: stored events of 2.1.0
+ * mark such a unit only by this text. */
 extern const char health_why_differs[];
 
 /* The text in StateRecord.waits while a unit is not loaded due to ScheduleRecord.is_unconfirmed. */

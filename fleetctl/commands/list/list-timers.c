@@ -187,9 +187,8 @@ const Command cmd_list_timers = {
         .description = "Shows a row for each timer on each machine: when it fires next, when\n"
                        "it fired last, and the result and duration of the last run of its\n"
                        "service there. Times are local. TIMER restricts the list to timers of\n"
-                       "that name, or that match a pattern like 'backup@*'. Machines with\n"
-                       "fleetd 2.0.0 report no runs. The timers of a missing machine are not\n"
-                       "listed; 'fleetctl why TIMER' explains them.\n",
+                       "that name, or that match a pattern like 'backup@*'. The timers of a\n"
+                       "missing machine are not listed; 'fleetctl why TIMER' says why.\n",
         .examples = { { "See when the backup ran last, and when it runs next", "backup.timer" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),

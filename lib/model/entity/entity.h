@@ -89,7 +89,7 @@ typedef struct Machine {
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): automatically detected metadata */
         FeatureLevel level;     /* our addition ("level"), sent with the facts: its feature level */
-        bool has_level;         /* `level` was reported; servers before 2.1.0 omit it */
+        bool has_level;         /* `level` was asked for, and so reported */
         /* Our addition ("drained"): its units move away, and it gets no new ones. */
         bool is_drained;
         /* Our addition ("leaving"): it hands over its units to leave the cluster. */

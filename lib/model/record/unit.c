@@ -172,7 +172,7 @@ static bool edit_equals(const void *a, const void *b) {
 
 static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals };
 
-/* An unverified author is stored as "byClaim", because version 2.0.0 treats "by" as verified. */
+/* An unverified author is stored as "byClaim", because a stored "by" is a verified one. */
 
 static int author_read(const json_t *object, const char *key, void *by, Diag *diag) {
         UnitRecord *record = container_of((const char **)by, UnitRecord, by);

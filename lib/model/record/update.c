@@ -177,7 +177,7 @@ int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases
                                    .outcome = update_event_outcome(update->event),
                                    .unfinished = knows_services ? &update->unfinished : NULL };
 
-        /* Older clients write the outcome themselves. A later update may continue this release. */
+        /* A later update may continue this release. */
         if (releases->update == 0 ||
             (releases->update > update->number && releases->to == news.number))
                 return 0;

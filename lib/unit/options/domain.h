@@ -30,7 +30,7 @@ void domain_claims_done(DomainClaims *claims);
 /* Does the file have Domain=, valid or not? */
 bool domain_is_used(const UnitFile *file);
 
-/* Does a Domain= have a wildcard, or name a port? Daemons before 2.4.0 refuse that. */
+/* Does a Domain= have a wildcard, or name a port? */
 bool domain_has_wildcard_or_port(const UnitFile *file);
 
 /* Does a Domain= lead to a single instance, so that the other instances cannot stand in for it? */

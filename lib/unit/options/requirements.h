@@ -54,8 +54,8 @@ DEFINE_CLEANUP(Requirements, requirements_free)
  * the file. fleet 1.0 checks neither the booleans nor Exclusive. */
 int requirements_check(const Requirements *requirements, const UnitFile *file, Diag *diag);
 
-/* Replace the value "y" by "true" in Global= and Exclusive=, because the 2.0.0 preview takes "y" for
- * false. Call it for files that come from a user. Returns 0 or -ENOMEM. */
+/* Replace the value "y" by "true" in Global= and Exclusive=. Stored contents have it so, and it is
+ * part of their hash. Call it for files that come from a user. Returns 0 or -ENOMEM. */
 int requirements_spell_out(UnitFile *file);
 
 /* The value that requirements_spell_out() gives an option: its own, or a static string. */

@@ -209,7 +209,7 @@ static int check_active(Diag *diag) {
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag) {
         const int r = check_active(diag) ?: local_get(path, schema, ret_value, 0, diag);
 
-        return r == -EREMOTEIO ? -EAGAIN : r; /* an older fleetd lacks the route */
+        return r == -EREMOTEIO ? -EAGAIN : r;
 }
 
 MachineWalk service_walk_machines(Diag *diag) {

@@ -84,7 +84,7 @@ START_TEST(test_a_new_feature_is_refused_with_the_machines_to_upgrade) {
                 (void)snprintf(value, sizeof(value), "{\"hostname\":\"%064d\",\"level\":5}", i);
                 put(f, key, value);
         }
-        reply = request(f, "PUT", unit, NULL, REVISED);
+        reply = request(f, "PUT", unit, "Content-Type: application/json\r\n", REVISED);
         ck_assert_msg(strstr(reply.body, "2 (00000000), web1 (01234567), m120 and 7 more is in"),
                       "%s", reply.body);
         reply_free(&reply);
