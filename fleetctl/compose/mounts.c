@@ -167,7 +167,7 @@ static const char *add_volume_file(Project *project, const char *key, const Node
                         name);
         xstrlist_addf(&lines, "VolumeName=%s", name);
         add_driver(project, volume, &lines);
-        settings_add_pairs(project, node_get(volume, "labels"), "Label", &lines);
+        settings_add_labels(project, node_get(volume, "labels"), &lines);
         project_add_unit(project, file, &(const char *){ "Volume" }, &lines, 1);
         xstrlist_addf(&document->result->data, "the volume %s", name);
         return file;

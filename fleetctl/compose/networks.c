@@ -100,7 +100,7 @@ static const char *use_network(Project *project, const char *key, const Node *pl
         if (node_boolean(document, node_get(network, "internal"), false))
                 xstrlist_add(&lines, "Internal=true");
         add_addresses(project, network, &lines);
-        settings_add_pairs(project, node_get(network, "labels"), "Label", &lines);
+        settings_add_labels(project, node_get(network, "labels"), &lines);
         project_add_unit(project, file, &(const char *){ "Network" }, &lines, 1);
         return file;
 }

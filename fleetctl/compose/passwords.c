@@ -496,7 +496,7 @@ static void check_files(Project *project, const Password *password) {
                         continue;
                 node_fault(
                         document, password->place,
-                        "this password would also be in the folder, in %s= of %s: choose one that appears nowhere else, or write a variable wherever it is meant; --plain=%s allows it",
+                        "this password is also in the folder, in %s= of %s: choose another, or use --plain=%s if everybody may read it",
                         option, file->name, password->label);
                 return;
         }

@@ -109,6 +109,17 @@ void ports_check_domains(Project *project) {
         }
 }
 
+bool ports_are_named(const Container *container) {
+        const StrList *flags = &container->project->options->domains;
+        const Node *ports = node_find(container->node, "ports"),
+                   *expose = node_find(container->node, "expose");
+
+        FOREACH_IN_ARRAY (char *, text, flags->items, flags->n_items)
+                if (streq(read_flag(container->document, *text).service, container->node->key))
+                        return true;
+        return (ports && ports->first) || (expose && expose->first);
+}
+
 /* Writes Domain=, and appends the ports that the flags name. Returns whether there is a domain. */
 static bool add_domains(Container *container, StrList *ret_ports) {
         const StrList *flags = &container->project->options->domains;

@@ -7,6 +7,7 @@
 #include "fleetctl/compose/project.h"
 #include "fleetctl/folder/images.h"
 #include "lib/model/record/variables.h"
+#include "lib/unit/quadlet.h"
 #include "programs/quadlet/env.h"
 
 enum {
@@ -211,6 +212,8 @@ static void translate_health(Container *container) {
         } else {
                 node_ignore(document, start_interval, "podman needs a test for it");
         }
+        if (!test && !container->is_awaited && !container->is_job)
+                container_add(container, IN_UNIT, IMAGE_CHECK_OPTION "=true");
         if (!container->is_awaited)
                 return;
 
@@ -226,19 +229,76 @@ static void translate_health(Container *container) {
 
 /* --- restarts and stops --- */
 
+static Node *restart_policy(const Container *container) {
+        return node_expect(container->document,
+                           node_get(node_get(container->node, "deploy"), "restart_policy"),
+                           NODE_MAP);
+}
+
+/* Returns NULL if the file has none. */
+static const char *restart_condition(const Container *container) {
+        const Node *policy = restart_policy(container);
+        const char *condition = node_text(container->document,
+                                          node_get(container->node, "restart"));
+
+        if (policy)
+                return node_text(container->document, node_get(policy, "condition")) ?: "any";
+        return condition;
+}
+
+static bool has_check(const Container *container) {
+        const Node *check = node_get(container->node, "healthcheck"),
+                   *test = node_find(check, "test");
+
+        return check && !(test && test->first && streq_optional(test->first->text, "NONE")) &&
+               !node_boolean(container->document, node_get(check, "disable"), false);
+}
+
+static bool is_followed(const Container *container) {
+        const Project *project = container->project;
+
+        FOREACH_IN_ARRAY (const Container, other, project->containers, project->n_containers)
+                if (other->follows[container - project->containers])
+                        return true;
+        return false;
+}
+
+/* After a boot, Docker starts only what it always restarts, whereas fleet starts all but finished jobs.
+ * That does a server no harm, but a script that has filled the project's database would do so again. */
+void process_find_job(Container *container) {
+        const char *condition = restart_condition(container) ?: "";
+        const bool says_no = STREQ_ANY(condition, "no", "none", "false");
+        const bool may_be_script = container->project->n_containers > 1 &&
+                                   (!*condition || begins_with(condition, "on-failure")) &&
+                                   (node_find(container->node, "command") ||
+                                    node_find(container->node, "entrypoint"));
+
+        if (container->is_job || container->is_awaited || ports_are_named(container) ||
+            has_check(container))
+                return;
+        if (says_no && !is_followed(container)) {
+                container->is_job = true;
+                node_note(
+                        container->document, container->node,
+                        "it becomes a job, for whose end apply waits: if it keeps running, write \"restart: unless-stopped\"");
+        } else if (says_no || may_be_script) {
+                node_fault(
+                        container->document, container->node,
+                        "if it keeps running, write \"restart: unless-stopped\"; if it ends, and must not run again at each boot, %s",
+                        is_followed(container)
+                                ? "depend on it with \"condition: service_completed_successfully\""
+                                : "write \"restart: no\"");
+        }
+}
+
 static void translate_restart(Container *container) {
         Document *document = container->document;
-        Node *restart = node_get(container->node, "restart");
-        Node *policy = node_expect(document,
-                                   node_get(node_get(container->node, "deploy"), "restart_policy"),
-                                   NODE_MAP);
-        const char *condition = node_text(document, restart) ?: "no";
+        Node *restart = node_get(container->node, "restart"), *policy = restart_policy(container);
+        const char *condition = restart_condition(container) ?: "no";
         const unsigned delay_s = node_seconds(document, node_get(policy, "delay"), 2);
         unsigned n_attempts = node_count(document, node_get(policy, "max_attempts"), 0);
 
         node_ignore(document, node_get(policy, "window"), "only Swarm uses it");
-        if (policy)
-                condition = node_text(document, node_get(policy, "condition")) ?: "any";
         if (restart && !policy && begins_with(condition, "on-failure:")) {
                 restart->text += strlen("on-failure:");
                 n_attempts = node_count(document, restart, 0);

@@ -195,6 +195,7 @@ static void translate(Project *project) {
         /* First what one service means for the others. */
         order_translate(project);
         FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
+                process_find_job(container);
                 environment_read(container);
                 mounts_survey(container);
         }

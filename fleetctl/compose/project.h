@@ -27,7 +27,7 @@ typedef struct Container {
         Node *environment;                  /* a mapping, with the variables of env_file */
         bool follows[PROJECT_MAX_SERVICES]; /* by index: those that start before it */
         const struct Container *joined;     /* the one whose network namespace it shares, or NULL */
-        bool is_job;                        /* another one waits for it to complete */
+        bool is_job;                        /* it runs once for each request */
         bool is_awaited;                    /* another one waits for it to be healthy */
         bool has_data;
         bool has_secret_variables;
@@ -169,6 +169,9 @@ const char *secrets_add(Container *container, const Node *place, const char *nam
 const char *secrets_quote(Container *container, const Node *node, const char *previous,
                           const char *text, Quoting quoting);
 
+/* The quoted "KEY=VALUE" of a label. It can have no secret, since podman's events carry labels. */
+const char *secrets_label(Project *project, Node *entry);
+
 /* The node's text for an option that can have no secret, by quote_bare(). NULL if it is empty. */
 const char *secrets_bare_text(Project *project, Node *node);
 
@@ -196,6 +199,9 @@ void order_tie(Project *project);
 
 /* --- process.c */
 
+/* Decide whether a service for whose end no other waits is a job. Call it after order_translate(). */
+void process_find_job(Container *container);
+
 /* Write Image=. */
 void process_translate_image(Container *container);
 
@@ -210,8 +216,8 @@ void process_translate_supervision(Container *container);
 /* Write the keys that each stand for one option of podman, and the limits. */
 void settings_translate(Container *container);
 
-/* Append "OPTION=KEY=VALUE" for each entry of a mapping of a network or volume. */
-void settings_add_pairs(Project *project, Node *map, const char *option, StrList *ret_lines);
+/* Append Label= for each label of a network or volume. */
+void settings_add_labels(Project *project, Node *labels, StrList *ret_lines);
 
 /* --- networks.c, ports.c */
 
@@ -226,6 +232,9 @@ void networks_add_names(Container *container);
 
 /* Refuse each --domain that is malformed, or names no imported service. */
 void ports_check_domains(Project *project);
+
+/* Does the service have ports or expose, or does a --domain name it? */
+bool ports_are_named(const Container *container);
 
 /* Write the ports and domains. */
 void ports_translate(Container *container);

@@ -68,19 +68,16 @@ const char *secrets_add(Container *container, const Node *place, const char *nam
         return full;
 }
 
-/* systemd inserts a value as it is, so one for a JSON array is stored with its escapes. */
-static Password escape_for_json(Document *document, Password password) {
-        _cleanup_(buf_done) Buf out = xbuf_make();
-
-        for (const char *c = password.value; *c; c++)
-                if ((unsigned char)*c < ' ' || strchr("\"\\", *c))
-                        xbuf_printf(&out, "\\u%04x", (unsigned)*c);
-                else
-                        xbuf_append(&out, c, 1);
-        if (out.n_bytes == strlen(password.value))
-                return password;
-        return (Password){ document_format(document, "%s.json", password.name),
-                           document_keep(document, xbuf_take_string(&out)) };
+/* systemd inserts a value as it is. An escaped copy would be a second secret, and the two could not be
+ * changed together. */
+static void check_for_json(Document *document, const Node *node, const char *value) {
+        for (const char *c = value; *c; c++)
+                if ((unsigned char)*c < ' ' || strchr("\"\\", *c)) {
+                        node_fault(
+                                document, node,
+                                "a password in a check or entrypoint cannot have backslashes, double quotes or control characters: choose another, or put it into \"environment\" and let a shell read it as \"$$NAME\"");
+                        return;
+                }
 }
 
 /* Gives the password to the service that runs podman, and returns the name of its variable there. */
@@ -96,7 +93,7 @@ static const char *add_service_variable(Container *container, const Node *node, 
         return variable;
 }
 
-/* Names a password that only its place in a command, check or label has given away. */
+/* Names a password that only its place in a command or check has given away. */
 static const char *name_by_place(Container *container, const Node *node, const Password *password) {
         Document *document = container->document;
         const char *name = document_format(document, "%s.%s", container->node->key,
@@ -121,12 +118,28 @@ const char *secrets_quote(Container *container, const Node *node, const char *pr
                 password.name = password.name ?: name_by_place(container, node, &password);
                 passwords_note(container->project, password);
                 if (quoting == QUOTE_JSON)
-                        password = escape_for_json(container->document, password);
+                        check_for_json(container->document, node, password.value);
                 xbuf_printf(&out, "${%s}", add_service_variable(container, node, password));
         }
         quote_append(&out, text, strlen(text), quoting);
         passwords_review_text(container->project, node, out.data ?: "");
         return quote_finish(container->document, out.data ?: "", quoting);
+}
+
+const char *secrets_label(Project *project, Node *entry) {
+        Document *document = project->document;
+        const char *pair = document_format(document, "%s=%s", entry->key,
+                                           environment_value(document, entry) ?: "");
+
+        if (!strlist_has(&project->options->plain_names, entry->key) &&
+            passwords_find(project, entry, NULL, pair, PASSWORD_POSSIBLE, &(Password){ 0 }))
+                node_fault(
+                        document, entry,
+                        "this may have a password, and podman writes labels to the journal: remove the label, or use --plain=%s if everybody may read it",
+                        entry->key);
+        else
+                passwords_review_text(project, entry, pair);
+        return quote_word(document, pair);
 }
 
 const char *secrets_bare_text(Project *project, Node *node) {

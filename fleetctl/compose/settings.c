@@ -77,25 +77,25 @@ static void add_pairs(Container *container, Node *node, const char *option) {
                 const char *pair = document_format(document, "%s=%s", entry->key,
                                                    environment_value(document, entry) ?: "");
 
-                if (begins_with(entry->key, "traefik."))
-                        node_note(document, node,
-                                  "no proxy reads Traefik's labels here: use --domain=%s=HOST",
-                                  container->node->key);
                 container_add(container, IN_CONTAINER, "%s=%s", option,
                               secrets_quote(container, entry, NULL, pair, QUOTE_WORD));
         }
 }
 
-void settings_add_pairs(Project *project, Node *map, const char *option, StrList *ret_lines) {
-        Document *document = project->document;
-
-        FOREACH_CHILD (entry, node_entries(document, map)) {
-                const char *value = secrets_bare_text(project, entry) ? entry->text : "";
-
-                xstrlist_addf(ret_lines, "%s=%s", option,
-                              quote_word(document,
-                                         document_format(document, "%s=%s", entry->key, value)));
+static void add_labels(Container *container, Node *node, const char *option) {
+        FOREACH_CHILD (entry, node_entries(container->document, node)) {
+                if (begins_with(entry->key, "traefik."))
+                        node_note(container->document, node,
+                                  "no proxy reads Traefik's labels here: use --domain=%s=HOST",
+                                  container->node->key);
+                container_add(container, IN_CONTAINER, "%s=%s", option,
+                              secrets_label(container->project, entry));
         }
+}
+
+void settings_add_labels(Project *project, Node *labels, StrList *ret_lines) {
+        FOREACH_CHILD (entry, node_entries(project->document, labels))
+                xstrlist_addf(ret_lines, "Label=%s", secrets_label(project, entry));
 }
 
 static void add_namespace(Container *container, Node *node, const char *flag) {
@@ -235,7 +235,7 @@ static const struct {
         { "memswap_limit", add_value, "--memory-swap" },
         { "oom_score_adj", add_value, "--oom-score-adj" },
         { "pids_limit", add_value, "PidsLimit" },
-        { "labels", add_pairs, "Label" },
+        { "labels", add_labels, "Label" },
         { "annotations", add_pairs, "Annotation" },
         { "logging", add_logging, "LogDriver=none" },
 

@@ -69,13 +69,20 @@ static bool replaces(const Intent *intent, const Change *change, const Unit *old
 
 static void check_rename(const Intent *intent, const DataRecord *record, const Change *change,
                          StrList *ret_faults) {
+        /* The next import would replace the unit's own file. */
+        _cleanup_(freep) char *place = unit_file_get_last(change->file, "Unit", PROJECT_ID_OPTION)
+                                               ? xformat(" in the drop-in %s.d/data.conf",
+                                                         change->path)
+                                               : NULL;
+
         FOREACH_IN_ARRAY (char *, volume, record->image_volumes.items,
                           record->image_volumes.n_items)
                 if (!is_kept(intent, *volume))
                         faults_add(
                                 ret_faults, change->path,
-                                "it would start without the data that %s has in %s: add Volume=%s to [Container]. To do without that data, first run: fleetctl destroy %s",
-                                record->unit, image_volume_target(*volume), *volume, record->unit);
+                                "it would start without the data that %s has in %s: add Volume=%s to [Container]%s. To do without that data, first run: fleetctl destroy %s",
+                                record->unit, image_volume_target(*volume), *volume, place ?: "",
+                                record->unit);
 }
 
 void data_check_image_volumes(Client *client, const Intent *intent, StrList *ret_faults) {

@@ -351,6 +351,11 @@ bool quadlet_awaits_health(const UnitFile *file) {
         return quadlet_says(file, "Container", "Notify", "healthy");
 }
 
+bool quadlet_takes_image_check(const UnitFile *file) {
+        return quadlet_says(file, "Container", "HealthCmd", "") &&
+               (quadlet_awaits_health(file) || unit_file_is_true(file, "Unit", IMAGE_CHECK_OPTION));
+}
+
 bool quadlet_checks_health(const UnitFile *file) {
         if (quadlet_says(file, "Container", "HealthCmd", ""))
                 return quadlet_awaits_health(file);

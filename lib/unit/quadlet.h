@@ -11,6 +11,9 @@
  * which podman and systemd ignore. */
 #define PROJECT_ID_OPTION "X-ProjectID"
 
+/* In [Unit] of an imported container: the check of its image, if there is one, is its HealthCmd=. */
+#define IMAGE_CHECK_OPTION "X-ImageCheck"
+
 /* The type of a Quadlet file. */
 typedef enum QuadletKind {
         QUADLET_NONE, /* an ordinary systemd unit */
@@ -90,6 +93,9 @@ int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names);
 
 /* Does the start of this container wait until it is healthy? */
 bool quadlet_awaits_health(const UnitFile *file);
+
+/* Does the check of the container's image, if there is one, stand in for HealthCmd=? */
+bool quadlet_takes_image_check(const UnitFile *file);
 
 /* Does the container's file set a health check? */
 bool quadlet_checks_health(const UnitFile *file);

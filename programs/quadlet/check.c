@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Gives a container with Notify=healthy the check of its image as HealthCmd=. Left to itself, podman
- * ignores that check in an image of OCI's format. In Docker's, it ignores the unit's HealthInterval=
- * and the like, and runs the check without the variables that are secrets. */
+/* Gives a container that takes the check of its image that check as HealthCmd=. Left to itself, podman
+ * ignores it in an image of OCI's format. In Docker's, it ignores the unit's HealthInterval= and the
+ * like, and runs the check without the variables that are secrets. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -95,13 +95,16 @@ int check_add(const ImageCheck *check, UnitFile *file) {
                 return 0;
         r = print_command(&check->command, has_flag(file, "--init-path=" FLEET_ENV), &command);
         r = r ?: unit_file_add(file, section, "HealthCmd", command.data);
-        r = r ?: add_number(file, "HealthInterval", check->interval_ns, "ns");
-        r = r ?: add_number(file, "HealthTimeout", check->timeout_ns, "ns");
-        r = r ?: add_number(file, "HealthStartPeriod", check->start_period_ns, "ns");
+        /* In a unit of time that fleetd reads, too. */
+        r = r ?: add_number(file, "HealthInterval", check->interval_ns / 1000, "us");
+        r = r ?: add_number(file, "HealthTimeout", check->timeout_ns / 1000, "us");
+        r = r ?: add_number(file, "HealthStartPeriod", check->start_period_ns / 1000, "us");
         r = r ?: add_number(file, "HealthRetries", check->n_retries, "");
         /* Otherwise a start that fails the first check would take a whole interval. */
-        r = r ?: add_default(file, "HealthStartupCmd", command.data);
-        r = r ?: add_default(file, "HealthStartupInterval", "1s");
+        if (quadlet_awaits_health(file)) {
+                r = r ?: add_default(file, "HealthStartupCmd", command.data);
+                r = r ?: add_default(file, "HealthStartupInterval", "1s");
+        }
         quadlet_end_line(file, last);
         return r;
 }
@@ -113,8 +116,8 @@ int adapt_check(const Task *task, UnitFile *file) {
         size_t n_bytes;
         int r;
 
-        if (!task->units_directory || !quadlet_awaits_health(file) ||
-            !quadlet_says(file, section, "HealthCmd", "") || has_flag(file, "--health-cmd"))
+        if (!task->units_directory || !quadlet_takes_image_check(file) ||
+            has_flag(file, "--health-cmd"))
                 return 0;
         r = quadlet_get(file, section, "Image", &pattern)
                     ?: specifier_expand(pattern ?: "", task->sources->generated.text, &image);

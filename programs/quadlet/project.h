@@ -27,7 +27,7 @@ int project_print_address(const char *kept, const char *facts, const char *conta
 
 /* check.c: also for containers that were written by hand. */
 
-/* If the unit waits for a check that it does not name, add that of its image. Runs podman, unless the
+/* If the unit takes the check of its image (lib/unit/quadlet.h), add that. Runs podman, unless the
  * task has no units_directory, as on a workstation. */
 int adapt_check(const Task *task, UnitFile *file);
 

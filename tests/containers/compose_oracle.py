@@ -75,6 +75,8 @@ def adapt_to_lab(services):
     """Return the text of an override file for both sides, and the names of the jobs. The lab has no registries and no limits on resources."""
     conditions = {(name, how["condition"]) for service in services.values() for name, how in service.get("depends_on", {}).items()}
     jobs = {name for name, condition in conditions if condition == "service_completed_successfully"}
+    jobs |= {name for name, service in services.items() if service.get("restart") == "no" and not service.keys() & {"ports", "expose", "healthcheck"}
+             and name not in dict(conditions)}
     text = "services:\n"
     for name, service in services.items():
         lines = ["pull_policy: missing"]

@@ -69,6 +69,7 @@ class Projects(PodmanTest):
     def push_in_oci_format(self, name, script, check):
         """podman's own tools cannot put a check into such an image."""
         maker, image = self.registry.machine, self.registry.push(name, script=script)
+        maker.exec("rm", "-rf", "/tmp/oci").ok()
         podman(maker, "save", "--format=oci-dir", "--output=/tmp/oci", image)
         folder = maker.root / "tmp/oci"
 
@@ -84,6 +85,18 @@ class Projects(PodmanTest):
         (folder / "index.json").write_text(json.dumps(index))
         podman(maker, "push", "-q", "--format=oci", podman(maker, "pull", "-q", "oci:/tmp/oci").strip(), image)
         return image
+
+    def test_an_update_to_an_image_whose_own_check_fails_is_reverted(self):
+        machine, check = self.machines[0], {"Test": ["CMD-SHELL", "wget -qO- http://127.0.0.1/"], "Interval": 10**9, "Retries": 2}
+        good, bad = self.push_in_oci_format("site:1", WEB_SERVER, check), self.push_in_oci_format("site:2", "sleep 9999", check)
+        services = {"web": {"image": good, "ports": ["8082:80"], "stop_grace_period": "1s"},
+                    "seed": {"image": good, "entrypoint": "true", "restart": "no", "depends_on": ["web"]}}
+        self.apply("site", services)
+        self.assertEqual(machine.exec("systemctl", "show", "--value", "-p", "Type", "site-seed").ok().strip(), "oneshot")
+        services["web"]["image"] = bad
+        with self.assertRaisesRegex(AssertionError, "health check"):
+            self.apply("site", services)
+        wait_for(lambda: self.fetch("site-web", "127.0.0.1") == "site:1", 30, "the former image is back")
 
     def test_service_healthy_waits_for_the_check_of_an_oci_image(self):
         machine = self.machines[0]

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
@@ -188,6 +189,19 @@ static int find_source(const char *name, const char *text, char **ret_name, Unit
         return *ret_name ? unit_file_parse(copy, strlen(copy), ret_file, NULL) : -ENOMEM;
 }
 
+/* Only the generated service shows whether the image has a check, and what its settings are. */
+static int add_image_check(const UnitFile *service, UnitFile *source) {
+        int r = 0;
+
+        if (quadlet_checks_health(source) || !quadlet_takes_image_check(source))
+                return 0;
+        FOREACH_IN_ARRAY (const UnitOption, option, service->options, service->n_options)
+                if (r == 0 && streq(option->section, "X-Container") &&
+                    begins_with(option->name, "Health"))
+                        r = unit_file_add(source, "Container", option->name, option->value);
+        return r;
+}
+
 int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *service = NULL, *source = NULL;
         _cleanup_(health_check_done) HealthCheck check = { 0 };
@@ -200,6 +214,8 @@ int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag
         r = unit_file_parse(text, strlen(text), &service, NULL);
         if (r == 0)
                 r = find_source(name, text, &origin, &source);
+        if (r == 0 && source)
+                r = add_image_check(service, source);
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
         if (source && health_check_read_podman(source, origin, &check))

@@ -125,7 +125,7 @@ int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *
                 if (readers[i](file, ret_options, r < 0 ? NULL : diag) < 0)
                         r = -EINVAL;
         ret_options->needs_period = (endpoint_has_ports(file) && endpoint_checks_ports(file)) ||
-                                    quadlet_checks_health(file);
+                                    quadlet_checks_health(file) || quadlet_takes_image_check(file);
         if (ret_options->needs_period && ret_options->healthy_ms == 0) {
                 ret_options->healthy_ms = 1;
                 ret_options->has_healthy = false; /* so that a first start has none */

@@ -166,6 +166,29 @@ class Translating(ImportTest):
         self.assertEqual(self.values("After") + self.values("MachineOf"), ["app-db.service", "app-job.service", "app-db.container"])
         self.assertEqual(self.values("(?:Type|Restart)", "app-job.container"), ["oneshot", "on-failure"])
 
+    def test_the_check_of_the_image_counts_unless_the_file_has_its_own(self):
+        for check, values in ("null", ["true"]), ("{retries: 9}", ["true"]), ("{test: a}", []), ("{disable: true}", []), ("{test: [NONE]}", []):
+            self.translate("healthcheck: " + check)
+            self.assertEqual(self.values("X-ImageCheck"), values)
+
+    def test_a_service_that_is_never_restarted_and_serves_nobody_is_a_job(self):
+        for lines in ['restart: "no"'], ["deploy: {restart_policy: {condition: none}}"], ["restart: no", "ports: []", "healthcheck: {disable: true}"]:
+            self.assertIn("becomes a job", self.translate(*lines, "depends_on: [db]", rest="  db: {image: a}\n"))
+            self.assertEqual(self.values("(?:Type|Restart|X-ImageCheck)"), ["oneshot"])
+        for line, flags in ("ports: ['80:80']", ""), ("expose: [80]", ""), ("healthcheck: {test: a}", ""), ("", "--domain=web:80=a.org"):
+            self.translate('restart: "no"', line, flags=flags)
+            self.assertEqual(self.values("Type"), [])
+
+    def test_a_service_that_may_be_a_script_must_say_so(self):
+        alone, needed = "  db: {image: a}\n", "  db: {image: a, depends_on: [web]}\n"
+        for lines, rest, advice in ((["command: seed"], alone, "restart: no"), (["entrypoint: seed", "restart: on-failure:3"], alone, "restart: no"),
+                                    (["command: seed"], needed, "service_completed"), (['restart: "no"'], needed, "service_completed")):
+            self.assertRegex(self.translate(*lines, rest=rest, code=1), "compose.yaml:2: .*restart: unless-stopped.*" + advice)
+        for line, rest, types in (("restart: unless-stopped", needed, []), ("restart: no", alone, ["oneshot"]),
+                                  ("", "  db: {image: a, depends_on: {web: {condition: service_completed_successfully}}}\n", ["oneshot"])):
+            self.translate("command: seed", line, rest=rest)
+            self.assertEqual(self.values("Type"), types)
+
     def test_a_new_service_goes_to_the_data(self):
         lines, rest = ("volumes: [/data]", "depends_on: [cache]"), "  cache: {image: a}\n"
         self.translate(lines[0])
@@ -203,7 +226,7 @@ class Translating(ImportTest):
         self.file("app.conf", "login hunter2a\n")
         output = self.translate(
             "environment: [A=$DB_PASS, B=x $DB_PASS, C=amqp://u:hunter2b@mq, a.b.password=hunter2c, D=Pwd=hunter2d;x, E=hunter2e, PASS_FILE=/f, SORT_KEY=a]",
-            "command: sh -c 'redis --requirepass hunter2f'", "healthcheck: {test: mysql -phunter2a}", "labels: {api.token: hunter2g}",
+            "command: sh -c 'redis --requirepass hunter2f'", "healthcheck: {test: mysql -phunter2a}", "annotations: {api.token: hunter2g}",
             "volumes: ['./app.conf:/app.conf:ro']", flags="--secret=E --plain=SORT_KEY --store-secrets")
         self.assertNotIn("hunter2", output + str(self.written()))
         self.assertEqual(self.values("Environment"), ["PASS_FILE=/f", "SORT_KEY=a"])
@@ -213,8 +236,8 @@ class Translating(ImportTest):
     def test_a_password_is_taken_out_wherever_it_appears_again(self):
         self.file("key.txt", "Fr0m-a-file\n")
         rest = ("  store:\n    image: a\n    environment: [ROOT_PASSWORD=plumvelvetox, 'URL=pg://u:In-a-url1@db']\n    command: run --requirepass By-a-flag1\n"
-                "    secrets: [key]\nsecrets: {key: {file: key.txt}}\n")
-        self.translate("entrypoint: [sh, -c, 'login plumvelvetox By-a-flag1 -pIn-a-url1 Fr0m-a-file']", rest=rest, flags="--store-secrets")
+                "    restart: always\n    secrets: [key]\nsecrets: {key: {file: key.txt}}\n")
+        self.translate("entrypoint: [sh, -c, 'login plumvelvetox By-a-flag1 -pIn-a-url1 Fr0m-a-file']", "restart: always", rest=rest, flags="--store-secrets")
         self.assertNotRegex(str(self.written()), "plumvelvetox|By-a|In-a|Fr0m")
         self.assertEqual([self.secrets()[line.partition(",")[0]] for line in self.values("Secret")],
                          [["plumvelvetox"], ["By-a-flag1"], ["In-a-url1"], ["Fr0m-a-file"]])
@@ -229,9 +252,29 @@ class Translating(ImportTest):
         self.assertNotIn("attached/a.conf", self.written())
         self.translate("environment: [PASSWORD=nginx, 'URL=pg://u:nginx@db']", flags="--plain=PASSWORD --keep-secrets")
 
+    def test_a_label_has_no_secret(self):
+        self.file(".env", "WIDGET_KEY=plum\nKENNWORT=plum\n")
+        for label in "a=$WIDGET_KEY", "a=$KENNWORT", "a=pg://u:plum@db", "api.token=plum":
+            for line, rest in ((f"labels: ['{label}']", ""), ("", f"networks: {{default: {{labels: ['{label}']}}}}"),
+                               ("volumes: ['v:/v']", f"volumes: {{v: {{labels: ['{label}']}}}}")):
+                flag = re.search(r"labels to the journal.*(--plain=\S+)", self.translate(line, rest=rest, code=1))[1]
+                self.assertNotIn("--store-secrets", self.translate(line, rest=rest, flags=flag))
+        self.assertIn("also in the folder", self.translate("labels: [a=$WIDGET_KEY]", "environment: [WIDGET_KEY]", flags="--plain=a", code=1))
+
+    def test_a_password_that_json_would_escape_is_not_stored_twice(self):
+        for value in "old\\OLD123", 'old"OLD123':
+            self.file(".env", f"PASSWORD='{value}'\n")
+            for line in "healthcheck: {test: [CMD, cli, -a, $PASSWORD]}", "entrypoint: [run, $PASSWORD]":
+                self.assertIn('"$$NAME"', self.translate(line, code=1))
+        self.translate("command: [run, --requirepass, $PASSWORD]", "environment: [PASSWORD]", """healthcheck: {test: 'cli --pass "$$PASSWORD"'}""",
+                       flags="--store-secrets")
+        self.assertEqual(self.secrets(), {"app.password": [value]})
+        self.say("plan app")
+
     def test_one_password_is_one_secret(self):
         def translate(*names):
-            self.file("compose.yaml", "services:\n" + "".join(f"  {name}: {{image: a, environment: [PASS=plum], command: run --pw plum}}\n" for name in names))
+            service = "{image: a, restart: always, environment: [PASS=plum], command: run --pw plum}"
+            self.file("compose.yaml", "services:\n" + "".join(f"  {name}: {service}\n" for name in names))
             self.say("import --force --keep-secrets compose.yaml app")
             return [{line.partition(",")[0] for line in self.values("Secret", f"app-{name}.container")} for name in names]
 
@@ -314,8 +357,9 @@ class Translating(ImportTest):
         prepare(WEB + "    volumes: ['/srv/a:/data']\n")
         self.assertIn("app_web.data", self.say("apply app", 1))
         prepare(WEB.replace("web", "site"))
-        self.assertIn("add Volume=app_web.data:/data", self.say("apply app", 1))
-        self.file("app/app-site.container.d/data.conf", "[Container]\nVolume=app_web.data:/data\n")
+        line, path = re.search(r"add (Volume=app_web.data:/data) to \[Container] in the drop-in (\S+)\. ", self.say("apply app", 1)).groups()
+        self.file(path, f"[Container]\n{line}\n")
+        prepare(WEB.replace("web", "site"))
         self.assertIn("takes over the data of app-web.container", self.say("plan --prune=all app"))
 
     def test_a_volume_in_a_drop_in_keeps_the_project_on_its_machine(self):

@@ -200,6 +200,27 @@ START_TEST(test_drop_in_of_a_container) {
 }
 END_TEST
 
+START_TEST(test_an_imported_container_has_the_check_of_its_image) {
+        /* What the service has from the image; what the drop-in has, if there is one. */
+        static const char *const rows[][2] = {
+                { "[X-Container]\nHealthCmd=CMD a\nHealthInterval=2000000us\nHealthStartPeriod=600000000us\n",
+                  "\nGraceMs=606000\nAwaited=0\n" },
+                { "[X-Container]\nHealthRetries=9\n", NULL },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(buf_done) Buf text = buf_make(4096), out = buf_make(4096);
+
+                ck_assert_int_eq(generated_seal("a.container",
+                                                "[Unit]\nX-ImageCheck=true\n[Container]\nImage=a\n",
+                                                rows[i][0], &text),
+                                 0);
+                ck_assert_int_eq(check_print_drop_in("a.service", text.data, &out, NULL), 0);
+                ck_assert(rows[i][1] ? strstr(out.data, rows[i][1]) != NULL : out.n_bytes == 0);
+        }
+}
+END_TEST
+
 START_TEST(test_companion_has_the_settings_but_not_the_commands) {
         static const char text[] = "[Unit]\nOnFailure=b.service\n[Service]\nExecStart=one\n"
                                    "ExecStopPost=+two\nRestart=always\nRestrictRealtime=yes\n"
@@ -279,6 +300,7 @@ int main(void) {
                                        test_results_are_plain_text,
                                        test_drop_in_lets_systemd_restart,
                                        test_drop_in_of_a_container,
+                                       test_an_imported_container_has_the_check_of_its_image,
                                        test_companion_has_the_settings_but_not_the_commands,
                                        test_companion_sees_the_directories_and_leaves_them_alone };
 

@@ -89,8 +89,8 @@ END_TEST
 START_TEST(test_the_check_of_an_image_becomes_the_units) {
         /* The image's check; what the result has; what it lacks. */
         static const char *const rows[][3] = {
-                { "{\"Test\":[\"CMD\",\"/check\"],\"Timeout\":5,\"Retries\":9}",
-                  "HealthCmd=CMD /check\nHealthTimeout=5ns\n", "Retries=9" },
+                { "{\"Test\":[\"CMD\",\"/check\"],\"Timeout\":5000,\"Retries\":9}",
+                  "HealthCmd=CMD /check\nHealthTimeout=5us\n", "Retries=9" },
                 { "{\"Test\":[\"CMD-SHELL\",\"a \\\"$B\\\" 5%\"]}",
                   "HealthCmd=[\"/bin/sh\",\"-c\",\"a \\u0022\\u0024B\\u0022 5\\u0025\"]\n",
                   "HealthInterval" },
