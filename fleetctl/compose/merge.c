@@ -81,7 +81,7 @@ static void normalize(Document *document, const Node *object) {
                 if (node->kind == NODE_TEXT &&
                     STREQ_ANY(node->key, "dns", "dns_search", "env_file", "tmpfs"))
                         text_to_list(document, node);
-                if (streq(node->key, "extra_hosts") &&
+                if (streq_optional(node->key, "extra_hosts") &&
                     (node->kind == NODE_LIST || node->kind == NODE_MAP))
                         group_hosts(document, node);
         }

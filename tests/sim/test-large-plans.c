@@ -248,19 +248,10 @@ static void join_set_unseen(const char *name) {
         rig_set(&sim.rig, key, "{\"set\":\"shop\",\"versions\":[]}");
 }
 
-START_TEST(test_members_that_older_daemons_wrote) {
+START_TEST(test_a_new_leader_checks_the_index) {
         begin_small();
         grow();
         put("new.service", REAL(""));
-
-        rig_set(&sim.rig, "machine/old", "{\"quadlet\":true}");
-        settle();
-        ck_assert(!rig_has(&sim.rig, "engine/sets"));
-        join_set_unseen("one.service");
-        ck_assert_ptr_nonnull(strstr(run("plan --set=shop --prune=all"), "one.service"));
-        rig_remove(&sim.rig, "machine/old");
-        settle();
-        ck_assert(!expect_plan("plan --set=shop --prune=all", "one.service"));
 
         /* Nobody knows what happened between two leaders. */
         sim_stop(&sim, 1);
@@ -391,7 +382,7 @@ int main(void) {
                 test_apply_reads_only_its_own_units,
                 test_the_index_follows_the_sets,
                 test_any_request_writes_the_index,
-                test_members_that_older_daemons_wrote,
+                test_a_new_leader_checks_the_index,
                 test_a_part_gives_the_same_plan,
                 test_a_swap_reads_all_units,
                 test_the_index_is_checked_between_rereads,

@@ -1471,7 +1471,7 @@ class Usage(CommandTest):
             self.assertLessEqual(max(len(line) for line in out.splitlines()), 80, words)
             self.assertNotRegex(out, r"[ \t]\n|\n\n\n", words)
         out = self.run_raw("help", "start").stdout
-        self.assertIn("\n    fleetctl start [--no-block] [--block-attempts=N] [--replace] [--parallel=N]\n        [--healthy-for=SECONDS] UNIT...\n", out)
+        self.assertIn("\n    fleetctl start [--no-block] [--block-attempts=N] [--replace]\n        [--leave-data=UNIT] [--parallel=N] [--healthy-for=SECONDS] UNIT...\n", out)
         self.assertIn("reports\n    why if one fails. A unit that fits", out)
         self.assertNotIn("FLEETCTL_ENDPOINT", out)
 

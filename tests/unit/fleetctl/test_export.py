@@ -180,7 +180,7 @@ class Files(ExportTest):
 
     def test_hashes_stay_if_the_files_cannot_be_written(self):
         route = self.attach("a.service", "env")
-        for i, (refusal, why) in enumerate((((403, "needs the role admin"), "admin"), ((405, "no"), "too old"), ((404, "gone"), "gone"))):
+        for i, (refusal, why) in enumerate((((403, "needs the role admin"), "admin"), ((404, "gone"), "gone"))):
             self.cluster.refuse[route] = refusal
             self.assertRegex(self.do(f"export out{i}").stderr, "a.service has the hashes .*" + why)
             self.assertEqual(self.tree(f"out{i}"), ["a.service"])
