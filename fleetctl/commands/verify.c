@@ -162,6 +162,7 @@ static void verify_folder(const char *path, Report *report) {
         check_shared_names(&folder, ret_warnings);
         data_verify(&folder, ret_findings);
         apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings, ret_warnings);
+        misspelt_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings);
         wait_for_find_circle(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_findings);
         domains_find_rivals(&folder, &(DomainClaims){ 0 }, &(Changes){ 0 }, ret_findings);
         verify_services(path, &folder, report);

@@ -128,6 +128,8 @@ void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *fi
                 for (size_t j = 0; j < drop_in->file->n_options; j++)
                         if (!streq(drop_in->name, previous))
                                 add_option(file, &drop_in->file->options[j]);
+                if (file->ignored_line == 0 && !streq(drop_in->name, previous))
+                        file->ignored_line = drop_in->file->ignored_line;
                 previous = drop_in->name;
                 if (quadlet_kind(owners->items[0]) != QUADLET_NONE) {
                         quadlet_end_line(file, last);

@@ -23,6 +23,10 @@ typedef struct Suggestions {
  * beyond SUGGESTIONS_MAX are dropped. */
 void suggestions_offer(Suggestions *suggestions, const char *name);
 
+/* Is `typed` the name, in any case, but for one letter that is added, dropped, replaced or swapped with
+ * the next? This is strict enough to refuse something for. */
+bool is_slip_of(const char *typed, const char *name);
+
 /* Append the collected names to the message, each on a line of its own after a tab and `prefix`.
  * Appends nothing if there are none. Returns `code`. */
 int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code);

@@ -81,6 +81,13 @@ void scaled_print(const Folder *folder, const Snapshot *cluster, const char *sou
 void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
                 StrList *ret_splits, StrList *ret_warnings);
 
+/* --- misspelt.c. Pure. */
+
+/* Append "PATH: fault" for each dependency that names no unit of the folder or of `cluster`, but nearly
+ * one of the folder. Units to which `changes` give no new content are skipped; both may be empty. */
+void misspelt_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                   StrList *ret_faults);
+
 /* --- wait-for.c: what is wrong with the WaitFor= of a folder's units. Pure. */
 
 /* Append "PATH: fault" if WaitFor= forms a cycle among the folder's units, alone or with the units of

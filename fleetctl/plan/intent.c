@@ -123,6 +123,7 @@ static void check_relations(Client *client, Intent *intent, StrList *ret_faults)
         may_split = splits.n_items > 0 && has_several_machines(client);
         for (size_t i = 0; i < splits.n_items; i++)
                 xstrlist_add(may_split ? ret_faults : &warnings, splits.items[i]);
+        misspelt_find(&intent->folder, &intent->cluster, &intent->changes, ret_faults);
         linked_find_shared(intent, ret_faults);
         entry_ports_check(client, intent, ret_faults, &warnings);
         wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);

@@ -176,9 +176,8 @@ int transfer_inspect(Client *client, const char *unit, const char *machine, cons
         must(transfer_add_part(&request.asked, &(TransferPart){ unit, *names }));
         r = r ?: request_name_machine(&request, machine, diag);
         r = r ?: request_run(&request, TRANSFER_INSPECT, diag);
-        if (r == -EREMOTEIO)
-                return diag_wrap(diag, r, "on machine %s",
-                                 request_machine_name(&request, request.asked.machine).text);
+        if (r == -EREMOTEIO) /* the message names the machine */
+                return r;
         return r < 0 ? diag_wrap(diag, r, "its machine cannot be asked") : 0;
 }
 

@@ -93,6 +93,23 @@ bool analyze_rejects_calendar(const char *calendar) {
                ask_calendar("daily") == 0;
 }
 
+UnitFile *analyze_list_keys(void) {
+        static const char *const programs[] = { "/usr/lib/systemd/systemd",
+                                                "/lib/systemd/systemd" };
+        UnitFile *keys = NULL;
+
+        for (size_t i = 0; i < ELEMENTSOF(programs); i++) {
+                const char *const argv[] = { programs[i], "--dump-configuration-items", NULL };
+                _cleanup_(buf_done) Buf said = buf_make(UNIT_FILE_MAX_BYTES);
+
+                if (run((char *const *)argv, NULL, &said, &(Diag){ 0 }) == 0 &&
+                    unit_file_parse(said.data, said.n_bytes, &keys, NULL) == 0)
+                        return keys;
+        }
+        must(unit_file_new(&keys));
+        return keys;
+}
+
 bool analyze_is_warning(const char *line) {
         return strstr(line, ": Special user nobody") || strstr(line, ": Standard output type") ||
                strstr(line, ": Unit uses ") || strstr(line, ": /var/run is obsolete");

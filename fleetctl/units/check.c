@@ -205,7 +205,7 @@ static void check_empty_boolean(const UnitFile *file, const char *key, StrList *
 }
 
 /* Appends what has no effect: to `ret_mistakes` if the unit would lack something that its author has
- * asked of fleet, and otherwise to `ret_ignored`. The lists may be the same. */
+ * asked for, and otherwise to `ret_ignored`. The lists may be the same. */
 static void check_spelling(const char *name, const UnitFile *file, StrList *ret_mistakes,
                            StrList *ret_ignored) {
         _cleanup_(strlist_done) StrList keys = { 0 };
@@ -225,11 +225,14 @@ static void check_spelling(const char *name, const UnitFile *file, StrList *ret_
                 add(ret_mistakes,
                     "Backup= is no calendar expression, so no backup would be made; write 'daily' or '03:00', or see systemd.time(7)");
         if (file->ignored_line > 0)
-                add(ret_ignored, "line %u has no effect: it is not NAME=VALUE in a section",
+                add(ret_mistakes,
+                    "line %u has no effect: it is not NAME=VALUE in a section (see the drop-ins, too)",
                     file->ignored_line);
         FOREACH_OPTION (option, file, fleet_section, NULL)
                 check_value(option, ret_mistakes);
         check_empty_boolean(file, "Exclusive", ret_mistakes);
+        unit_check_directives(file, ret_mistakes);
+        unit_check_unset(file, ret_mistakes);
         if (names_are_missed(file, &mistake))
                 add(ret_mistakes, "%s", mistake.message);
 }

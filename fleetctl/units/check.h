@@ -34,6 +34,12 @@ void unit_check_submitted(Pins *pins, const char *name, const UnitFile *file, St
 /* Append warnings of values that work with Docker, but not with podman (podman-traps.c). */
 void unit_check_podman_traps(const char *name, const UnitFile *file, StrList *ret_warnings);
 
+/* Append the keys that the systemd here knows only in another section or spelling (directives.c). */
+void unit_check_directives(const UnitFile *file, StrList *ret_mistakes);
+
+/* If the unit has Secret=, append the variables in its commands that nothing sets (unset.c). */
+void unit_check_unset(const UnitFile *file, StrList *ret_mistakes);
+
 /* Does its program run with root's rights on the machine, as far as the file shows? */
 bool unit_check_is_root(const char *name, const UnitFile *file);
 
@@ -53,6 +59,10 @@ bool analyze_is_warning(const char *line);
 
 /* Does systemd reject this calendar expression? False if systemd-analyze cannot tell. */
 bool analyze_rejects_calendar(const char *calendar);
+
+/* Returns a file with an option for each key that systemd knows, which the caller frees. It has none if
+ * systemd is not installed. */
+UnitFile *analyze_list_keys(void);
 
 /* Verify the units whose files are at `paths`, and wait for the result. An instance needs no file if
  * that of its template is in the same folder. Drop-ins are also looked for in `places`. The output is

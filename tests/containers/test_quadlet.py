@@ -53,7 +53,7 @@ class QuadletLife(QuadletTest):
             write(self.machines[0], "/srv/faulty/a.container", container(self.good, lines))
             for path in ("/srv/faulty", "/srv/faulty/a.container"):
                 result = self.machines[0].fleetctl("verify", path)
-                self.assert_fails(result, f"^/srv/faulty/a.container: {finding}")
+                self.assert_fails(result, f"(?m)^/srv/faulty/a.container: {finding}")
                 self.assertNotIn("secret", result.err)
         write(self.machines[0], "/srv/a@.volume", "[Volume]\n")
         self.machines[0].fleetctl("verify", "/srv/a@.volume").ok()

@@ -160,6 +160,7 @@ class Trial:
 
     def put(self, *lines: str, check: str = "") -> None:
         lines = (f"Port={' '.join(self.server.ports)}", f"HealthCheck={check or self.server.checks[-1]}", *lines)
+        lines += ("Data=disposable",) if "\nReadWritePaths=" in self.text else ()
         instances = re.findall("@(.+)[.]", self.unit)
         write(self.desk, f"{self.folder}/{self.file}.d/fleet.conf", "\n".join(["[X-Fleet]", *lines, *(f"Instances={name}" for name in instances)]))
 

@@ -28,8 +28,11 @@ COMMENTS = (
     b"; a\0",
     b"# a\0Documentation=man:behind-a-nul",
 )
-ODD_LINES = (b"", b" \t", b"\\", b"no option", b"=no name", b"[X-Other]\nDescription=no\n[Unit]", b" [Unit] ", b"Description = \\\\", b"[Unit]\nDescription=a\\ \\\n\\\n b\\")
+ODD_LINES = (b"", b" \t", b"\\", b"=no name")
 OPTIONS = (
+    b"[X-Other]\nDescription=no\n [Unit] ",
+    b"Description = \\\\",
+    b"Description=a\\ \\\n\\\n b\\",
     b"Description=%n of %p \"a  b\" 'c' \\x41 \\\\",
     b"Documentation=man:a(1) \\\n\n",
     b"After=a.service \\\n  # b.service \\\n  c.service",
@@ -133,7 +136,12 @@ class Oracle(ClusterTest):
         folder = machine.root / "root/units"
         folder.mkdir(parents=True, exist_ok=True)
         for name, text in texts.items():
-            (folder / name).write_bytes(text)
+            (folder / name).write_bytes(text + (b"\n\n[X-Fleet]\nData=disposable\n" if b"ReadWrite" in text else b""))
+        # A change may leave a line without effect, for which fleetctl refuses the file.
+        found = machine.exec("env", "-C", "/root/units", "PATH=/nowhere", "/usr/bin/fleetctl", "verify", *texts).err
+        refused = set(re.findall(r"(?m)^(?:\S*/)?(u\d+-[1-9]\S*): .* has no effect", found))
+        self.assertLess(len(refused), len(texts) // 4)
+        texts = {name: text for name, text in texts.items() if name not in refused}
         machine.fleetctl("load", "--no-block", *texts).ok()
         wait_for(lambda: len(machine.unit_files()) == len(texts), 60, "fleet has written every file")
         written = {name: (machine.root / "run/fleet/units" / name).read_bytes() for name in texts}
@@ -151,7 +159,7 @@ class Oracle(ClusterTest):
         written = self.pass_through_fleet(texts)
         found = self.judge(written)
         differences = [
-            f"{name} (seed {SEED}): {sorted(set(expected[name]) ^ set(found[name]))}\n{texts[name]!r}\n{written[name]!r}" for name in texts if expected[name] != found[name]
+            f"{name} (seed {SEED}): {sorted(set(expected[name]) ^ set(found[name]))}\n{texts[name]!r}\n{written[name]!r}" for name in written if expected[name] != found[name]
         ]
         if differences:
             self.fail(f"{len(differences)} of {len(texts)}:\n" + "\n\n".join(differences[:5]))
@@ -200,17 +208,22 @@ class Oracle(ClusterTest):
         self.assertTrue(self.machines[0].is_active(name))
 
     def test_what_systemctl_starts_starts(self):
-        """The [Install] section, which systemctl start does not look at, and lines that systemd ignores do not matter."""
+        """The [Install] section, which systemctl start does not look at, does not matter."""
         for name, lines, warning in (
             ("typo.service", "[Install]\nWantedBy=multi-user", "systemd cannot enable it: WantedBy="),
             ("self.service", "[Install]\nWantedBy=multi-user.target\nAlias=self.service", ""),
             ("also.service", "[Install]\nWantedBy=multi-user.target\nAlso=nowhere.socket", ""),
             ("kind.service", "[Install]\nAlias=kind.socket", "systemd cannot enable it: Alias="),
             ("tmpl@1.service", "[Install]\nAlias=tmpl.service", "systemd cannot enable it: Alias="),
-            ("slip.service", "Restart", "line 3 has no effect"),
         ):
             with self.subTest(name):
                 self.assert_starts(name, service() + lines + "\n", warning)
+
+    def test_a_line_that_systemd_ignores_is_refused(self):
+        self.cluster.put_unit("slip.service", service() + "Restart\n")
+        refused = self.cluster.fleetctl("start", "slip.service")
+        self.assertEqual(refused.rc, 1)
+        self.assertIn("line 3 has no effect", refused.err)
 
     def test_comments_in_and_before_values(self):
         self.assert_starts("in.service", "[Service]\nExecStart=/bin/sleep \\\n  # how long, in seconds\n  3600\n")

@@ -386,6 +386,50 @@ bool unit_data_shares_files(const StrList *a, const StrList *b) {
         return unit_data_overlaps(a, b);
 }
 
+/* Does the folder outlast a reboot, and hold more than logs, a cache or the system itself? */
+static bool is_lasting(const char *path) {
+        static const char passing[][16] = { "/var/cache", "/var/lock", "/var/log", "/var/tmp",
+                                            "/usr/lib",   "%C",        "%L",       "%V" };
+
+        for (size_t i = 0; i < ELEMENTSOF(passing); i++)
+                if (begins_with_word(path, passing[i], "/"))
+                        return false;
+        return strchr("/%", *path) && !streq(path, "/etc") && source_holds_data(path, "");
+}
+
+static bool is_covered(const StrList *names, const char *name) {
+        for (size_t i = 0; i < names->n_items; i++)
+                if (is_inside(name, names->items[i]))
+                        return true;
+        return unit_data_has(names, name);
+}
+
+/* [-][+]PATH ... */
+static int add_writable_paths(StrList *names, const char *value) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = split_words(value, &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items; i++) {
+                const char *path = words.items[i] + strspn(words.items[i], "-+");
+
+                if (is_lasting(path))
+                        r = add_source(names, path, "");
+        }
+        return r;
+}
+
+int unit_data_list_writable(const UnitFile *file, StrList *ret_names) {
+        _cleanup_(strlist_done) StrList own = { 0 }, paths = { 0 };
+        int r = unit_data_list(file, NULL, &own);
+
+        r = r ?: add_option(&paths, file, "Service", "ReadWritePaths", add_writable_paths);
+        r = r ?: add_option(&paths, file, "Service", "ReadWriteDirectories", add_writable_paths);
+        for (size_t i = 0; r == 0 && i < paths.n_items; i++)
+                if (!is_covered(&own, paths.items[i]))
+                        r = strlist_add(ret_names, paths.items[i]);
+        return r;
+}
+
 size_t unit_data_count_common(const StrList *names, const StrList *others) {
         size_t n = 0;
 

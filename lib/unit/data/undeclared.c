@@ -73,6 +73,32 @@ static int check_attached(const UnitFile *file, const UnitOption *option, StrLis
                         : ". If all that the unit writes may be lost, even in a VOLUME of its image, add Data=disposable to [X-Fleet]");
 }
 
+/* Only its owner knows whether a folder that the unit may write to has its data. */
+static int check_writable(const UnitFile *file, const char *name, StrList *warnings) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(freep) char *folders = NULL;
+        int r;
+
+        if (unit_file_has_any(file, "X-Fleet", "Data", "DataPath", NULL))
+                return 0;
+        r = unit_data_list_writable(file, &names);
+        if (r < 0 || names.n_items == 0)
+                return r;
+        r = requirements_new(&requirements, file, name);
+        if (r < 0 || requirements->global)
+                return r;
+        folders = strlist_join(&names, ", ");
+        if (!folders)
+                return -ENOMEM;
+        return warn(
+                warnings,
+                "a move would leave behind what ReadWritePaths= names (%s): add DataPath=FOLDER to [X-Fleet] for each folder with data, or Data=%s if there is none",
+                folders,
+                unit_data_is_local(file) || quadlet_kind(name) != QUADLET_NONE ? "local"
+                                                                               : "disposable");
+}
+
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings) {
         static const char keys[][8] = { "Volume", "Mount" };
         const char *section = quadlet_section(quadlet_kind(name));
@@ -83,7 +109,7 @@ int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnin
         for (size_t i = 0; *section && i < ELEMENTSOF(keys); i++)
                 FOREACH_OPTION_IN_FORCE (option, file, section, keys[i])
                         r = r ?: check_attached(file, option, warnings);
-        return r;
+        return r ?: check_writable(file, name, warnings);
 }
 
 static const char *why_unchecked(const UnitFile *file, const char *data) {

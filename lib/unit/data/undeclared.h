@@ -9,7 +9,8 @@
 /* Does the file have Data=disposable? */
 bool unit_data_is_disposable(const UnitFile *file);
 
-/* Append a text for each attached path that is mounted writable. Returns 0 or -ENOMEM. */
+/* Append a text for each attached path that is mounted writable, and one for the folders in
+ * ReadWritePaths= that may have data. Returns 0 or -ENOMEM. */
 int undeclared_data_find(const UnitFile *file, const char *name, StrList *warnings);
 
 /* Append a warning for each piece of local data that the machine cannot find before a start, and so

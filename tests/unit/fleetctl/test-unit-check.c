@@ -34,7 +34,7 @@ START_TEST(test_unit_check_findings) {
                   { "the unit can be started, but systemd cannot enable it: Alias=: "
                     "a.service is a unit of another kind" } },
                 { "[Service]\nA=b\n\nnonsense\nmore\n",
-                  { "line 4 has no effect: it is not NAME=VALUE in a section" } },
+                  { "line 4 has no effect: it is not NAME=VALUE in a section (see the drop-ins, too)" } },
                 { "[X-Fleet]\nMachineMetadata=a=b\nGlobal=true\n[X-Other]\nx=y\n[Foo]\nx=y\n",
                   { 0 } },
                 { "[X-Fleet]\nX-ConditionMachineID=0c1f1a2b\nX-Conflicts=a*\n",

@@ -52,6 +52,57 @@ class HintTest(RequestTest):
             self.assertIn(part, line + "\n")
 
 
+class Slips(HintTest):
+    def judge(self, rows):
+        """Each row has the lines of a service, and a part of the refusal or None."""
+        for lines, part in rows:
+            with self.subTest(lines):
+                self.expect({"a.service": "[Service]\nExecStart=/bin/true\n" + lines + "\n"}, *filter(None, [part]), command="plan", code=1 if part else 0)
+
+    def test_lines_without_effect(self):
+        self.judge([("User nobody", "line 3 has no effect")])
+        self.refuses({"a.service": PLAIN, "a.service.d/b.conf": "[Service]\n\nUser nobody\n"}, "line 3 has no effect", "apply")
+        self.assertEqual(self.cluster.units, {})
+
+    @unittest.skipUnless(os.path.exists("/lib/systemd/systemd"), "needs systemd's keys")
+    def test_keys_of_systemd(self):
+        self.judge([("user=nobody", "did you mean User=?"), ("ExecStrat=/bin/a", "did you mean ExecStart=?"), ("WorkingDir=/", "WorkingDirectory=?"),
+                    ("[Unit]\nUser=nobody", "User= in [Service]?"), ("Environment KEY=hunter2", "Environment in [Service] has no effect"),
+                    ("MemoryZSwapMax=1\nPrivateBPF=yes\nOfTheFuture=1\nX-User=a\n[X-Other]\nuser=a", None)])
+        self.refuses({"a.service": PLAIN + fleet("User=nobody")}, "User= in [Service]?", "plan")
+        self.assertIn("did you mean User=?", self.do("start %s/a.service" % self.folder({"a.service": PLAIN + "user=a\n"}), 1).stderr)
+
+    def test_writable_folders(self):
+        notes = "ReadWritePaths=/run/a -/srv/notes\n"
+        self.judge([(notes, "(/srv/notes): add DataPath=FOLDER to [X-Fleet] for each folder with data, or Data=disposable"),
+                    (notes + "StateDirectory=a", "or Data=local"), (notes + "ReadWritePaths=", None),
+                    *((notes + fleet(line), None) for line in ("DataPath=/srv/notes", "Data=disposable", "Global=true")),
+                    ("ReadWritePaths=/tmp /var/tmp/a -/var/log/a +/var/cache/a /dev/shm %t/a /etc", None),
+                    ("StateDirectory=a\nReadWritePaths=/var/lib/a/ %S/a/b", None)])
+
+    def test_variables_beside_a_secret(self):
+        uses = fleet("Secret=pw,type=env,target=PW")
+        for word in ("${PASSWORD}", "$PASSWORD", '"$PASSWORD"', "'a ${PASSWORD}'"):
+            self.refuses({"a.service": f"[Service]\nExecStart=/bin/a {word}\n" + uses}, "ExecStart= uses $PASSWORD, which nothing sets")
+        self.refuses({"a.service": "[Service]\nExecStart=/bin/a ${PW}\n" + fleet("Secret=pw")}, "type=env,target=PW")
+        self.refuses({"a.container": BOX + "Exec=a ${PW}\nSecret=pw,type=env,target=PW\n"}, "read $$PW")
+        for lines in ("/bin/a ${PW} $PW $MAINPID ${CREDENTIALS_DIRECTORY}/a", "/bin/sh -c 'for x in a; do echo $x $${x}; done'", ":/bin/a ${X}",
+                      '/bin/a ${X}\nEnvironment=A=1 "X=2"', "/bin/a $X\nEnvironmentFile=/etc/a", "/bin/a $X\nPassEnvironment=X"):
+            self.expect({"a.service": f"[Service]\nExecStart={lines}\n" + uses})
+        self.expect({"a.service": "[Service]\nExecStart=/bin/a $OPTIONS\n"})
+
+    def test_misspelt_dependencies(self):
+        others = {"migrate.service": PLAIN, "postgres.container": BOX, "mysql.container": BOX, "network.service": PLAIN, "shop1.service": PLAIN,
+                  "redis@.service": PLAIN}
+        for name in ("migrat.service", "migrate", "migrate.servce", "mirgate"):
+            self.refuses({"a.service": needs(name, "After"), **others}, "did you mean migrate.service?", "apply")
+        self.refuses({"a.service": needs("postgre.service", "Wants"), **others}, "did you mean postgres.service?", "plan")
+        names = "migrate.service postgres.service postgresql.service mysqld.service network.target shop2.service redis.service"
+        self.expect({"a.service": needs(names, "After"), **others}, command="plan")
+        self.do("submit %s/migrat.service" % self.folder({"migrat.service": PLAIN}))
+        self.expect({"a.service": needs("migrat.service", "After"), **others}, command="plan")
+
+
 class Apart(HintTest):
     def test_every_command_gives_the_line(self):
         files = {"web.service": needs("db.service"), "db.container": BOX, "a.container": NET, "b.container": NET,
