@@ -20,6 +20,8 @@
 #include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"
 
+enum { KEYS_MAX_BYTES = 256 * 1024 }; /* systemd 252 lists about 30 KB */
+
 /* Reads to the end. Output that exceeds the buffer's limit is read and dropped. */
 static int read_output(int fd, Buf *text) {
         char chunk[4096];
@@ -93,20 +95,30 @@ bool analyze_rejects_calendar(const char *calendar) {
                ask_calendar("daily") == 0;
 }
 
-UnitFile *analyze_list_keys(void) {
+/* systemd is asked only once. Its answer has the syntax of a unit file. */
+static const char *ask_keys(void) {
         static const char *const programs[] = { "/usr/lib/systemd/systemd",
                                                 "/lib/systemd/systemd" };
+        static char text[KEYS_MAX_BYTES + 1];
+        static size_t n_tried;
+
+        while (!*text && n_tried < ELEMENTSOF(programs)) {
+                const char *const argv[] = { programs[n_tried++], "--dump-configuration-items",
+                                             NULL };
+                _cleanup_(buf_done) Buf said = buf_make(KEYS_MAX_BYTES);
+
+                if (run((char *const *)argv, NULL, &said, &(Diag){ 0 }) == 0 && said.n_bytes > 0)
+                        memcpy(text, said.data, said.n_bytes);
+        }
+        return text;
+}
+
+UnitFile *analyze_list_keys(void) {
+        const char *text = ask_keys();
         UnitFile *keys = NULL;
 
-        for (size_t i = 0; i < ELEMENTSOF(programs); i++) {
-                const char *const argv[] = { programs[i], "--dump-configuration-items", NULL };
-                _cleanup_(buf_done) Buf said = buf_make(UNIT_FILE_MAX_BYTES);
-
-                if (run((char *const *)argv, NULL, &said, &(Diag){ 0 }) == 0 &&
-                    unit_file_parse(said.data, said.n_bytes, &keys, NULL) == 0)
-                        return keys;
-        }
-        must(unit_file_new(&keys));
+        if (unit_file_parse(text, strlen(text), &keys, NULL) < 0)
+                must(unit_file_new(&keys));
         return keys;
 }
 

@@ -13,15 +13,6 @@
 
 enum { ABBREVIATION_MIN_BYTES = 4 }; /* as in Exec= */
 
-/* One option for each key that systemd knows; none without systemd. It is asked once. */
-static const UnitFile *known_keys(void) {
-        static UnitFile *known;
-
-        if (!known)
-                known = analyze_list_keys();
-        return known;
-}
-
 static size_t count_capitals(const char *key) {
         size_t n = 0;
 
@@ -37,12 +28,12 @@ static bool is_misspelling(const char *typed, const char *key) {
 }
 
 /* The key of systemd's that the option resembles most, or NULL. */
-static const UnitOption *find_meant(const UnitOption *option) {
+static const UnitOption *find_meant(const UnitFile *known, const UnitOption *option) {
         const UnitOption *meant = NULL;
         const size_t n_bytes = strlen(option->name);
         unsigned best = 0;
 
-        FOREACH_OPTION (key, known_keys(), NULL, NULL) {
+        FOREACH_OPTION (key, known, NULL, NULL) {
                 const bool is_here = streq(key->section, option->section);
                 unsigned rank = 0;
 
@@ -68,18 +59,17 @@ static bool is_of_fleet(const char *key) {
         return false;
 }
 
-static void check_option(const UnitOption *option, StrList *ret_mistakes) {
+static void check_option(const UnitFile *known, const UnitOption *option, StrList *ret_mistakes) {
         const int n_word = (int)strcspn(option->name, " \t");
         _cleanup_(freep) char *mistake = NULL;
         const UnitOption *meant;
 
         if (begins_with(option->name, "X-") || is_of_fleet(option->name) ||
-            unit_file_next(known_keys(), NULL, option->section, option->name) ||
-            !(streq(option->section, "X-Fleet") ||
-              unit_file_has_section(known_keys(), option->section)))
+            unit_file_next(known, NULL, option->section, option->name) ||
+            !(streq(option->section, "X-Fleet") || unit_file_has_section(known, option->section)))
                 return;
 
-        meant = find_meant(option);
+        meant = find_meant(known, option);
         if (option->name[n_word]) /* the rest is a value, which may be secret */
                 mistake = xformat("%.*s in [%s] has no effect: put \"=\" after it", n_word,
                                   option->name, option->section);
@@ -94,6 +84,8 @@ static void check_option(const UnitOption *option, StrList *ret_mistakes) {
 }
 
 void unit_check_directives(const UnitFile *file, StrList *ret_mistakes) {
+        _cleanup_(unit_file_freep) UnitFile *known = analyze_list_keys();
+
         FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
-                check_option(option, ret_mistakes);
+                check_option(known, option, ret_mistakes);
 }

@@ -136,7 +136,7 @@ class Oracle(ClusterTest):
         folder = machine.root / "root/units"
         folder.mkdir(parents=True, exist_ok=True)
         for name, text in texts.items():
-            (folder / name).write_bytes(text + (b"\n\n[X-Fleet]\nData=disposable\n" if b"ReadWrite" in text else b""))
+            (folder / name).write_bytes(text + (b"\n\n[X-Fleet]\nData=disposable\n" if re.search(rb"ReadWrite|StateDirectory", text) else b""))
         # A change may leave a line without effect, for which fleetctl refuses the file.
         found = machine.exec("env", "-C", "/root/units", "PATH=/nowhere", "/usr/bin/fleetctl", "verify", *texts).err
         refused = set(re.findall(r"(?m)^(?:\S*/)?(u\d+-[1-9]\S*): .* has no effect", found))

@@ -34,6 +34,16 @@ bool wrap_tail_print_failure(void) {
         return false;
 }
 
+/* The simulated workstation has no systemd to ask. */
+UnitFile *wrap_analyze_list_keys(void) __asm__("__wrap_analyze_list_keys");
+UnitFile *wrap_analyze_list_keys(void) {
+        UnitFile *keys = NULL;
+
+        if (unit_file_new(&keys) < 0)
+                abort();
+        return keys;
+}
+
 /* The real one needs lib/http, which exchange.c replaces. */
 const Command cmd_ui = { .name = "ui" };
 

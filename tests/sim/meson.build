@@ -80,7 +80,7 @@ fleetctl_main = static_library('fleetctl_main', '../../fleetctl/main.c',
 sim_ctl = declare_dependency(
   link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'seeds.c', 'shop.c', 'site.c', dependencies: check, include_directories: root),
   link_with: [sim_cluster, fleetctl_main, fleetctl_parts],
-  link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure'],
+  link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure,--wrap=analyze_list_keys'],
   dependencies: check)
 
 test('sim update-table',
