@@ -13,6 +13,7 @@
 #include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/lost.h"
 #include "fleetctl/units/wait.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
@@ -191,6 +192,15 @@ static int await_surplus(const Cli *cli, const Scale *scale, size_t i) {
         return remove_await_earlier(cli, states, &names);
 }
 
+static bool is_surplus(const char *name, void *userdata) {
+        const Scale *scale = userdata;
+
+        for (size_t i = 0; i < scale->templates.n_items; i++)
+                if (instances_number(scale->templates.items[i], name) > scale->counts[i])
+                        return true;
+        return false;
+}
+
 static int scale_carry_out(const Cli *cli, const Scale *scale) {
         RolloutPolicy policy = rollout_policy(&cli->options);
         Diag diag = { 0 };
@@ -218,6 +228,7 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
                                       NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 code = await_surplus(cli, scale, i);
+        code = code ?: lost_confirm_earlier(cli->client, is_surplus, (void *)scale);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);
         return code;

@@ -14,6 +14,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/checks/newer.h"
+#include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/lost.h"
 #include "fleetctl/units/pulled.h"
@@ -256,7 +257,7 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
 /* A unit that was created after a backup outlives the restore, although the store lacks it. Returns
  * EXIT_FAILED if one of the missing units runs like that, and otherwise `code`. Only the list of all
  * states has such units, so a cluster that was never restored is spared that read. */
-static int check_missing(const Cli *cli, const Found *found, int code) {
+static int check_restored(const Cli *cli, const Found *found, int code) {
         _cleanup_(machine_names_done) MachineNames names = { .client = cli->client };
         _cleanup_(page_done) Page states = { 0 };
         Diag diag = { 0 };
@@ -282,19 +283,89 @@ static int check_missing(const Cli *cli, const Found *found, int code) {
         return code;
 }
 
+/* Fails if one of these names, which have taken nothing down, evidently means a unit that runs. */
+static int check_meant(const Cli *cli, const StrList *names, const char *verb, int code) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        _cleanup_(page_done) Page page = { 0 };
+        Diag diag = { 0 };
+        int r = 0;
+
+        FOREACH_IN_ARRAY (char *const, name, names->items, names->n_items)
+                if (unit_name_check(*name, NULL) == 0)
+                        xstrlist_addf(&prefixes, "%.*s",
+                                      (int)((strchr(*name, '@') ?: strrchr(*name, '.')) - *name),
+                                      *name);
+        if (prefixes.n_items > 0)
+                r = client_list(cli->client, LIST_UNITS, (ListScope){ .units = &prefixes }, &page,
+                                &diag);
+        if (r < 0)
+                return cli_fail_because("Cannot check that the unknown units do not run", r, &diag);
+        FOREACH_IN_ARRAY (char *const, name, names->items, names->n_items)
+                FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units) {
+                        const char *at;
+
+                        if (!unit->name || !streq_optional(unit->desired_state, "launched") ||
+                            !service_name_may_mean(*name, unit->name))
+                                continue;
+                        at = unit_name_is_instance(*name) ? NULL : strchr(unit->name, '@');
+                        code = at ? cli_fail(
+                                            "Unit %s keeps running. To %s all instances, run: fleetctl %s '%.*s@*%s'",
+                                            unit->name, verb, verb, (int)(at - unit->name),
+                                            unit->name, strrchr(unit->name, '.'))
+                                  : cli_fail("Unit %s keeps running. To %s it, run: fleetctl %s %s",
+                                             unit->name, verb, verb, unit->name);
+                        break;
+                }
+        return code;
+}
+
+static bool is_missing(const char *name, void *userdata) {
+        const Found *found = userdata;
+        bool is_meant = strlist_has(&found->missing, name);
+
+        FOREACH_IN_ARRAY (char *const, word, found->unmatched.items, found->unmatched.n_items) {
+                _cleanup_(unit_pattern_done) UnitPattern pattern = { 0 };
+
+                is_meant |= unit_pattern_init(&pattern, *word, &(Diag){ 0 }) == 0 &&
+                            unit_pattern_matches(&pattern, name);
+        }
+        return is_meant;
+}
+
+/* A word that names no unit is no error, unless something that it means may still run. */
+static int check_missing(const Cli *cli, const Found *found, const char *verb, int code) {
+        if (found->missing.n_items + found->unmatched.n_items > 0 && !cli->options.no_block)
+                code = lost_confirm_earlier(cli->client, is_missing, (void *)found) ?: code;
+        return check_meant(cli, &found->missing, verb, check_restored(cli, found, code));
+}
+
+/* Returns as found_look_up(). */
+static int look_up(Cli *cli, Found *ret_found) {
+        const int r = found_look_up_even_damaged(cli, ret_found);
+
+        if (r < 0)
+                return r;
+        FOREACH_IN_ARRAY (char *, name, ret_found->missing.items, ret_found->missing.n_items)
+                (void)cli_fail("Unit %s does not exist.", *name);
+        newer_warn_of_doubt(cli->client, ret_found->units, ret_found->n_units);
+        return 0;
+}
+
 static int take_down(Cli *cli, const TakeDown *how) {
+        _cleanup_(strlist_done) StrList templates = { 0 };
         _cleanup_(found_done) Found found = { 0 };
         int code;
 
-        if (found_look_up_even_damaged(cli, &found) < 0)
+        if (look_up(cli, &found) < 0)
                 return EXIT_FAILED;
-        newer_warn_of_doubt(cli->client, found.units, found.n_units);
         /* A template never runs, so there is nothing to take down. */
         for (size_t i = 0; i < found.n_units; i++)
-                if (!found.is_match[i] && unit_name_is_template(found.units[i].name))
+                if (!found.is_match[i] && unit_name_is_template(found.units[i].name)) {
                         service_name_note_miss(cli->client, found.units[i].name);
+                        xstrlist_add(&templates, found.units[i].name);
+                }
         code = found.n_units > 0 ? take_down_found(cli, &found, how) : found_fail_empty();
-        return check_missing(cli, &found, code);
+        return check_missing(cli, &found, how->verb, check_meant(cli, &templates, how->verb, code));
 }
 
 static int run_stop(Cli *cli) {
@@ -374,17 +445,16 @@ static int run_destroy(Cli *cli) {
         _cleanup_(lost_watch_done) LostWatch watch = { 0 };
         int code;
 
-        if (found_look_up_even_damaged(cli, &found) < 0)
+        if (look_up(cli, &found) < 0)
                 return EXIT_FAILED;
-        newer_warn_of_doubt(cli->client, found.units, found.n_units);
         if (found.n_units == 0)
-                return check_missing(cli, &found, found_fail_empty());
+                return check_missing(cli, &found, "destroy", found_fail_empty());
         if (!cli->options.no_block)
                 lost_list_machines(cli->client, &found, &watch);
         code = remove_units(cli, found.units, found.n_units, 0);
         if (code == EXIT_OK && !cli->options.no_block)
                 code = finish_destroy(cli, &found, &watch);
-        return check_missing(cli, &found, code);
+        return check_missing(cli, &found, "destroy", code);
 }
 
 const Command cmd_destroy = {

@@ -69,12 +69,25 @@ static bool lags(const Change *change, const Snapshot *cluster) {
                          (state->hash && !streq(state->hash, change->becomes)));
 }
 
+/* Is a copy up without having served, perhaps only between two crashes? */
+static bool is_unready(const Change *change, const Snapshot *cluster) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(&cluster->states, change->name, &n_states);
+
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (state->is_unready)
+                        return change_must_serve(change);
+        return false;
+}
+
 static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
         const char *word = change->current->current_state;
 
         if (change->is_unconfirmed || (change->has_state && change->health == HEALTH_WAITING) ||
             (change->desired == JOB_STATE_LAUNCHED &&
              (change->health == HEALTH_STARTING || change->health == HEALTH_STOPPING)))
+                return true;
+        if (is_unready(change, cluster))
                 return true;
         if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
                 return true;

@@ -5,6 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/release.h"
+#include "fleetctl/units/lost.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -53,6 +54,46 @@ static bool has_unknown(const Intent *intent, const StrList *names) {
         return false;
 }
 
+static bool is_released(const StrList *released, const char *name) {
+        return strlist_has_sorted(released, name) ||
+               strlist_has_sorted(released, service_name(name).text);
+}
+
+/* The names of a set's releases, which are read when they are first needed. */
+typedef struct Released {
+        Client *client;
+        const char *set;
+        const Intent *intent;
+        StrList names;
+        bool is_read;
+        int error;
+        Diag diag;
+} Released;
+
+static bool was_pruned(const char *name, void *userdata) {
+        Released *released = userdata;
+
+        if (!is_unknown(released->intent, name))
+                return false;
+        if (!released->is_read)
+                released->error = list_released(released->client, released->set, &released->names,
+                                                &released->diag);
+        released->is_read = true;
+        return is_released(&released->names, name);
+}
+
+int release_confirm_pruned(const Cli *cli, const char *set, const Intent *intent) {
+        Released released = { cli->client, set, intent };
+        const int code = set && *set ? lost_confirm_earlier(cli->client, was_pruned, &released)
+                                     : EXIT_OK;
+
+        strlist_done(&released.names);
+        return released.error < 0
+                       ? cli_fail_because("Cannot check that the pruned units have stopped",
+                                          released.error, &released.diag)
+                       : code;
+}
+
 int release_await_pruned(const Cli *cli, const char *set, const Intent *intent) {
         _cleanup_(strlist_done) StrList released = { 0 }, names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
@@ -71,9 +112,7 @@ int release_await_pruned(const Cli *cli, const char *set, const Intent *intent) 
                                         &diag);
 
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
-                if (is_unknown(intent, state->name) &&
-                    (strlist_has_sorted(&released, state->name) ||
-                     strlist_has_sorted(&released, service_name(state->name).text)))
+                if (is_unknown(intent, state->name) && is_released(&released, state->name))
                         xstrlist_add_once(&names, state->name);
         return remove_await_earlier(cli, &states, &names);
 }

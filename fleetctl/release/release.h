@@ -116,3 +116,6 @@ void set_log_migrate(ReleaseLog *log);
 /* Wait until the units that earlier commands have pruned from the set have stopped. `set` may be NULL
  * or empty. Prints what happens. Returns the exit code. */
 int release_await_pruned(const Cli *cli, const char *set, const Intent *intent);
+
+/* Name those of them that may still run on a lost machine. Returns the exit code. */
+int release_confirm_pruned(const Cli *cli, const char *set, const Intent *intent);

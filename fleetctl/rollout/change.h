@@ -195,6 +195,12 @@ Health change_pod_health(const Change *change, Health own, const Page *states);
  * job that has failed or needs a restart must run again, so the answer for it is false. */
 bool change_keeps_running(const Change *change, bool runs_jobs);
 
+/* Is it to run as a service whose ports, or whose container's check, say when it serves? */
+static inline bool change_must_serve(const Change *change) {
+        return change->file && change->options.needs_period &&
+               change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED;
+}
+
 /* Does it replace a version that has only waited to start first? */
 static inline bool change_skips_version(const Change *change) {
         return change->held_at && !streq(change->held_at, change->replaces);

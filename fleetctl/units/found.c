@@ -5,8 +5,8 @@
  * request per unit. The same is done for a thousand names or more.
  *
  * A word that cannot be a unit name is not an error: no cluster has such a unit, so it is left out
- * silently like any other unknown one (section 3 of tests/compatibility.md, stop). A pattern that
- * matches nothing is reported. */
+ * like any other unknown one (section 3 of tests/compatibility.md, stop). A pattern that matches
+ * nothing is reported. */
 
 #include "fleetctl/units/found.h"
 
@@ -190,6 +190,7 @@ void found_done(Found *found) {
         free(found->units);
         free(found->is_match);
         strlist_done(&found->missing);
+        strlist_done(&found->unmatched);
         *found = (Found){ 0 };
 }
 
@@ -198,6 +199,7 @@ static int take_known(const Cli *cli, Resolved *resolved, Found *ret_found, Diag
         const bool is_strict = cli->options.strict;
 
         *ret_found = (Found){ TAKE(resolved->units), TAKE(resolved->is_match) };
+        must(strlist_copy(&resolved->unmatched, &ret_found->unmatched));
         for (size_t i = 0; i < resolved->names.n_items; i++) {
                 if (ret_found->units[i].name) {
                         ret_found->units[ret_found->n_units] = ret_found->units[i];

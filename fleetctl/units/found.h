@@ -40,7 +40,8 @@ typedef struct Found {
         Unit *units;    /* owned array, each with a name */
         bool *is_match; /* owned, parallel: did only a pattern match it? */
         size_t n_units;
-        StrList missing; /* owned: the names that the cluster does not have */
+        StrList missing;   /* owned: the names that the cluster does not have */
+        StrList unmatched; /* owned: the patterns that match no unit */
 } Found;
 
 /* Free everything and zero the struct. */
@@ -107,6 +108,10 @@ char *service_name_quadlet(Client *client, const char *word);
 
 /* If service_name_quadlet() finds one, say so on stderr, and return true. */
 bool service_name_suggest_suffix(Client *client, const char *word);
+
+/* Could a user who names the unit `name` mean `other`: an instance, or the same name as a service,
+ * container or pod? */
+bool service_name_may_mean(const char *name, const char *other);
 
 /* Remember that the command could do nothing with the unit that this word names. */
 void service_name_note_miss(Client *client, const char *word);

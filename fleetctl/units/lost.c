@@ -5,6 +5,8 @@
 
 #include "fleetctl/units/lost.h"
 
+#include <stdio.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "lib/base/collections/array.h"
@@ -374,6 +376,83 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
         return r;
 }
 
+/* Appends the machines that have gone, and were not evicted or removed. */
+static void list_gone(const HistoryPage *page, StrList *gone) {
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
+                if (event->kind == EVENT_GONE && event->machine &&
+                    find_last(page, event->machine, presence | HISTORY_KIND(EVENT_EVICTED)) ==
+                            event)
+                        xstrlist_add(gone, event->machine);
+}
+
+/* Reads what those machines have reported. */
+static int read_lost_reports(Client *client, HistoryPage *ret_page, Diag *diag) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(strlist_done) StrList gone = { 0 };
+        const HistoryQuery machines = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
+        const HistoryQuery reports = {
+                .machines = &gone,
+                .kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED),
+        };
+        const int r = client_history(client, &machines, &page, diag);
+
+        list_gone(&page, &gone);
+        return r < 0 || gone.n_items == 0 ? r : client_history(client, &reports, ret_page, diag);
+}
+
+static uint64_t last_revision(const HistoryPage *page, const char *name, EventKind kind) {
+        uint64_t revision = 0;
+
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events)
+                if (event->kind == kind && streq_optional(event->unit, name))
+                        revision = event->revision;
+        return revision;
+}
+
+/* Adds the unit if it is destroyed, or if its stop is later than the reports. An earlier stop has been
+ * carried out, whatever has started the unit afterwards. */
+static int add_if_taken_down(Client *client, char *name, const HistoryPage *reports, Found *found,
+                             Diag *diag) {
+        const HistoryQuery query = { .units = &(StrList){ &name, 1 },
+                                     .kinds = HISTORY_KIND(EVENT_REQUESTED) };
+        _cleanup_(history_page_done) HistoryPage requests = { 0 };
+        _cleanup_(unit_done) Unit unit = { 0 };
+        int r = client_get_unit(client, name, &unit, diag);
+
+        if (r < 0 || streq_optional(unit.desired_state, "launched"))
+                return r;
+        if (unit.name) {
+                r = client_history(client, &query, &requests, diag);
+                if (r < 0 || last_revision(&requests, name, EVENT_REQUESTED) <=
+                                     last_revision(reports, name, EVENT_STATE))
+                        return r;
+        } else
+                unit.name = xstrdup(name);
+        *XARRAY_APPEND(found->units, found->n_units) = unit;
+        unit = (Unit){ 0 };
+        return 0;
+}
+
+int lost_confirm_earlier(Client *client, LostFilter filter, void *userdata) {
+        _cleanup_(history_page_done) HistoryPage reports = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(found_done) Found found = { 0 };
+        Diag diag = { 0 };
+        int r = read_lost_reports(client, &reports, &diag);
+
+        if (r < 0 && !is_transient(r)) /* a cluster need not keep a history */
+                return EXIT_OK;
+        FOREACH_IN_ARRAY (const Event, event, reports.events, reports.n_events)
+                if (event->unit && filter(event->unit, userdata))
+                        xstrlist_add_once(&names, event->unit);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+                r = add_if_taken_down(client, names.items[i], &reports, &found, &diag);
+        (void)fflush(stdout);
+        if (r == 0 && found.n_units > 0)
+                r = lost_confirm_stop(client, &found, &(LostWatch){ 0 }, &diag);
+        return r == 0 ? EXIT_OK : cli_fail("Error stopping units: %s", diag_cause(&diag, r));
+}
+
 int lost_list_names(Client *client, StrList *ret_names, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
@@ -382,10 +461,7 @@ int lost_list_names(Client *client, StrList *ret_names, Diag *diag) {
 
         if (r < 0)
                 return r;
-        FOREACH_IN_ARRAY (const Event, event, page.events, page.n_events)
-                if (event->kind == EVENT_GONE && event->machine &&
-                    find_last(&page, event->machine, query.kinds) == event)
-                        xstrlist_add(&gone, event->machine);
+        list_gone(&page, &gone);
         r = list_absent(client, &gone, &absent, diag); /* the history may lag */
         FOREACH_IN_ARRAY (char *const, id, absent.items, absent.n_items)
                 must(strlist_addf(

@@ -35,3 +35,10 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
 /* Append "NAME (ID)" for each machine that the history has as gone, and that was not evicted or
  * removed. Returns as client_history(). */
 int lost_list_names(Client *client, StrList *ret_names, Diag *diag);
+
+/* Would the command have taken this unit down, if an earlier one had not? */
+typedef bool (*LostFilter)(const char *name, void *userdata);
+
+/* As lost_confirm_stop(), for a repeated command: of the units that lost machines have reported, check
+ * those that the filter takes, and that were stopped or destroyed since. Returns the exit code. */
+int lost_confirm_earlier(Client *client, LostFilter filter, void *userdata);

@@ -103,6 +103,22 @@ int service_name_expand(Client *client, ServiceNameUse use, StrList *words) {
         return n_patterns;
 }
 
+static bool is_service_suffix(const char *dot) {
+        return streq(dot, ".service") || streq(dot, ".container") || streq(dot, ".pod");
+}
+
+bool service_name_may_mean(const char *name, const char *other) {
+        const char *dot = strrchr(name, '.'), *other_dot = strrchr(other, '.');
+        size_t n;
+
+        if (!dot || !other_dot ||
+            !(streq(dot, other_dot) || (is_service_suffix(dot) && is_service_suffix(other_dot))))
+                return false;
+        n = (size_t)(dot - name) - unit_name_is_template(name);
+        return strncmp(name, other, n) == 0 &&
+               (other + n == other_dot || (other[n] == '@' && !unit_name_is_instance(name)));
+}
+
 void service_name_note_miss(Client *client, const char *word) {
         if (client->missed.n_items < MISSES_MAX)
                 xstrlist_add_once(&client->missed, word);

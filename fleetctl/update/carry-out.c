@@ -8,6 +8,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/rollback.h"
+#include "fleetctl/units/lost.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 
@@ -32,6 +33,33 @@ static bool has_excluded(const Update *update, const Intent *intent) {
         return services.n_items > 0;
 }
 
+/* Does fleet.states keep the unit from running? A timer or socket may start one that is loaded. */
+static bool is_kept_down(const Change *change) {
+        return change && change->is_state_given && !unit_name_is_template(change->name) &&
+               (change->desired == JOB_STATE_INACTIVE ||
+                (change->desired == JOB_STATE_LOADED && change->workload == WORKLOAD_SERVICE));
+}
+
+static bool names_kept_down(const char *name, void *userdata) {
+        return is_kept_down(changes_search(userdata, name));
+}
+
+/* The units that an earlier run of the command has taken down are no changes any more. */
+static int confirm_earlier(const Update *update, const Intent *intent, const RolloutPolicy *policy,
+                           const char *set) {
+        const Changes *changes = &intent->changes;
+        int code = EXIT_OK;
+
+        if (prunes(update, intent, policy))
+                code = release_confirm_pruned(update->cli, set, intent);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (is_kept_down(change))
+                        return lost_confirm_earlier(update->cli->client, names_kept_down,
+                                                    (void *)changes)
+                                       ?: code;
+        return code;
+}
+
 static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
                     ReleaseLog *release) {
         _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
@@ -53,6 +81,8 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
                 code = release_await_pruned(update->cli, release->set, intent);
                 update->result.has_passed &= code == EXIT_OK;
         }
+        if (code == EXIT_OK)
+                code = confirm_earlier(update, intent, policy, release->set);
         if (update->result.has_failed && update->result.error == 0 && takes_rest_back)
                 take_back_rest(update, intent);
         update->release = NULL;

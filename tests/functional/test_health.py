@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """HealthCheck=: the checker, its drop-in and systemd together."""
 
+import concurrent.futures
+
 from harness import TTL_S, ClusterTest, service, wait_for
 from tiers import sanitized
 
@@ -306,10 +308,12 @@ class Health(ClusterTest):
             return [self.cluster.record(f"endpoint/web/{self.machine.id}/web@{n}.service") is not None for n in (1, 2)]
 
         serve = "until test -e /run/go; do sleep 0.1; done; exec python3 -S -m http.server --bind :: 808%i"
-        self.apply(version(serve)).ok()
-        self.assertEqual(announced(), [False, False])
-        self.assertEqual(self.cluster.fleetctl("list-services", "--no-legend", "--fields=running,healthy").ok().split(), ["2", "0"])
-        self.put("run/go", "")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            first = pool.submit(self.apply, version(serve))
+            wait_for(lambda: self.cluster.fleetctl("list-services", "--no-legend", "--fields=running,healthy").out.split() == ["2", "0"], 60)
+            self.assertEqual((announced(), first.done()), ([False, False], False))
+            self.put("run/go", "")
+            first.result().ok()
         wait_for(lambda: all(announced()), 60)
 
         pid = self.machine.main_pid("web@2.service")
@@ -324,9 +328,9 @@ class Health(ClusterTest):
         done = self.apply({"lo.socket": f"[Socket]\n{port}", "lo@.service": service("/bin/true"),
                            "web.service": web(address="::1"),
                            "six.socket": "[Socket]\nListenStream=8095\nBindIPv6Only=ipv6-only\n[X-Fleet]\nPort=8095\n", "six.service": service(),
-                           "both.socket": "[Socket]\nListenStream=8096\nBindIPv6Only=both\n[X-Fleet]\nPort=8096\n", "both.service": service(),
-                           "box.service": service(service_lines=["PrivateNetwork=yes"], fleet_lines=["Port=8094"])})
+                           "both.socket": "[Socket]\nListenStream=8096\nBindIPv6Only=both\n[X-Fleet]\nPort=8096\n", "both.service": service()})
         self.assertEqual(done.rc, 0, str(done))
+        self.cluster.start({"box.service": service(service_lines=["PrivateNetwork=yes"], fleet_lines=["Port=8094"])}).ok()
         self.assertRegex(done.err, "loopback address out of ListenStream=")
         self.assertTrue(self.is_announced("both.socket"))
         for unit, words in (("lo.socket", "8093 is open on the loopback"), ("web.service", "8080 is open on the loopback"),

@@ -1009,7 +1009,8 @@ class MachinesRememberTheirData(FolderTest):
         self.data("restore", "moved", "--to=m3").ok()
         later = {name: name for name in ("unloaded", "destroyed", "forgotten", "former")}
         self.apply(moved="moved", **later).ok()
-        self.apply(renamed="moved", later=later.pop("former"), **later).ok()
+        renamed = self.apply(renamed="moved", later=later.pop("former"), **later)
+        self.assertTrue(renamed.rc == 1 and "moved.service may still run on the lost machine" in renamed.err, renamed)
         self.cluster.fleetctl("unload", "unloaded", "renamed").ok()
         self.cluster.fleetctl("destroy", "destroyed", "forgotten").ok()
         self.data("forget", "forgotten").ok()

@@ -317,6 +317,69 @@ START_TEST(test_stop_trusts_a_completed_leave) {
 }
 END_TEST
 
+static void expect_apply(const char *flags, int exit_code, bool warns) {
+        char line[256];
+
+        (void)snprintf(line, sizeof(line), "apply --set=s %s%s", flags, site.folder);
+        expect_stop(line, exit_code, warns);
+}
+
+START_TEST(test_each_way_down_fails_beside_a_lost_copy) {
+        const size_t machine = start_recorded("b.service", SERVICE ON("worker"));
+        char path[128];
+
+        site_write_file(&site, "a.service", SERVICE);
+        expect_apply("", 0, false);
+        site_cut(&site, machine, true);
+        rig_run_ms(&site.sim.rig, LIMIT_MS);
+        expect_apply("--prune ", 0, false);
+
+        site_write_file(&site, "fleet.states", "b.service loaded\n");
+        expect_apply("", 1, true);
+        expect_apply("", 1, true);
+        site_write_file(&site, "fleet.states", "b.service inactive\n");
+        expect_apply("", 1, true);
+        site_write_file(&site, "fleet.states", "");
+        expect_apply("", 0, false);
+        (void)snprintf(path, sizeof(path), "load %s/b.service", site.folder);
+        expect_stop(path, 1, true);
+
+        (void)snprintf(path, sizeof(path), "%s/b.service", site.folder);
+        ck_assert_int_eq(remove(path), 0);
+        expect_apply("--prune ", 1, true);
+        expect_apply("--prune ", 1, true);
+        expect_apply("", 0, false);
+        expect_stop("destroy b", 1, true);
+        expect_stop("destroy b*", 1, true);
+        expect_stop("destroy c", 0, false);
+
+        site_cut(&site, machine, false);
+        rig_run_ms(&site.sim.rig, LIMIT_MS);
+        expect_apply("--prune ", 0, false);
+        expect_stop("destroy b", 0, false);
+        site_done(&site);
+}
+END_TEST
+
+START_TEST(test_scale_and_rollback_fail_beside_a_lost_instance) {
+        size_t machine = 1;
+
+        (void)start_recorded("b.service", SERVICE ON("worker"));
+        expect_apply("", 0, false);
+        site_write_file(&site, "a@.service", SERVICE ON("worker") "Instances=2\n");
+        expect_apply("", 0, false);
+        while (!*sim_state(&site.sim, machine, "a@2.service"))
+                machine++;
+        site_cut(&site, machine, true);
+        rig_run_ms(&site.sim.rig, LIMIT_MS);
+        expect_stop("scale a@.service=2", 0, false);
+        expect_stop("scale a@.service=1", 1, true);
+        expect_stop("scale a@.service=1", 1, true);
+        expect_stop("rollback --set=s --exact", 1, true);
+        site_done(&site);
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = { test_no_process_outlasts_the_command,
                                        test_stop_fails_after_a_leave_was_cut_short,
@@ -325,7 +388,9 @@ int main(int argc, char **argv) {
                                        test_stop_fails_if_an_old_copy_is_lost,
                                        test_stop_notices_a_loss_while_another_unit_stops,
                                        test_stop_fails_for_a_lost_copy_that_may_be_exclusive,
-                                       test_stop_trusts_a_completed_leave };
+                                       test_stop_trusts_a_completed_leave,
+                                       test_each_way_down_fails_beside_a_lost_copy,
+                                       test_scale_and_rollback_fail_beside_a_lost_instance };
 
         setlinebuf(stdout);
         wanted = argc > 1 ? argv[1] : NULL;

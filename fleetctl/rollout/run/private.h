@@ -7,6 +7,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run.h"
+#include "fleetctl/units/lost.h"
 
 enum {
         RUN_FAILURES_MAX = 3, /* most services whose last journal lines are shown */
@@ -18,6 +19,9 @@ enum {
 typedef struct Failure {
         char *unit, *machine_id;
 } Failure;
+
+/* How far a unit is taken down. */
+typedef enum DownGoal { DOWN_LOADED, DOWN_INACTIVE, DOWN_GONE, _DOWN_GOAL_MAX } DownGoal;
 
 /* The state of one call of rollout_run(). */
 typedef struct Run {
@@ -33,6 +37,7 @@ typedef struct Run {
         uint64_t began_us;
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
+        LostWatch watches[_DOWN_GOAL_MAX];
         UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
         StrList stopped; /* its own units that have been stopped, and are started at the end */
         bool has_brought_back; /* it has requested the start of a unit that went down with others */
@@ -204,3 +209,13 @@ void run_take_stop(Run *run, const UnitState *state);
 
 /* recover.c: as rollout_recover(). */
 int run_recover(Run *run, RecoveryScope scope, Diag *diag);
+
+/* serving.c: in an apply, await the started services until they serve, and fail the steps of those that
+ * do not. Returns as run_send(). */
+int run_await_serving(Run *run, Diag *diag);
+
+/* taken-down.c: before the first request, fill Run.watches. */
+void run_watch_taken_down(Run *run);
+
+/* After a success, make sure that no copy is left of the units taken down. Returns the exit code. */
+int run_confirm_taken_down(Run *run);

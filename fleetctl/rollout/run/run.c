@@ -41,6 +41,8 @@ static void run_done(Run *run) {
                 free(run->failures[i].unit);
                 free(run->failures[i].machine_id);
         }
+        for (DownGoal goal = 0; goal < _DOWN_GOAL_MAX; goal++)
+                lost_watch_done(&run->watches[goal]);
         strlist_done(&run->unstored.dependents);
         strlist_done(&run->unstored.awaited);
         strlist_done(&run->stopped);
@@ -609,7 +611,7 @@ static int conclude(Run *run) {
         bool others_run = bring_back_and_check(run) &&
                           (has_recovered || !lacks_own_dependent(run)) && check_users(run);
         const bool prunes = others_run && rollout_has_succeeded(rollout, true);
-        const int code = prunes ? prune(run) : EXIT_OK;
+        int code = prunes ? prune(run) : EXIT_OK;
         bool is_ok;
 
         if (prunes && changes_count(rollout->changes, CHANGE_PRUNE) > 0) {
@@ -630,6 +632,8 @@ static int conclude(Run *run) {
         else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
                 print_summary(run, prunes);
         data_report_copies(run->cli->client, rollout->changes);
+        if (run->result.has_passed)
+                code = run_confirm_taken_down(run);
         return is_ok && others_run && has_recovered && !has_failed_user(rollout) ? code
                                                                                  : EXIT_FAILED;
 }
@@ -643,6 +647,15 @@ static void find_users(Run *run) {
                 stop(run, words ? words->ask_error : "Stopped", r, &diag, NULL, 0);
 }
 
+static void await_serving(Run *run) {
+        Diag diag = { 0 };
+        const int r = run->cli->client->owner.is_lost ? 0 : run_await_serving(run, &diag);
+
+        if (r < 0)
+                stop(run, "Stopped", r, &diag, NULL, 0);
+        show_failures(run);
+}
+
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result) {
         Run run = { .cli = cli, .snapshot = snapshot, .began_us = env_system_us() };
@@ -653,7 +666,9 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 run_mark_bad_versions(&run);
                 run_find_unsteady(&run);
                 find_users(&run);
+                run_watch_taken_down(&run);
                 roll_out(&run);
+                await_serving(&run);
                 code = cli->client->owner.is_lost ? EXIT_FAILED : conclude(&run);
         } else
                 code = cli_fail_because("Nothing was changed", r, NULL);

@@ -353,9 +353,11 @@ class Words(CommandTest):
         for i in range(0, 1200, 2):
             self.cluster.add("u%d.service" % i, PLAIN)
         rc, out, err = self.run_words("destroy", "--no-block", "u{0..1199}")
-        self.assertEqual((rc, out, err), (0, "".join("Destroyed u%d.service\n" % i for i in range(0, 1200, 2)), ""))
+        self.assertEqual((rc, out, err), (0, "".join("Destroyed u%d.service\n" % i for i in range(0, 1200, 2)),
+                                          "".join("Unit u%d.service does not exist.\n" % i for i in range(1, 1200, 2))))
+        # The second list shows whether the unknown names mean units that still run.
         self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"],
-                         ["/fleet/v1/units?pages=large&unitPrefix=u", "/fleet/v1/cluster"])
+                         ["/fleet/v1/units?pages=large&unitPrefix=u", "/fleet/v1/cluster", "/fleet/v1/units?pages=large&unitPrefix=u"])
 
     def test_pattern_without_a_match(self):
         """A pattern without a match is reported. Otherwise it is treated like an unknown name: ignored or an error."""
@@ -870,7 +872,7 @@ class Stop(CommandTest):
         self.cluster.add("a.service", PLAIN, "launched")
         self.cluster.add("b.service", PLAIN, "launched")
         self.check("stop a unknown b", out="Unit a.service loaded on %s\nUnit b.service loaded on %s\n" % (M1, M1),
-                   err="Successfully stopped units [a.service b.service].\n")
+                   err="Unit unknown.service does not exist.\nSuccessfully stopped units [a.service b.service].\n")
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "loaded")
 
     def test_already_stopped(self):
@@ -908,7 +910,7 @@ class Stop(CommandTest):
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "loaded")
 
     def test_stop_not_found(self):
-        self.check("stop zz", err="Units not found in registry\n" + SEE_UNITS)
+        self.check("stop zz", err="Unit zz.service does not exist.\nUnits not found in registry\n" + SEE_UNITS)
 
     def test_stop_not_found_if_a_restore_cannot_be_ruled_out(self):
         for path in "/fleet/v1/cluster", "/fleet/v1/state":
@@ -1065,7 +1067,7 @@ class Destroy(CommandTest):
     def test_destroy(self):
         """fleetctl waits until the unit has gone from its machine."""
         self.cluster.add("a.service", PLAIN, "launched")
-        self.check("destroy a unknown", out="Destroyed a.service\n")
+        self.check("destroy a unknown", out="Destroyed a.service\n", err="Unit unknown.service does not exist.\n")
         self.assertEqual(self.cluster.units, {})
         self.assertEqual(self.sent("POST", "/fleet/v1/wait"),
                          [{"state": "gone", "timeoutMs": 0,
@@ -1090,7 +1092,7 @@ class Destroy(CommandTest):
                    err="Error destroying units: googleapi: Error 500: disk full\n")
 
     def test_destroy_not_found(self):
-        self.check("destroy zz", err="Units not found in registry\n" + SEE_UNITS)
+        self.check("destroy zz", err="Unit zz.service does not exist.\nUnits not found in registry\n" + SEE_UNITS)
 
     def test_destroy_thousand(self):
         for i in range(1000):

@@ -54,13 +54,26 @@ class ServiceNames(RequestTest):
             self.cluster.add(name, PLAIN, "launched")
 
     def test_other_commands_suggest_the_pattern(self):
-        for line, code in (("restart app", 1), ("restart app@", 1), ("start app", 1), ("stop app", 0), ("stop app@", 1), ("destroy app", 0),
+        for line, code in (("restart app", 1), ("restart app@", 1), ("start app", 1), ("stop app", 1), ("stop app@", 1), ("destroy app", 1),
                            ("status app", 1), ("status app@", 1), ("cat app", 1), ("list-units app", 0)):
             self.refused(line, self.HINT, code)
         self.refused("history app", "name one instance, or the template app@.service")
-        self.refused("stop box", "box@.container, write 'box@*'", 0)
+        self.refused("stop box", "box@.container, write 'box@*'", 1)
         for line in ("cat app@", "stop other", "destroy one"):
             self.assertNotIn("@*", self.do(line).stderr)
+
+    def test_a_name_that_means_running_units_takes_nothing_down(self):
+        self.cluster.add("blog.container", "[Container]\nImage=a\n", "launched")
+        self.cluster.add("db.volume", "[Volume]\n", "launched")
+        for verb in "stop", "unload", "destroy":
+            for word, meant in (("app", "'app@*.service'"), ("box@", "'box@*.container'"), ("box@1", "box@1.container"),
+                                ("blog", "blog.container"), ("one.container", "one.service")):
+                self.refused(f"{verb} {word}", f"run: fleetctl {verb} {meant}\n", 1)
+            for word in "ap", "app@3", "db":
+                self.refused(f"{verb} {word}", f"Unit {word}.service does not exist.\n", 0)
+        done = self.run_raw("unload", "app@")
+        self.assertEqual((done.returncode, "run: fleetctl unload 'app@*.service'\n" in done.stderr), (1, True), done.stderr)
+        self.assertEqual(self.run_raw("stop", "app", "app@*").returncode, 0)
 
     def test_why_takes_the_name_for_the_instances(self):
         for word, unit in (("app", "app@.service"), ("box", "box@.container"), ("box@", "box@.container"), ("one", "one.service")):
