@@ -23,6 +23,7 @@
 #include "lib/unit/data/data.h"
 #include "lib/unit/data/image-volumes.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 
 enum {
         PINS_MAX = 64, /* in one record; the oldest is dropped */
@@ -41,8 +42,10 @@ typedef enum ImageStage : uint8_t {
 
 typedef struct UnitImage {
         ImageStage stage;
-        bool is_told : 1; /* the host has what the next preparation needs */
-        bool renews : 1;  /* the last one was for a restart, whose pin replaces the stored one */
+        bool is_told : 1;   /* the host has what the next preparation needs */
+        bool renews : 1;    /* the last one was for a restart, whose pin replaces the stored one */
+        bool is_fresh : 1;  /* the last one was no adoption, and its pin has yet to be recorded */
+        bool is_astray : 1; /* it runs another image than the stored one, and must be restarted */
 } UnitImage;
 
 /* A record started/, and whether its unit exists. */
@@ -161,10 +164,13 @@ static int tell_host(Exchange *exchange) {
         if (r == 0 && !exchange->data.is_forgotten)
                 r = generated_print(generated_volume, &exchange->data.image_volumes, &text);
         state_of(unit)->renews = !is_adopted(unit) && is_restart(unit);
+        state_of(unit)->is_fresh = !is_adopted(unit);
         if (is_adopted(unit))
                 r = r ?: buf_printf(&text, "%s\n", generated_adoption);
         if (state_of(unit)->renews)
                 r = r ?: buf_printf(&text, "%s\n", generated_restart);
+        else if (unit->assignment.skips_jobs || unit->assignment.has_returned)
+                r = r ?: buf_printf(&text, "%s\n", generated_way_back);
         r = r ?: host_tell_image(unit->agent->host, unit->name, text.data ?: "");
         state_of(unit)->is_told = r == 0;
         return r;
@@ -273,6 +279,29 @@ static bool is_established(const AgentUnit *unit) {
                !(is_judged && unit->assignment.desired == JOB_STATE_LAUNCHED);
 }
 
+/* Copies that are prepared before any has passed may get different images, if the tag moves or a
+ * machine cannot ask the registry. The first to pass decides, and the others are restarted, unless they
+ * are jobs. */
+static void follow_first(Exchange *exchange, const char *pin) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const char *first = generated_find_pin(&pins_of(exchange)->record.images, pin);
+        AgentUnit *unit = exchange->unit;
+
+        if (!first || streq_optional(strrchr(first, ' '), strrchr(pin, ' ')) ||
+            !state_of(unit)->is_fresh || state_of(unit)->renews || unit->op || unit->is_kept ||
+            unit->assignment.desired != JOB_STATE_LAUNCHED ||
+            !active_state_is_up(agent_host_unit(unit)->active) ||
+            agent_unit_read(unit, &file) < 0 || unit_runs_once(file))
+                return;
+        log_unit(LOG_NOTICE, unit->name,
+                 "Restarting %s: another copy has passed with another image", unit->name);
+        unit->done_generation = 0;
+        unit->last_step = AGENT_STEP_NONE;
+        unit->is_prepared = false;
+        state_of(unit)->is_astray = true;
+        agent_mark_work(unit);
+}
+
 /* Returns 0 if the store has everything, 1 if a write is on its way, or a negative errno. */
 static int record_findings(Exchange *exchange) {
         _cleanup_(strlist_done) StrList pins = { 0 }, volumes = { 0 };
@@ -292,7 +321,12 @@ static int record_findings(Exchange *exchange) {
         if (of_pin > 0 || r > 0)
                 return registry_write_commit(&exchange->write, on_written) ?: 1;
         registry_write_clear(&exchange->write);
-        return of_pin ?: r;
+        if (of_pin < 0 || r < 0)
+                return of_pin ?: r;
+        if (pins.n_items > 0 && !unit->why)
+                follow_first(exchange, pins.items[0]);
+        state_of(unit)->is_fresh = false;
+        return 0;
 }
 
 static void end_for_step(Exchange *exchange) {
@@ -390,7 +424,7 @@ static void images_on_assignment(AgentUnit *unit, const ScheduleRecord *former) 
         UnitImage *state = state_of(unit);
 
         if (is_request)
-                state->is_told = false;
+                state->is_told = state->is_astray = false;
         if (state->stage == IMAGE_SETTLED &&
             (is_request || former->data_id != unit->assignment.data_id))
                 state->stage = IMAGE_UNREAD;
@@ -407,6 +441,10 @@ static bool images_update(AgentUnit *unit) {
         if (state->stage == IMAGE_DUE && is_established(unit))
                 exchange_begin(unit, false);
         return true;
+}
+
+static void images_describe(const AgentUnit *unit, AgentSituation *situation) {
+        situation->may_run_old |= state_of(unit)->is_astray;
 }
 
 static AgentStep images_filter(AgentUnit *unit, AgentStep step) {
@@ -443,6 +481,8 @@ static bool images_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) 
 
         if (step == AGENT_STEP_PREPARE)
                 state->is_told = false;
+        if (agent_step_starts(step) && outcome != AGENT_UNSETTLED)
+                state->is_astray = false;
         if (step == AGENT_STEP_PREPARE && state->stage == IMAGE_PREPARED)
                 state->stage = IMAGE_UNREAD;
         if (is_upkeep)
@@ -459,6 +499,7 @@ const AgentFeature images_feature = {
         .object_uses = AGENT_USES_OBJECT,
         .on_assignment = images_on_assignment,
         .update = images_update,
+        .describe = images_describe,
         .filter = images_filter,
         .begin = images_begin,
         .ended = images_ended,

@@ -94,6 +94,8 @@ int data_refuse_files(const Cli *cli, const Changes *changes) {
                 r = snapshot_read(cli->client, NULL, &intent.cluster, &diag)
                             ?: client_list_data(cli->client, &intent.data, &diag);
         r = r ?: data_find_rivals(cli->client, &intent, &faults, &diag);
+        if (r == 0)
+                resources_check(cli->client, &intent, &faults);
         if (r == 0 && faults.n_items == 0) {
                 data_add_notes(&intent);
                 find_refusals(cli, &intent, &faults);

@@ -48,7 +48,7 @@ void data_verify(const Folder *folder, StrList *ret_faults);
  * or its machine finds the new folders filled. */
 int data_refuse_folder(const Cli *cli, const Intent *intent);
 
-/* Refuse those, and what data_find_rivals() finds, in the changes of a command that takes files. */
+/* Refuse those, and what data_find_rivals() and resources_check() find, in submitted files. */
 int data_refuse_files(const Cli *cli, const Changes *changes);
 
 /* --- image-volumes.c */

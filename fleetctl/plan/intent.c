@@ -201,6 +201,8 @@ static int compare(const Cli *cli, Intent *intent) {
         if (faults.n_items == 0)
                 check_contents(cli->client, &intent->changes, &faults);
         if (faults.n_items == 0)
+                resources_check(cli->client, intent, &faults);
+        if (faults.n_items == 0)
                 check_relations(cli->client, intent, &faults);
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }

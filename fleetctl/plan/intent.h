@@ -134,6 +134,9 @@ void linked_find_shared(const Intent *intent, StrList *ret_faults);
  * flag names LOCAL (entry-rules.c). */
 void entry_rules_check(Client *client, const Intent *intent, StrList *ret_faults);
 
+/* Append a fault for each change of a network or volume that podman would ignore (resources.c). */
+void resources_check(Client *client, const Intent *intent, StrList *ret_faults);
+
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
 
 /* Write the changes to the file at `path`, which only its owner can read afterwards. Returns 0, or a

@@ -284,6 +284,20 @@ static void print_obstacles(const Change *change, const char *indent, Buf *out) 
                         indent, predecessors->items[i]);
 }
 
+/* With Pull=always, each version that podman can tell from the former one has an image of its own
+ * (programs/quadlet/image.c). With AutoUpdate=, each start has. */
+static bool renews_image(const Row *row) {
+        const UnitFile *file = row->change->file;
+        bool renews = row->change->difference == UNIT_CHANGE_RESTART &&
+                      !quadlet_says(file, "Container", "AutoUpdate", "");
+
+        FOREACH_IN_ARRAY (const DifferentLine, line, row->difference.lines, row->difference.n_lines)
+                renews |= streq(line->option->section, "Container");
+        return renews && !strchr(unit_file_get_last(file, "Container", "Image") ?: "", '@') &&
+               (quadlet_says(file, "Container", "Pull", "always") ||
+                quadlet_says(file, "Container", "Pull", "newer"));
+}
+
 static void row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {
         static const char indent[] = "      ";
 
@@ -293,6 +307,9 @@ static void row_print(const Row *row, size_t column, const ShowOptions *options,
         print_obstacles(row->change, indent, out);
         if (row->change->kind != CHANGE_CONTENT)
                 return;
+        if (renews_image(row))
+                xbuf_printf(out, "%smay get a new image under the same tag, because of its Pull=\n",
+                            indent);
         if (row->difference.n_lines == 0 && !streq(row->change->replaces, row->change->becomes))
                 xbuf_printf(out, "%sthe same lines in another order\n", indent);
         else if (options->with_values)

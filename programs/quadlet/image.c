@@ -45,16 +45,33 @@ int image_pin_key(const Task *task, const char *name, char ret_key[UNIT_HASH_BYT
         return 0;
 }
 
-/* Pulls the image if it is missing, or if `renews`. */
-static int provide(const Task *task, const Source *source, bool renews, Image *image, Diag *diag) {
+/* What becomes of an image that the machine has already. */
+typedef enum Renewal {
+        RENEW_NEVER,
+        RENEW_IF_POSSIBLE, /* it will do if the pull fails, or if it has no registry */
+        RENEW_ALWAYS,
+} Renewal;
+
+/* `has_tag`: the image is about to get a pin, which an old pull of that tag must not decide. */
+static Renewal renewal_of(const Task *task, const Source *source, bool has_tag) {
+        /* As in podman, Pull=newer does without the registry. */
+        if (source_has_policy(source, "newer"))
+                return RENEW_IF_POSSIBLE;
+        if (source_has_policy(source, "always") || (has_tag && *revision_of(task)))
+                return RENEW_ALWAYS;
+        return has_tag ? RENEW_IF_POSSIBLE : RENEW_NEVER;
+}
+
+static int provide(const Task *task, const Source *source, Renewal renewal, Image *image,
+                   Diag *diag) {
         const int found = image_inspect(task, source, NULL, image);
         int r;
 
-        if (found < 0 || (found && !renews))
+        if (found < 0 || (found && renewal == RENEW_NEVER) ||
+            (image->is_local && renewal == RENEW_IF_POSSIBLE))
                 return found < 0 ? found : 0;
         r = image_pull(task, source, NULL, diag);
-        /* As in podman, Pull=newer does without the registry. */
-        if (r == -EAGAIN && found && source_has_policy(source, "newer"))
+        if (r == -EAGAIN && found && renewal == RENEW_IF_POSSIBLE)
                 return 0;
         r = r ?: image_inspect(task, source, NULL, image);
         return r < 0 ? r : 0;
@@ -148,21 +165,21 @@ static int provide_own(Task *task, const Known *known, const char *running, Imag
         if (known->is_adoption)
                 r = image_inspect(task, source, is_running ? running : NULL, image);
         else
-                r = provide(task, source,
-                            source_follows_tag(source) || (name && *revision_of(task)), image,
-                            diag);
+                r = provide(task, source, renewal_of(task, source, name != NULL), image, diag);
         if (r < 0 || !name || !*image->digest || image->is_local)
                 return r < 0 ? r : 0;
         return pin_found(task, name, key, image, is_running);
+}
+
+static bool has_no_home(const UnitFile *file) {
+        return unit_data_is_waived(file) || unit_file_is_true(file, "X-Fleet", "Global");
 }
 
 /* The cluster says which volumes a unit has had when it passed. The loaded service may be that of a
  * failed update, so it counts only where the cluster has no record, or the image says nothing. */
 static int choose_volumes(Task *task, const Known *known, const Running *running,
                           const Image *image) {
-        const UnitFile *file = task->sources->file;
-        const bool goes_by_service = !*image->id || unit_data_is_waived(file) ||
-                                     unit_file_is_true(file, "X-Fleet", "Global");
+        const bool goes_by_service = !*image->id || has_no_home(task->sources->file);
         const StrList *lists[] = { &running->saved, &known->volumes, &running->kept };
         _cleanup_(strlist_done) StrList former = { 0 };
         int r = 0;
@@ -182,8 +199,10 @@ int task_settle(Task *task, const Known *known, Diag *diag) {
 
         FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
                 if (r == 0 && source != own && source->kind == QUADLET_IMAGE && !known->is_adoption)
-                        r = provide(task, source, source_has_policy(source, "always"), &other,
-                                    diag);
+                        r = provide(task, source,
+                                    source_has_policy(source, "always") ? RENEW_ALWAYS
+                                                                        : RENEW_NEVER,
+                                    &other, diag);
         if (r == 0 && own)
                 r = provide_own(task, known, running.image, &image, diag);
         if (r < 0 || !runs)
@@ -191,5 +210,11 @@ int task_settle(Task *task, const Known *known, Diag *diag) {
         /* A pull may have failed on the way. */
         *diag = (Diag){ 0 };
         task->is_settled = true;
-        return choose_volumes(task, known, &running, &image);
+        r = choose_volumes(task, known, &running, &image)
+                    ?: strlist_copy(&image.paths, &task->paths);
+        /* A unit without a home that is not loaded may be failing over. */
+        if (r < 0 || known->is_adoption || known->is_way_back ||
+            (!running.is_loaded && has_no_home(task->sources->file)))
+                return r;
+        return task_check_moved_volume(task, known, diag);
 }

@@ -25,6 +25,9 @@
 #include "lib/host/files/generated.h"
 #include "programs/quadlet/project.h"
 
+/* Begins a line with one of Known.paths, in the machine's copy of what it knows. */
+static const char image_path[] = "# Its image has a VOLUME at ";
+
 /* The task borrows `ret_sources`, which the caller frees even after an error. */
 static int read_sources(Task *task, char **ret_sources, Diag *diag) {
         char path[PATH_MAX];
@@ -39,6 +42,7 @@ static int read_sources(Task *task, char **ret_sources, Diag *diag) {
 static void known_done(Known *known) {
         strlist_done(&known->pins);
         strlist_done(&known->volumes);
+        strlist_done(&known->paths);
 }
 
 /* For a boot without the store, the machine has a copy of what it has last known. */
@@ -48,19 +52,23 @@ static const char *copy_path(const Task *task, char room[PATH_MAX]) {
 }
 
 static int read_known(const Task *task, Known *ret_known) {
-        _cleanup_(freep) char *text = NULL;
+        _cleanup_(freep) char *told = NULL, *copy = NULL;
         char path[PATH_MAX];
+        const int of_copy = file_read(copy_path(task, path), UNIT_FILE_MAX_BYTES, &copy, NULL);
         int r = file_read(task_join(task->quadlet_directory, task->name, generated_known, path),
-                          UNIT_FILE_MAX_BYTES, &text, NULL);
+                          UNIT_FILE_MAX_BYTES, &told, NULL);
+        const char *text = told ?: copy;
 
         if (r == -ENOENT)
-                r = file_read(copy_path(task, path), UNIT_FILE_MAX_BYTES, &text, NULL);
+                r = of_copy;
         if (r != 0)
                 return r == -ENOENT ? 0 : r;
+        ret_known->is_way_back = generated_says(text, generated_way_back);
         ret_known->is_restart = generated_says(text, generated_restart);
         ret_known->is_adoption = generated_says(text, generated_adoption);
         return generated_list(text, generated_pin, &ret_known->pins)
-                       ?: generated_list(text, generated_volume, &ret_known->volumes);
+                       ?: generated_list(text, generated_volume, &ret_known->volumes)
+                       ?: generated_list(copy ?: "", image_path, &ret_known->paths);
 }
 
 /* The pins of the other versions are kept, too: this one may never be loaded. */
@@ -68,12 +76,13 @@ static void save_known(const Task *task, const Known *known) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         char path[PATH_MAX];
 
-        if (!task->pin && task->volumes.n_items == 0) {
+        if (!task->pin && task->volumes.n_items + task->paths.n_items == 0) {
                 (void)unlink(copy_path(task, path));
                 return;
         }
         if (task_print_findings(task, &text) < 0 ||
             generated_print(generated_pin, &known->pins, &text) < 0 ||
+            generated_print(image_path, &task->paths, &text) < 0 ||
             file_has_text(copy_path(task, path), text.data))
                 return;
         (void)mkdir(state_path(STATE_DATA).text, 0700);

@@ -1,6 +1,6 @@
 # Does for Quadlet units what fleetd's sandbox cannot.
 quadlet_parts = static_library('quadlet-parts', 'adapt.c', 'explain.c', 'files.c', 'generate.c', 'pull.c', 'task.c', 'tidy.c',
-  'address.c', 'foreign.c', 'image.c', 'names.c', 'running.c', 'secrets.c', 'volumes.c',
+  'address.c', 'foreign.c', 'image.c', 'moved.c', 'names.c', 'running.c', 'secrets.c', 'volumes.c',
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env'),
            '-DFLEET_FORWARD="@0@"'.format(guard_dir / 'fleet-forward')],
   sources: ['check.c', 'firewall.c', 'project.c'],

@@ -124,6 +124,7 @@ int running_adopt(const Task *task, Running *ret_running, Diag *diag) {
 
         if (r < 0 || !generated_is_of(loaded, unit->name) || !sandbox_runs_as_root(unit->file))
                 return r == -ENOENT ? 0 : r;
+        ret_running->is_loaded = true;
         r = generated_list(loaded, generated_volume, &ret_running->kept);
         if (r < 0 || generated_says(loaded, generated_pin) ||
             (unit_data_is_disposable(unit->file) && generated_says(loaded, generated_examined)))

@@ -60,6 +60,7 @@ void task_done(Task *task) {
         free(TAKE(task->image));
         free(TAKE(task->pin));
         strlist_done(&task->volumes);
+        strlist_done(&task->paths);
 }
 
 const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]) {

@@ -34,7 +34,8 @@ enum { IMAGE_HASH_BYTES = 72 /* "sha256:", 64 digits and a NUL */ };
 /* What the cluster and the machine know of the unit's image (lib/host/files/generated.h). */
 typedef struct Known {
         StrList pins, volumes;
-        bool is_restart, is_adoption;
+        StrList paths; /* of the VOLUMEs of the image that the unit has last had on this machine */
+        bool is_restart, is_adoption, is_way_back;
 } Known;
 
 /* An image on this machine; zeroed if it is missing, or cannot be inspected in advance. */
@@ -56,6 +57,7 @@ typedef struct Task {
         char *image;     /* what the service runs in place of the tag, or NULL */
         char *pin;       /* as generated_pin; NULL with `image` */
         StrList volumes; /* as generated_volume */
+        StrList paths;   /* as in Image */
 } Task;
 
 /* task.c */
@@ -137,6 +139,12 @@ int task_settle(Task *task, const Known *known, Diag *diag);
 /* Write the key under which the versions with the same image have their pin. Returns 0 or -ENOMEM. */
 int image_pin_key(const Task *task, const char *name, char ret_key[UNIT_HASH_BYTES]);
 
+/* moved.c */
+
+/* Returns -EBADMSG if the image lacks a VOLUME of the former one that holds data, and has a new, empty
+ * one of which the file says nothing. Call it once Task.volumes is set. Runs podman. */
+int task_check_moved_volume(const Task *task, const Known *known, Diag *diag);
+
 /* names.c */
 
 /* Returns -EBADMSG if the unit has Names=true, but its pod or network rules that out. Pure. */
@@ -191,6 +199,12 @@ int task_tidy(const Task *task, bool is_thorough);
 /* Set Task.volumes, from those that the unit has had, and the VOLUMEs of its image. Pure. */
 int volumes_choose(Task *task, const StrList *former, const StrList *paths);
 
+/* Does the unit's file have a volume without a source at this path? Pure. */
+bool volumes_are_declared(const Task *task, const char *path);
+
+/* Write what the container mounts at this path, as a Volume= would name it. False if nothing. Pure. */
+bool volumes_find_source(const Task *task, const char *path, char ret_source[PATH_MAX]);
+
 /* Put Task.volumes into a copy of the source's file, after adapt_source(). Pure. */
 int adapt_volumes(const Task *task, const Source *source, UnitFile *file);
 
@@ -202,6 +216,7 @@ typedef struct Running {
                 [IMAGE_HASH_BYTES]; /* ID of its container's image; empty if its service has a pin */
         StrList kept;               /* by its service */
         StrList saved;              /* those of its container that had no name */
+        bool is_loaded;
 } Running;
 
 /* Fill in a zeroed Running, and give the data in volumes without a name to named ones. Runs podman. */

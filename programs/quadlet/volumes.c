@@ -5,6 +5,7 @@
  * service gets a named volume there, and keeps it even if a later image lacks that VOLUME. */
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/unit/data/image-volumes.h"
 #include "lib/unit/data/undeclared.h"
@@ -53,6 +54,50 @@ static const char *find_volume(const Task *task, const char *path) {
                 if (streq(image_volume_target(*volume), path))
                         return *volume;
         return NULL;
+}
+
+bool volumes_are_declared(const Task *task, const char *path) {
+        return has_unnamed(task->sources, path);
+}
+
+/* Does this value of a Volume= or Mount= have a source, and the path as its target? */
+static bool read_source(const char *key, const char *value, const char *path,
+                        char ret_source[PATH_MAX]) {
+        char fields[PATH_MAX], room[PATH_MAX], *rest = fields;
+        const char *source = NULL, *target = NULL;
+
+        (void)path_format(fields, "%s", value);
+        if (streq(key, "Volume")) {
+                source = strsep(&rest, ":");
+                target = strsep(&rest, ":");
+        }
+        for (char *field; streq(key, "Mount") && (field = strsep(&rest, ","));) {
+                const char *name = strsep(&field, "=");
+
+                if (STREQ_ANY(name, "source", "src"))
+                        source = field;
+                else if (STREQ_ANY(name, "target", "destination", "dest", "dst"))
+                        target = field;
+        }
+        return source && target && streq_optional(image_volume_path(target, room), path) &&
+               path_format(ret_source, "%s", source) == 0;
+}
+
+bool volumes_find_source(const Task *task, const char *path, char ret_source[PATH_MAX]) {
+        const char *volume = find_volume(task, path);
+
+        if (volume)
+                return read_source("Volume", volume, path, ret_source);
+        FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources) {
+                if (source != task->sources && source->kind != QUADLET_POD)
+                        continue;
+                for (size_t i = 0; i < ELEMENTSOF(mount_keys); i++)
+                        FOREACH_OPTION_IN_FORCE (option, source->file, source->section,
+                                                 mount_keys[i])
+                                if (read_source(option->name, option->value, path, ret_source))
+                                        return true;
+        }
+        return false;
 }
 
 /* Can the text be part of a Volume= as it is? */

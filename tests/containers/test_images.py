@@ -2,6 +2,8 @@
 """A container keeps the image with which it has passed, and the volumes that its file does not name."""
 
 import hashlib
+import re
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import wait_for
 from joined import JoinedCluster
@@ -42,8 +44,12 @@ class Images(PodmanTest):
         def apply(*lines, revision=""):
             return self.apply("web@.container", image, *lines, "[X-Fleet]", "Instances=1", f"ImageRevision={revision}")
 
-        image = push("good")
+        image = push("stale")
+        for machine in self.machines:
+            podman(machine, "pull", "-q", image)
+        push("good")
         apply().ok()
+        self.assertEqual(page(1), "good")
         push("broken", script="exit 1")
         self.fleetctl("scale", "--healthy-for=0", "web@.container=2").ok()
         self.assertNotEqual(self.cluster.placed_on("web@1.container"), self.cluster.placed_on("web@2.container"))
@@ -65,6 +71,28 @@ class Images(PodmanTest):
         self.fleetctl("drain", home.name).ok()
         self.cluster.wait_active("web@1.container", timeout_s=WAIT_S)
         self.assertEqual(page(1), "best")
+
+    def test_copies_that_start_together_get_one_image(self):
+        image = self.registry.push("all:1")
+        write(self.machines[0], "/root/units/all/all@.container",
+              f"[Container]\nImage={image}\nNetwork=none\nHealthCmd=test -e /gate/go\n"
+              "Volume=/srv/gate:/gate:ro\n[X-Fleet]\nInstances=1\n")
+
+        def pages():
+            return {self.run_in(f"all@{number}.container", "cat", "/www/index.html") for number in (1, 2)}
+
+        for machine in self.machines:
+            (machine.root / "srv/gate").mkdir()
+        with ThreadPoolExecutor() as pool:
+            applied = pool.submit(self.fleetctl, "apply", "--healthy-for=1", "all")
+            wait_for(lambda: self.cluster.placed_on("all@1.container"), WAIT_S, "the first runs")
+            self.registry.push("all:1", {"/www/index.html": "newer"})
+            self.fleetctl("start", "all@2.container").ok()
+            self.assertEqual(pages(), {"all:1", "newer"})
+            for machine in self.machines:
+                write(machine, "/srv/gate/go", "")
+            applied.result().ok()
+        wait_for(lambda: len(pages()) == 1, WAIT_S, "both run the same image")
 
     def as_of_2_4(self, machine, name):
         """Have the container run with volumes that have no name. fleetd is frozen, or it would repair that at once."""
@@ -97,6 +125,12 @@ class Images(PodmanTest):
         self.cluster.wait_active("db.container", timeout_s=WAIT_S)
         assert_rows()
 
+        container = podman(home, "ps", "--quiet")
+        refused = self.apply("db.container", self.registry.push("db:moved", volumes=["/new"]), "Volume=/logs")
+        self.assertEqual(refused.rc, 1, refused)
+        self.assertIn("add Volume=systemd-db.data:/new", refused.out + refused.err)
+        self.assertEqual(podman(home, "ps", "--quiet"), container)
+
         self.apply("db.container", self.registry.push("db:without-volume"), "Volume=/logs").ok()
         assert_rows()
         self.fleetctl("data", "move", "db.container").ok()
@@ -106,3 +140,22 @@ class Images(PodmanTest):
         refused = self.apply("db.container", image, "Volume=/logs", "Volume=other:/data")
         self.assertEqual(refused.rc, 1, refused)
         assert_rows()
+
+    def test_a_named_volume_and_a_network_change_as_advised(self):
+        def apply(image, *lines, network=""):
+            write(self.machines[0], "/root/units/pg/pg.network", f"[Network]\n{network}\n")
+            write(self.machines[0], "/root/units/pg/pg.volume", "[Volume]\n")
+            return self.apply("pg.container", image, "Network=", "Network=pg.network", "Volume=pg.volume:/pg/data", *lines)
+
+        def advice(result, pattern):
+            self.assertEqual(result.rc, 1, result)
+            return re.search(pattern, result.out + result.err)[1]
+
+        old, new = self.registry.push("pg:17", volumes=["/pg/data"]), self.registry.push("pg:18", volumes=["/pg"])
+        apply(old).ok()
+        self.run_in("pg.container", "touch", "/pg/data/row")
+        line = advice(apply(new), r"or (Volume=\S+) to begin")
+        self.fleetctl(*advice(apply(new, line, network="Internal=true"), "first: fleetctl (.*)").split()).ok()
+        apply(new, line, network="Internal=true").ok()
+        self.assertEqual(podman(self.cluster.placed_on("pg.container"), "network", "inspect", "--format={{.Internal}}", "systemd-pg"), "true\n")
+        self.assertEqual(self.run_in("pg.container", "ls", "/pg/data"), "row\n")

@@ -30,10 +30,11 @@ static const char generated_pin[] = "# It runs ";
 static const char generated_volume[] = "# It keeps ";
 
 /* Whole lines. In a service: it has the lines above, if any apply. In `known`: a restart asks for the
- * newest image; or the unit is loaded already, and must stay as it is. */
+ * newest image; the unit is loaded already, and must stay as it is; or this is a revert or rollback. */
 static const char generated_examined[] = "# Its image was examined.";
 static const char generated_restart[] = "# It is restarted.";
 static const char generated_adoption[] = "# It is adopted.";
+static const char generated_way_back[] = "# It goes back.";
 
 /* From fleet-quadlet, after a start has failed: podman's error line as plain text, or nothing. */
 static const char generated_error[] = "error";

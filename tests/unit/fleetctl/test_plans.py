@@ -47,6 +47,34 @@ class Plan(PlanTest):
         row = json.loads(self.do("plan -o json --set=s --show-values f").stdout)[0]
         self.assertEqual((row["before"]["options"], row["after"]["options"]), (stub_api.parse(PLAIN), stub_api.parse(NEW)))
 
+    def test_a_network_in_use_cannot_change(self):
+        self.cluster.add("n@.network", "[Network]\nLabel=a=b\n", "inactive")
+        self.cluster.add("a.container", "[Container]\nImage=a\nNetwork=n@1.network\n", "launched")
+        self.file("f/n@.network", "[Network]\nLabel=a=c\n")
+        self.do("plan f")
+        self.file("f/n@.network", "[Network]\nInternal=true\n")
+        for command in "plan f", "apply f", "submit --replace f/n@.network":
+            self.assertRegex(self.do(command, 1).stderr, "Internal= would have no effect.*fleetctl unload a.container\n")
+        self.cluster.add("a.container", "[Container]\nImage=a\nNetwork=n@1.network\n", "inactive")
+        self.do("plan f")
+
+    def test_a_volume_cannot_change_under_its_name(self):
+        self.cluster.add("v.volume", "[Volume]\nUser=1\n", "inactive")
+        self.cluster.units["v.volume"].update(set="s")
+        self.file("f/v.volume", "[Volume]\nUser=2\n")
+        self.file("g/w.volume", "[Volume]\nUser=2\nVolumeName=systemd-v\n")
+        for folder in "fg":
+            self.assertIn("User= would have no effect", self.do(f"plan --set=s {folder}", 1).stderr)
+        self.file("f/v.volume", "[Volume]\nUser=2\nVolumeName=other\n")
+        self.do("plan --set=s f")
+
+    def test_a_change_that_takes_a_new_image_says_so(self):
+        text = "[Container]\nImage=example.org/a\nPull=always\n"
+        self.cluster.add("a.container", text, "launched")
+        for more, renews in ("User=1\n", True), ("[Service]\nNice=1\n", False), ("Pull=missing\n", False):
+            self.file("f/a.container", text + more)
+            self.assertEqual("may get a new image" in self.do("plan f").stdout, renews, more)
+
     def test_only_instances_that_change_alike_share_a_line(self):
         self.unit("w@1", PLAIN, NEW)
         self.unit("w@2", PLAIN, NEW + "Nice=1\n")
