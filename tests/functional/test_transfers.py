@@ -982,11 +982,11 @@ class StoreGoesBackBeforeRename(TransferTest):
 class FolderTest(TransferTest):
     TEXT = service(service_lines=["StateDirectory=%s", "ExecStartPre=sh -c 'echo %%H >>%%S/%s/starts'"], fleet_lines=["Data=local", "HealthyFor=0"])
 
-    def apply(self, **folders):
+    def apply(self, *flags, **folders):
         self.m1.exec("sh", "-ec", "mkdir -p /root/site; cd /root/site; echo site >fleet.set; rm -f *.service").ok()
         for name, folder in folders.items():
             (self.m1.root / f"root/site/{name}.service").write_text(self.TEXT % (folder, folder))
-        return self.m1.fleetctl("apply", "--prune=all", "/root/site")
+        return self.m1.fleetctl("apply", "--prune=all", *flags, "/root/site")
 
 
 class MachinesRememberTheirData(FolderTest):
@@ -1065,7 +1065,7 @@ class DivergedData(FolderTest):
         self.assertEqual((result.rc, self.runs_on("db")), (0, ["m2"]))
         self.assertNotIn("diverged", self.data("list").ok())
 
-        self.apply(db="new").ok()
+        self.apply("--leave-data=db", db="new").ok()
         self.cluster.fleetctl("undrain", "m3").ok()
         self.cluster.fleetctl("drain", "m2").ok()
         self.assertIn("old.service names data that db.service has left on machine", self.apply(old="db", db="new").err)
