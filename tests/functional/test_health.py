@@ -308,6 +308,7 @@ class Health(ClusterTest):
             return [self.cluster.record(f"endpoint/web/{self.machine.id}/web@{n}.service") is not None for n in (1, 2)]
 
         serve = "until test -e /run/go; do sleep 0.1; done; exec python3 -S -m http.server --bind :: 808%i"
+        self.addCleanup((self.machine.root / "root/site/web@.service").unlink, missing_ok=True)  # other tests apply this folder
         with concurrent.futures.ThreadPoolExecutor() as pool:
             first = pool.submit(self.apply, version(serve))
             wait_for(lambda: self.cluster.fleetctl("list-services", "--no-legend", "--fields=running,healthy").out.split() == ["2", "0"], 60)
