@@ -282,7 +282,7 @@ class Api(ClusterTest):
 
         before = families()
         self.assertEqual(prometheus.exposed(before), prometheus.documented())
-        self.cluster.start({"m.service": service(), "nowhere.service": service(fleet_lines=["MachineID=none"])})
+        self.cluster.start({"m.service": service(), "nowhere.service": service(fleet_lines=["MachineID=" + "f" * 32])})
         wait_for(lambda: families()["fleet_engine_reconcile_failure_count_total"].value(type="schedule") > 0)
         after = families()
 

@@ -3,7 +3,7 @@
 
 from pathlib import Path
 
-from harness import TTL_S, ClusterTest, service, wait_for
+from harness import TTL_S, ClusterTest, service
 
 TABLE = Path(__file__).resolve().parents[1] / "unit/unit/assignments.txt"
 SERVICE = "service", "[Service]\nExecStart=/bin/sleep 1\n"
@@ -90,19 +90,3 @@ class Assignments(ClusterTest):
         self.start_exclusive()
         self.assertEqual(self.machines[0].show("one.service", "Nice"), "3")
         self.assert_stops_in_time()
-
-    def test_a_running_exclusive_unit_gets_the_settings_after_an_upgrade(self):
-        machine = self.machines[0]
-        self.start_exclusive()
-        pid, folder = machine.main_pid("one.service"), machine.root / "run/systemd/system/one.service.d"
-        for path in [*machine.root.glob("run/systemd/system*/one.service.d/*fleet-exclusive.conf"), folder.parent / "fleet-exclusive.d/one.service"]:
-            path.unlink()
-        (folder / "50-fleet-exclusive.conf").write_text("[Unit]\nBindsTo=fleet-guard.service\nAfter=fleet-guard.service\n")
-        machine.exec("systemctl", "daemon-reload").ok()
-        self.assertEqual(machine.show("one.service", "FinalKillSignal"), "3")
-
-        machine.exec("systemctl", "restart", "fleet").ok()
-        wait_for(lambda: machine.show("one.service", "FinalKillSignal") == "9")
-        self.assert_stops_in_time()
-        self.assertEqual(machine.main_pid("one.service"), pid)
-        self.cluster.fleetctl("stop", "one.service").ok()

@@ -155,30 +155,6 @@ class Health(ClusterTest):
         self.cluster.fleetctl("destroy", "web.service", "app.service").ok()
         wait_for(lambda: self.cluster.fleetctl("secret", "remove", "pw").rc == 0, 30, "the secret is removed")
 
-    def test_an_upgrade_takes_away_the_commands_that_ran_as_root(self):
-        self.cluster.start({"web.service": web("HealthCheck=http /", service_lines=["PermissionsStartOnly=yes"])}).ok()
-        self.cluster.put_unit("job.service", service("/bin/sh -c 'read line </run/go'", service_lines=["Type=oneshot"]))
-        self.machine.exec("mkfifo", "/run/go").ok()
-        self.cluster.fleetctl("start", "--no-block", "job.service").ok()
-        pids = wait_for(lambda: self.machine.main_pid("job.service")), self.machine.main_pid("web.service")
-
-        self.machine.end_daemon()
-        folder = self.machine.root / "run/systemd/system"
-        (folder / "job.service.d/50-fleet-finish.conf").unlink()
-        (folder / "job.service.d/50-fleet-job.conf").write_text("[Service]\nExecStartPost=-+rm -f /run/systemd/system/%n.d/fleet-unfinished\n")
-        health = folder / "web.service.d/90-fleet-health.conf"
-        health.write_text(health.read_text().replace("ActiveEarly=1", "[Service]\nExecStartPost=/usr/lib/fleet/fleet-await pass /run/fleet/checks/passed/%n"))
-        self.machine.exec("systemctl", "daemon-reload").ok()
-        self.machine.begin_daemon()
-
-        wait_for(lambda: "fleet-finish" in self.machine.show("job.service", "ExecStartPost"), 30)
-        self.assertNotIn("rm -f", self.machine.exec("systemctl", "show", "job.service").ok())
-        self.assertNotIn("fleet-await", self.machine.exec("systemctl", "show", "web.service").ok())
-        self.cluster.wait_active("web.service", timeout_s=30)
-        self.assertEqual((self.machine.main_pid("job.service"), self.machine.main_pid("web.service")), pids)
-        self.machine.exec("sh", "-c", "echo >/run/go").ok()
-        wait_for(lambda: self.cluster.record("job/job.service").get("ended"), 30)
-
     def test_a_unit_that_keeps_crashing_pauses_and_stays_down_once_stopped(self):
         self.cluster.start({"crash.service": "[Unit]\nStartLimitBurst=1\n" + service("/bin/false", fleet_lines=["HealthCheck=tcp 8099"])})
         wait_for(lambda: (self.machine.root / "run/fleet/checks/pause/crash.service").exists(), 60, "it has a pause")

@@ -363,7 +363,7 @@ class Members(RecoveryTest):
             fleetd(machine, "join", "--store", m1.address, token).ok()
 
         m4.power_off()
-        m1.fleetctl("destroy", "on-m4.service").ok()
+        self.assertEqual(m1.fleetctl("destroy", "on-m4.service").rc, 1)
         m1.fleetctl("remove", "m4", timeout_s=120).ok()
         m4.power_on()
         self.await_finding(m4, "it was removed from the cluster")

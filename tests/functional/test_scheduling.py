@@ -75,7 +75,7 @@ class Scheduling(ClusterTest):
         self.cluster.start({"x.service": service(fleet_lines=["Conflicts=y.service", "MachineMetadata=role=r1"])}).ok()
         self.cluster.put_unit("y.service", service(fleet_lines=["MachineMetadata=role=r1"]))
         self.assertEqual(self.cluster.fleetctl("start", "--block-attempts=1", "y.service").rc, 1)
-        wait_for(lambda: "conflicts with x.service" in self.cluster.units()["y.service"]["why"], what="y.service is kept out by x.service")
+        wait_for(lambda: "x.service conflicts with it" in self.cluster.units()["y.service"]["why"], what="y.service is kept out by x.service")
 
     def test_a_companion_follows_its_unit(self):
         self.cluster.start({"filler.service": service(), "main.service": service()}).ok()

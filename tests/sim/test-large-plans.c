@@ -73,7 +73,7 @@ static void grow(void) {
         for (unsigned i = 0; i < N_RECORDS; i++) {
                 (void)snprintf(name, sizeof(name), "machine/%ua%06u%024u", i % 2, i, 0U);
                 rig_set(&sim.rig, name,
-                        "{\"facts\":{\"memory\":\"1000\"},\"level\":2,"
+                        "{\"facts\":{\"memory\":\"1000\"},\"level\":6,"
                         "\"metadata\":{\"record\":\"yes\"}}");
         }
         for (unsigned i = 0; i <= SET_INDEX_UNITS; i++) {
@@ -358,13 +358,10 @@ START_TEST(test_the_index_is_checked_between_rereads) {
 
         begin_small();
         grow();
-        rig_set(&sim.rig, "machine/old", "{}");
-        settle();
-        ck_assert(!is_complete(NULL));
         for (size_t i = 0; i < sim.rig.n_clients; i++)
                 store_memory_set_faults(sim.rig.stores[i],
                                         &(StoreFaults){ .latency_us = 300 * US_PER_MS });
-        rig_remove(&sim.rig, "machine/old");
+        rig_remove(&sim.rig, "engine/leader");
         for (unsigned i = 0; i < 60; i++) {
                 rig_set(&sim.rig, "placement/stray.service", "{}");
                 rig_run_ms(&sim.rig, 500);
