@@ -385,6 +385,9 @@ class Members(RecoveryTest):
         self.follow_manual("A lost quorum")
         for name in "m2", "m3":  # they are lost for good
             m1.exec("fleetctl", "remove", name, timeout_s=240).ok()
+        # The restart that follows a removal would cancel the stop below.
+        wait_for(lambda: "Restarting fleet-etcd" in m1.journal("fleet-members.service").rpartition("member of machine m3 out")[2]
+                 and m1.show("fleet-etcd.service", "ActiveState", "Job") == ["active", ""], 20, "etcd has been restarted")
         self.back_up(m1)
         m1.exec("sh", "-c", "systemctl stop fleet-etcd && rm -r /var/lib/fleet-etcd/member && systemctl restart fleet").ok()
         self.await_finding(m1, "has lost its data.*'fleetd restore --replicated'")
