@@ -249,7 +249,7 @@ class SystemdAndUnits(OneMachine):
         for name, text in texts.items():
             self.assertEqual((self.machine.root / "run/fleet/units" / name).read_text(), text)
 
-        # Files as an earlier version left them: the next daemon updates them without touching a unit.
+        # The next daemon puts back a drop-in that was removed, without touching a unit.
         self.machine.exec("sh", "-c", "rm /run/systemd/system/*.d/00-fleet.conf && systemctl daemon-reload").ok()
         self.assertEqual(self.machine.show("well.service", "IgnoreOnIsolate"), "no")
         self.machine.exec("systemctl", "restart", "fleet").ok()

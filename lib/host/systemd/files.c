@@ -250,6 +250,29 @@ void systemd_files_clear(HostSystemd *host) {
 
 /* Adopting the files found at startup */
 
+/* Does the unit have a link? Without one, systemd cannot have loaded it. */
+static bool is_linked(const HostSystemd *host, const char *name) {
+        char path[PATH_MAX];
+        struct stat st;
+
+        (void)snprintf(path, sizeof(path), "%s/%s", host->link_directory, name);
+        return lstat(path, &st) >= 0;
+}
+
+/* The drop-in that marks a unit as fleet's is gone after `systemctl revert`, and after a boot if the
+ * unit's file is not in /run. An Exclusive unit gets it back with its next load. */
+static void adopt_isolation(HostSystemd *host, const char *name) {
+        const char *directory = host->link_directory;
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        if (!directory || isolation_is_set(directory, name) ||
+            (guard_is_bound(directory, name) && !guard_has_drop_in(directory, name)))
+                return;
+        if (unit_directory_parse(&host->directory, name, &file) >= 0 &&
+            isolation_set(directory, name, file) > 0 && is_linked(host, name))
+                (void)unit_directory_set_stale(&host->directory, true);
+}
+
 static int adopt(const char *name, void *userdata) {
         HostSystemd *host = userdata;
         char hash[UNIT_HASH_BYTES];
@@ -263,6 +286,7 @@ static int adopt(const char *name, void *userdata) {
         r = host_entry_add(&host->base, name, &entry);
         if (r == 0) {
                 memcpy(entry->unit.hash, hash, UNIT_HASH_BYTES);
+                adopt_isolation(host, name);
                 systemd_outcome_adopt(host, name);
         }
         return r;

@@ -218,6 +218,31 @@ START_TEST(test_file_changed_during_a_job) {
 END_TEST
 
 /* A change to the file during a load is noticed when the load has ended. */
+START_TEST(test_adoption_restores_a_reverted_drop_in) {
+        Harness *harness = harness_open(HARNESS_SYSTEMD);
+        const char *const names[] = { "a.service", "b.service" };
+        char link[160], drop_in[200];
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                ck_assert_int_eq(do_load(harness, names[i], plain), 0);
+                ck_assert_int_eq(do_start(harness, names[i]), 0);
+                (void)snprintf(link, sizeof(link), "%s/systemd/user/%s", harness->directory,
+                               names[i]);
+                (void)snprintf(drop_in, sizeof(drop_in), "%s.d/00-fleet.conf", link);
+                ck_assert_int_eq(unlink(drop_in), 0);
+        }
+        for (int i = 0; i < 2; i++) {
+                harness_stop(harness);
+                fake_systemd_forget_calls(harness->systemd);
+                harness_start(harness);
+                harness_until_ready(harness);
+                ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), i == 0);
+        }
+        ck_assert_uint_eq(fake_systemd_unit_starts(harness->systemd, "a.service"), 1);
+        harness_close(harness);
+}
+END_TEST
+
 START_TEST(test_file_changed_during_a_load) {
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
         char hash[UNIT_HASH_BYTES];
@@ -371,23 +396,15 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_subscribes_first,
-                test_crash_before_reload,
-                test_adoption_links_again,
-                test_foreign_units_are_ignored,
-                test_foreign_reload_is_noticed,
-                test_foreign_reload_during_adoption,
-                test_loss_with_calls_in_flight,
-                test_adoption_of_a_bad_file,
-                test_file_changed_during_a_job,
-                test_file_changed_during_a_load,
-                test_load_links_again,
-                test_file_mended_by_hand,
-                test_unit_without_a_file_is_read_again,
-                test_reading_is_refused,
-                test_reading_without_an_answer,
-                test_new_survives_oom,
-                test_bad_options,
+                test_subscribes_first,           test_crash_before_reload,
+                test_adoption_links_again,       test_foreign_units_are_ignored,
+                test_foreign_reload_is_noticed,  test_foreign_reload_during_adoption,
+                test_loss_with_calls_in_flight,  test_adoption_of_a_bad_file,
+                test_file_changed_during_a_job,  test_adoption_restores_a_reverted_drop_in,
+                test_file_changed_during_a_load, test_load_links_again,
+                test_file_mended_by_hand,        test_unit_without_a_file_is_read_again,
+                test_reading_is_refused,         test_reading_without_an_answer,
+                test_new_survives_oom,           test_bad_options,
         };
 
         return tests_run("host systemd", tests, ELEMENTSOF(tests));
