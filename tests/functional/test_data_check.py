@@ -69,9 +69,9 @@ class DataCheck(ClusterTest):
 
     def test_units_mount_their_disks_themselves(self):
         names = "pre", "found"
-        self.shell("mkdir -p /disks/pre /disks/found /srv/pre /srv/found /srv/idle; mount --bind /disks/found /srv/found")
+        self.shell("mkdir -p /disks/pre /disks/found /srv/pre /srv/found /srv/pre-idle /srv/found-idle; mount --bind /disks/found /srv/found")
         mount = "mountpoint -q /srv/%N || mount --bind /disks/%N /srv/%N"
-        paths = ["DataPath=/srv/%N", "DataPath=/srv/idle"]  # the second stays empty
+        paths = ["DataPath=/srv/%N", "DataPath=/srv/%N-idle"]  # the second stays empty
         early = database("/srv/%N", f"ExecStartPre=-/bin/sh -c '{mount}; touch /srv/%N/initialized'", fleet_lines=paths)
         self.cluster.start({"pre.service": early, "found.service": early}).ok()
         for name in names:

@@ -223,7 +223,7 @@ class Backups(TransferTest):
     def test_a_rehearsal_fills_another_unit_and_leaves_the_source_alone(self):
         self.start_db("shop", others={
             "staging.service": service(service_lines=["DynamicUser=yes", "StateDirectory=staging"], fleet_lines=["Data=local", "BackupKeep=days=0 last=1"]),
-            "twin.service": service(service_lines=["DynamicUser=yes", "StateDirectory=shop"], fleet_lines=["Data=local"])})
+            "twin.service": service(service_lines=["DynamicUser=yes", "User=shop", "StateDirectory=shop"], fleet_lines=["MachineOf=shop.service"])})
         snapshot = back_up(self.cluster, "shop")
         self.rows(self.m2, "shop").write_text("second")
         self.rows(self.m2, "staging").write_text("trial")
