@@ -61,7 +61,7 @@ class Files(ClusterTest):
         other = next(other for other in self.cluster.machines if other is not machine)
         wait_for(lambda: "secret: 2" in other.journal("shop.service"), timeout_s=30, what="the unit's output on the other machine")
 
-        self.cluster.fleetctl("destroy", "shop.service", machine=other).ok()
+        self.assertIn("may still run on the lost machine", self.cluster.fleetctl("destroy", "shop.service", machine=other).err)
         wait_for(lambda: not (other.root / "run/fleet/files/shop.service").exists(), what="its files are gone")
 
     def test_a_missing_file_is_named(self):

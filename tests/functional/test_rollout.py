@@ -132,7 +132,8 @@ class ReplaceGlobal(ClusterTest):
         self.assertEqual(after[1:], before[1:])
 
         # Whoever starts the unit now gets what runs.
-        self.cluster.fleetctl("start", self.UNIT).ok()
+        rc, out, err = self.cluster.fleetctl("start", self.UNIT)
+        self.assertEqual((rc, out.count("launched on"), "add --replace" in err), (1, 3, True), err)
         self.assertEqual(self.pids(), after)
 
     def test_it_goes_on_where_it_stopped(self):
