@@ -126,7 +126,7 @@ def describe(machine, container):
     environment = dict(entry.split("=", 1) for entry in (process / "environ").read_text().split("\0") if entry)
     generated = {container["Id"][:12], machine.name}
     return {
-        "image": container["Image"],
+        "image": sorted(json.loads(machine.exec("podman", "image", "inspect", container["Image"]).ok())[0]["RepoTags"]),  # fleet runs it by its digest
         "command": (process / "cmdline").read_text().split("\0"),
         "environment": {name: value for name, value in environment.items() if name not in ("HOSTNAME", "TERM")},
         "user": re.findall(r"(?m)^(?:Uid|Gid|CapBnd|NoNewPrivs):.*", (process / "status").read_text()),

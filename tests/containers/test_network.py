@@ -98,7 +98,7 @@ class NetworkTest(PodmanTest):
         self.assertEqual(first.show("net.service", "NRestarts"), "0")
         first.fleetctl("destroy", "web@1.container").ok()
         wait_for(lambda: "web@1" not in endpoints(first), what="the name is gone")
-        first.fleetctl("destroy", "net.service").ok()
+        self.assertIn("may still run on the lost machine", first.fleetctl("destroy", "net.service").err)
         self.assertNotRegex(first.exec("sh", "-ec", "ip link; ip route; nft list tables; podman network ls").ok(), r"fleet|10\.200")
 
 

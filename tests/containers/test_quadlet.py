@@ -206,7 +206,7 @@ class QuadletLife(QuadletTest):
         refused = start({"env.container": container(self.good, "EnvironmentFile=/etc/bad.env")})
         self.assert_fails(refused, 'status 125: Error: parsing file "/etc/bad.env"; see')
         self.assertNotIn("hunter2", refused.err)
-        lost = container(self.good, "PodmanArgs=--volume=/no\\x1bsuch" + "/folder" * 99 + ":/data", "[Service]", "Restart=always")
+        lost = container(self.good, "PodmanArgs=--volume=/no\\x1bsuch" + "/folder" * 99 + ":/data", "[Service]", "Restart=always", "[X-Fleet]", "Data=disposable")
         self.assert_fails(start({"lost.container": lost}), "Error: statfs /no such[/a-z]{300,400}; see")
 
 
