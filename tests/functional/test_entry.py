@@ -157,7 +157,7 @@ class Faults(EntryTest):
         second.exec("systemd-run", "--unit=squatter", "python3", "-m", "http.server", "80").ok()
         entry.wait_for_finding(r"the entry on m2.*port 80 is taken by python3 \(PID")
         second.exec("systemctl", "stop", "squatter").ok()
-        entry.apply().ok()
+        entry.apply("--reset-var=LOCAL").ok()
 
         entry.fleetctl("stop", "shop.service").ok()
         began = time.monotonic()
