@@ -50,11 +50,10 @@ class Story:
         self.units = self._draw_units(has_containers)
         self._draw_dependencies()
         self.steps = self._draw_steps()
-        if any(step.verb == "drain" for step in self.steps):
-            anchor = self.of_kind(*WITH_PROCESS)[0]
-            for unit in self.units:
-                if unit is not anchor:
-                    unit.lines.append(("X-Fleet", "MachineOf", anchor.file))
+        anchor = self.of_kind(*WITH_PROCESS)[0]
+        for unit in self.units:
+            if unit is not anchor:
+                unit.lines.append(("X-Fleet", "MachineOf", anchor.file))
 
     def of_kind(self, *kinds):
         return [unit for unit in self.units if unit.kind in kinds]

@@ -8,6 +8,7 @@ import re
 from collections import Counter
 
 from apps import ACTIVATORS, SERVICES, WITHOUT_PROGRAM
+from doctor import beside_open_store
 from world import Condition, Permit, Store
 
 ENDS = ("stopped", "finished", "failed", "killed")
@@ -309,7 +310,7 @@ class Scene:
                 raise Broken("states are true", unit, f"is {'not ' * ((unit, machine) in real)}listed as running on {machine}")
 
     def _judge_doctor(self):
-        rc, out, err = self.fleetctl("doctor")
+        rc, out, err = beside_open_store(self.fleetctl("doctor"))
         if self.wrong and rc != 1:
             raise Broken("doctor reports what is wrong", None, f"but it exits with {rc}, although {self.wrong[0]}:\n{out}{err}")
         if not self.wrong and rc != 0 and not self.is_open:
