@@ -76,3 +76,25 @@ bool attachments_have(const StrList *places, const char *path) {
         }
         return true;
 }
+
+static bool attaches(const UnitFile *file, const char *place) {
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
+                _cleanup_(freep) char *source = option->source ? locate(option->source) : NULL;
+
+                if (streq_optional(source, place))
+                        return true;
+        }
+        return false;
+}
+
+bool tree_attaches(const Tree *tree, const char *path) {
+        _cleanup_(freep) char *place = locate(path);
+
+        FOREACH_IN_ARRAY (const TreeFile, file, tree->files, tree->n_files)
+                if (file->file && attaches(file->file, place))
+                        return true;
+        FOREACH_IN_ARRAY (const DropIn, drop_in, tree->drop_ins.items, tree->drop_ins.n_items)
+                if (attaches(drop_in->file, place))
+                        return true;
+        return false;
+}

@@ -298,6 +298,7 @@ static void build(Builder *builder) {
                 return;
         drop_ins_sort(&builder->tree.drop_ins);
         tree_check_files(&builder->tree, builder->faults);
+        tree_check_suffixes(&builder->tree, builder->faults);
         if (add_units(builder) < 0 || add_activated(builder) < 0)
                 return;
 

@@ -6,6 +6,7 @@
 
 #include "fleetctl/folder/tree.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "fleetctl/folder/source.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
+#include "lib/base/slip.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/quadlet.h"
@@ -51,6 +53,7 @@ void tree_done(Tree *tree) {
         free(tree->files);
         drop_ins_done(&tree->drop_ins);
         free(tree->states);
+        strlist_done(&tree->mistyped);
         *tree = (Tree){ 0 };
 }
 
@@ -148,9 +151,50 @@ static void read_states(Walk *walk, const char *path, const struct stat *status,
                 faults_add(walk->faults, path, "it has a NUL byte: save it as UTF-8");
 }
 
+/* Is the first line that is no comment the header of a unit's section? */
+static bool begins_like_unit(const char *path) {
+        _cleanup_(freep) char *text = NULL;
+        struct stat status;
+        char *line;
+
+        if (stat(path, &status) < 0 || !S_ISREG(status.st_mode) ||
+            file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) < 0)
+                return false;
+        line = text + strspn(text, " \t\r\n\xef\xbb\xbf");
+        while (*line == '#' || *line == ';') {
+                line += strcspn(line, "\n");
+                line += strspn(line, " \t\r\n");
+        }
+        if (*line++ != '[')
+                return false;
+        line[strcspn(line, "]")] = '\0';
+        if (STREQ_ANY(line, "Unit", "Install", "X-Fleet"))
+                return true;
+        *line = (char)tolower((unsigned char)*line);
+        return unit_suffix_is_valid(line);
+}
+
+/* Notes a file that was meant to end in `wanted`. A mark as in "a.conf~" or "a.conf_" is no slip. */
+static void note_mistyped(Walk *walk, const char *path, const char *wanted) {
+        const char *dot = strrchr(basename(path), '.');
+
+        if (dot && !streq(dot + 1, wanted) && isalpha((unsigned char)dot[strlen(dot) - 1]) &&
+            is_slip_of(dot + 1, wanted) && begins_like_unit(path)) {
+                xstrlist_add(&walk->tree->mistyped, path);
+                xstrlist_add(&walk->tree->mistyped, wanted);
+        }
+}
+
 static int read_drop_ins(Walk *walk, const char *path, const char *name, const Level *level) {
         _cleanup_(freep) char *owner = xstrndup(name, strlen(name) - strlen(".d"));
+        _cleanup_(strlist_done) StrList names = { 0 };
 
+        (void)source_list(path, &names, NULL); /* source_read_drop_ins() reports a failure */
+        for (size_t i = 0; i < names.n_items; i++) {
+                _cleanup_(freep) char *inner = source_join(path, names.items[i]);
+
+                note_mistyped(walk, inner, "conf");
+        }
         xstrlist_add_once(&walk->folder->drop_in_places, level->path);
         return source_read_drop_ins(path, owner, &walk->folder->variables, &walk->tree->drop_ins,
                                     walk->faults);
@@ -192,8 +236,13 @@ static void warn_unsupported(Walk *walk, const char *path) {
 }
 
 static void check_other(Walk *walk, const char *path, const char *name) {
+        static const char types[][10] = { "automount", "container", "image",   "mount", "network",
+                                          "path",      "pod",       "service", "slice", "socket",
+                                          "swap",      "target",    "timer",   "volume" };
         Diag diag = { 0 };
 
+        for (size_t i = 0; i < ELEMENTSOF(types); i++)
+                note_mistyped(walk, path, types[i]);
         if (checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag) < 0)
                 faults_add(walk->faults, path, "%s", diag.message);
         else
@@ -401,6 +450,17 @@ void tree_check_files(Tree *tree, StrList *faults) {
                         target->name, file->name);
                 file->file = unit_file_free(file->file);
         }
+}
+
+void tree_check_suffixes(const Tree *tree, StrList *faults) {
+        const StrList *mistyped = &tree->mistyped;
+
+        for (size_t i = 0; i < mistyped->n_items; i += 2)
+                if (!tree_attaches(tree, mistyped->items[i]))
+                        faults_add(
+                                faults, mistyped->items[i],
+                                "its suffix looks mistyped: end its name in .%s, or in .disabled to leave it out",
+                                mistyped->items[i + 1]);
 }
 
 void tree_check_drop_ins(const Tree *tree, StrList *faults) {

@@ -44,6 +44,7 @@ typedef struct Tree {
         size_t n_files;
         DropIns drop_ins; /* not sorted */
         char *states;     /* owned; the text of fleet.states, or NULL */
+        StrList mistyped; /* pairs: the path of an ignored file, and the suffix that it nearly has */
 } Tree;
 
 /* Free everything and zero the struct. */
@@ -70,6 +71,9 @@ TreeFile *tree_find(const Tree *tree, const char *name);
 /* The file of the template of which this is an instance, or NULL. */
 TreeFile *tree_find_template(const Tree *tree, const char *name);
 
+/* It is a fault if a file was ignored only for a slip in its suffix, unless a unit attaches it. */
+void tree_check_suffixes(const Tree *tree, StrList *ret_faults);
+
 /* Check the sorted drop-ins. It is a fault if two have the same owner and name, or if one applies to no
  * unit (see drop_ins_claim()). */
 void tree_check_drop_ins(const Tree *tree, StrList *ret_faults);
@@ -84,3 +88,6 @@ void attachments_find(const Tree *tree, StrList *ret_places);
 
 /* Is the file at `path` one of these, or a directory that has only such files? */
 bool attachments_have(const StrList *places, const char *path);
+
+/* Does a unit or drop-in of the tree attach the file at `path`? */
+bool tree_attaches(const Tree *tree, const char *path);

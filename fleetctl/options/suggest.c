@@ -57,17 +57,6 @@ void suggestions_offer(Suggestions *suggestions, const char *name) {
                 suggestions->names[suggestions->n_names++] = name;
 }
 
-bool is_slip_of(const char *typed, const char *name) {
-        for (; *typed && strncasecmp(typed, name, 1) == 0; typed++)
-                name++;
-        if (!*typed || !*name)
-                return strlen(typed) + strlen(name) <= 1;
-        return strcasecmp(typed + 1, name) == 0 || strcasecmp(typed, name + 1) == 0 ||
-               strcasecmp(typed + 1, name + 1) == 0 ||
-               (strncasecmp(typed, name + 1, 1) == 0 && strncasecmp(typed + 1, name, 1) == 0 &&
-                strcasecmp(typed + 2, name + 2) == 0);
-}
-
 static void append_line(Diag *diag, const char *indent, const char *prefix, const char *text) {
         const size_t used = strlen(diag->message);
 

@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "lib/base/diag.h"
+#include "lib/base/slip.h"
 
 enum { SUGGESTIONS_MAX = 4 }; /* a longer list would not help the user */
 
@@ -22,10 +23,6 @@ typedef struct Suggestions {
  * it, where two swapped letters count as two edits (section 2.3 of tests/compatibility.md). Names
  * beyond SUGGESTIONS_MAX are dropped. */
 void suggestions_offer(Suggestions *suggestions, const char *name);
-
-/* Is `typed` the name, in any case, but for one letter that is added, dropped, replaced or swapped with
- * the next? This is strict enough to refuse something for. */
-bool is_slip_of(const char *typed, const char *name);
 
 /* Append the collected names to the message, each on a line of its own after a tab and `prefix`.
  * Appends nothing if there are none. Returns `code`. */

@@ -418,12 +418,23 @@ static int add_writable_paths(StrList *names, const char *value) {
         return r;
 }
 
+/* Only /var/lib is meant for state: a folder in /srv or /opt often holds nothing but code. */
+static int add_working_directory(StrList *names, const UnitFile *file) {
+        const char *path = unit_file_get_last(file, "Service", "WorkingDirectory") ?: "";
+        const char *rest;
+
+        path += *path == '-';
+        rest = begins_with(path, "%S/") ? path + strlen("%S/") : below_state(path);
+        return rest && *rest ? add_source(names, path, "") : 0;
+}
+
 int unit_data_list_writable(const UnitFile *file, StrList *ret_names) {
         _cleanup_(strlist_done) StrList own = { 0 }, paths = { 0 };
         int r = unit_data_list(file, NULL, &own);
 
         r = r ?: add_option(&paths, file, "Service", "ReadWritePaths", add_writable_paths);
         r = r ?: add_option(&paths, file, "Service", "ReadWriteDirectories", add_writable_paths);
+        r = r ?: add_working_directory(&paths, file);
         for (size_t i = 0; r == 0 && i < paths.n_items; i++)
                 if (!is_covered(&own, paths.items[i]))
                         r = strlist_add(ret_names, paths.items[i]);

@@ -27,8 +27,8 @@ int unit_data_list(const UnitFile *file, const char *unit, StrList *ret_names);
 /* Like unit_data_list(), from the names that it has returned without a unit. */
 int unit_data_expand(const StrList *names, const char *unit, StrList *ret_names);
 
-/* Append the names of the lasting folders in ReadWritePaths= that are not among the unit's data.
- * Returns 0 or -ENOMEM. */
+/* Append the names of the lasting folders in ReadWritePaths=, and of a WorkingDirectory= below
+ * /var/lib, that are not among the unit's data. Returns 0 or -ENOMEM. */
 int unit_data_list_writable(const UnitFile *file, StrList *ret_names);
 
 /* The kind of a name. `ret_rest` points into the name, after "volume:" or "state:". */

@@ -93,7 +93,7 @@ static int check_writable(const UnitFile *file, const char *name, StrList *warni
                 return -ENOMEM;
         return warn(
                 warnings,
-                "a move would leave behind what ReadWritePaths= names (%s): add DataPath=FOLDER to [X-Fleet] for each folder with data, or Data=%s if there is none",
+                "a move would leave behind what ReadWritePaths= or WorkingDirectory= names (%s): add DataPath=FOLDER to [X-Fleet] for each folder with data, or Data=%s if there is none",
                 folders,
                 unit_data_is_local(file) || quadlet_kind(name) != QUADLET_NONE ? "local"
                                                                                : "disposable");

@@ -80,6 +80,21 @@ class Slips(HintTest):
                     ("ReadWritePaths=/tmp /var/tmp/a -/var/log/a +/var/cache/a /dev/shm %t/a /etc", None),
                     ("StateDirectory=a\nReadWritePaths=/var/lib/a/ %S/a/b", None)])
 
+    def test_working_directory(self):
+        shop = "WorkingDirectory=/var/lib/shop\n"
+        self.judge([(shop, "(/var/lib/shop): add DataPath="), ("WorkingDirectory=-%S/shop", "add DataPath="), (shop + "StateDirectory=a", "or Data=local"),
+                    *((shop + line, None) for line in ("StateDirectory=shop", "WorkingDirectory=/srv/shop", "WorkingDirectory=/var/lib/")),
+                    *((shop + fleet(line), None) for line in ("DataPath=/var/lib/shop", "Data=disposable", "Global=true"))])
+
+    def test_mistyped_suffixes(self):
+        for command in ("verify", "plan", "apply --prune"):
+            self.refuses({"a.service": PLAIN, "b.servce": "# b\n\n" + PLAIN}, "b.servce: its suffix looks mistyped: end its name in .service,", command)
+            self.refuses({"a.service": PLAIN, "a.service.d/h.cnf": "[Service]\nIPAddressDeny=any\n"}, "end its name in .conf,", command)
+        self.assertEqual(self.cluster.units, {})
+        leftovers = {name + end: PLAIN for name in ("b.service", "a.service.d/h.conf") for end in ("~", ".bak", ".orig", ".disabled")}
+        self.expect({"a.service": PLAIN, **leftovers, "b.swp": "b0VIM", "b.patch": "--- a\n [Unit]\n", "my.cnf": PLAIN, "a.service.d/my.cnf": "[mysqld]\n"})
+        self.expect({"a.service": PLAIN + fleet("File=b.servce", "File=c"), "b.servce": PLAIN, "c/d.timers": PLAIN})
+
     def test_variables_beside_a_secret(self):
         uses = fleet("Secret=pw,type=env,target=PW")
         for word in ("${PASSWORD}", "$PASSWORD", '"$PASSWORD"', "'a ${PASSWORD}'"):
