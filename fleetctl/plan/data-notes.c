@@ -321,12 +321,12 @@ static void note_rename(Intent *intent, Change *change) {
         }
 }
 
-/* Is the unit pruned, and does no other unit take its data? */
-static bool leaves_data_unused(const Intent *intent, const Change *pruned) {
-        if (pruned->kind != CHANGE_PRUNE || !record_of(intent, pruned->name))
+/* Is the unit pruned, now or by a later --prune, and does no other unit take its data? */
+static bool leaves_data_unused(const Intent *intent, const Unit *old) {
+        if (!old || !data_is_outgoing(intent, old) || !record_of(intent, old->name))
                 return false;
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items)
-                if (strlist_has(&change->data_of, pruned->name))
+                if (strlist_has(&change->data_of, old->name))
                         return false;
         return true;
 }
@@ -359,14 +359,13 @@ static bool is_scaled(const Intent *intent, const char *unit) {
  * if both change in one step, as a unit with StateDirectory=%N does, or if it names the same data. */
 static bool may_replace(const Case *c, const StrList *names) {
         const DataRecord *record = c->record;
-        const Change *other;
+        const Unit *old = snapshot_unit(&c->intent->cluster, record->unit);
 
         if (record->is_forgotten || (names->n_items > 0) != (record->names.n_items > 0) ||
             streq(service_name(record->unit).text, service_name(c->change->name).text))
                 return false;
-        other = record->has_unit ? changes_search(&c->intent->changes, record->unit) : NULL;
-        if (other ? !leaves_data_unused(c->intent, other)
-                  : record->has_unit || !unit_data_overlaps(names, &record->names))
+        if (record->has_unit ? !leaves_data_unused(c->intent, old)
+                             : !unit_data_overlaps(names, &record->names))
                 return false;
         return !is_scaled(c->intent, record->unit) && !is_scaled(c->intent, c->change->name);
 }
@@ -409,7 +408,7 @@ static void note_creation(Intent *intent, Change *change) {
 
 void data_add_notes(Intent *intent) {
         FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
-                if (leaves_data_unused(intent, change))
+                if (leaves_data_unused(intent, change->current))
                         NOTE(change, "its data stays on machine %s",
                              place_of(record_of(intent, change->name)).text);
                 else if (change->data_of.n_items > 0)

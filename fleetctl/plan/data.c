@@ -65,8 +65,8 @@ void data_names_after(const Intent *intent, const UnitFile *file, const char *un
 
 /* --- renames --- */
 
-/* Is the unit pruned, or would --prune destroy it? An instance without a set goes with its template. */
-static bool is_outgoing(const Intent *intent, const Unit *unit) {
+/* An instance without a set goes with its template. */
+bool data_is_outgoing(const Intent *intent, const Unit *unit) {
         const Change *change = changes_get(&intent->changes, unit->name);
 
         if (change)
@@ -160,7 +160,7 @@ static void consider_rename(const Intent *intent, const Unit *old, const StrList
 static bool is_left_over(const Intent *intent, const DataRecord *record) {
         const Unit *old = snapshot_unit(&intent->cluster, record->unit);
 
-        if (record->is_forgotten || (old ? !is_outgoing(intent, old) : record->has_unit))
+        if (record->is_forgotten || (old ? !data_is_outgoing(intent, old) : record->has_unit))
                 return false;
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
                 /* Its service stays, and may be scaled up again. */
@@ -243,7 +243,7 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag) {
         FOREACH_IN_ARRAY (const Unit, old, units->units, units->n_units) {
                 _cleanup_(strlist_done) StrList names = { 0 };
 
-                if (!old->options || !is_outgoing(intent, old) || found_is_global(old) ||
+                if (!old->options || !data_is_outgoing(intent, old) || found_is_global(old) ||
                     unit_data_is_waived(old->options) || quadlet_kind(old->name) == QUADLET_VOLUME)
                         continue;
                 data_names_before(intent, old->options, old->name, &names);

@@ -21,6 +21,9 @@ int data_find_renames(Client *client, Intent *intent, Diag *diag);
  * first. */
 void data_order_renames(Changes *changes);
 
+/* Is the unit pruned, or would --prune destroy it? */
+bool data_is_outgoing(const Intent *intent, const Unit *unit);
+
 /* Does the old or the new content of the change name data, or make it local? */
 bool data_is_concerned(const Change *change);
 

@@ -420,6 +420,7 @@ START_TEST(test_a_change_that_leaves_the_data_is_refused) {
         site_write_folder(&site);
         add("b.service", GOOD, "%N", "");
         expect("apply --prune=all", 1, "and not on that of a.service");
+        expect("apply", 1, "and not on that of a.service");
         expect("destroy a.service", 0, "");
         add("a.service", GOOD, "new", "");
         expect_file("start", "a.service", 1, "unless you have filled state:new");
@@ -430,6 +431,9 @@ START_TEST(test_a_change_that_leaves_the_data_is_refused) {
         expect_file("start --replace" LEAVE, "a.service", 0, "");
         expect("rollback a.service", 0, "");
         ck_assert_uint_eq(n_begun, 3);
+        expect_file("start --replace", "a.service", 1, "add --leave-data=a.service");
+        expect_file("start --replace" LEAVE, "a.service", 0, "");
+        ck_assert_uint_eq(n_begun, 4);
         end();
 }
 END_TEST
