@@ -95,6 +95,6 @@ def same(text):
     for line in text.splitlines():
         for pattern, name in _VARIABLE:
             line = pattern.sub(name, line)
-        if line.strip():
+        if line.strip() and not re.fullmatch(r"Waiting for .* to serve", line.strip()):  # only a busy host takes long enough for that
             lines.append(line.strip())
     return sorted(lines)
