@@ -217,9 +217,9 @@ class Quadlet(RequestTest):
         """It continues the line in a Quadlet file and in its drop-ins, and not for systemd."""
         for name in ("a.container", "a.container.d/1.conf", "container.d/2.conf", "b.service"):
             self.file(name, "[Container]\nExec=sleep \\ \n  1000\nImage=a\n")
-        self.do("submit a.container b.service")
-        self.assertEqual([[option["value"] for option in options] for options in self.asked("options")],
-                         [["sleep 1000", "a"] * 3, ["sleep \\ ", "a"]])
+        self.do("submit a.container")
+        self.assertEqual([[option["value"] for option in options] for options in self.asked("options")], [["sleep 1000", "a"] * 3])
+        self.assertIn("b.service: line 3 has no effect", self.do("submit b.service", 1).stderr)
 
     def test_backslash_at_the_end_of_a_file(self):
         """It does not swallow a drop-in. Where nothing follows it stays, and so does the hash."""
