@@ -26,6 +26,7 @@ typedef struct Losses {
         const Found *found;
         const LostWatch *watch;
         StrList absent; /* the awaited machines that have left the cluster during the command */
+        StrList doubts; /* a sentence for each copy */
         bool is_unconfirmed; /* a copy may still run */
 } Losses;
 
@@ -58,6 +59,7 @@ void lost_watch_done(LostWatch *watch) {
 
 static void losses_done(Losses *losses) {
         strlist_done(&losses->absent);
+        strlist_done(&losses->doubts);
 }
 
 /* Returns the time within which an Exclusive unit stops, or 0 for other units. */
@@ -122,11 +124,14 @@ static void note_copy(Losses *losses, const Unit *unit, const Event *loss, bool 
                 const uint32_t left_s = stop_s - (uint32_t)passed_s;
 
                 losses->is_unconfirmed |= !losses->watch->awaits_locks;
-                cli_warn("%s may still run on the lost machine %s, for at most %u s", unit->name,
-                         machine_name(loss->machine, loss->hostname, false).text, left_s);
+                xstrlist_addf(&losses->doubts,
+                              "%s may still run on the lost machine %s, for at most %u s",
+                              unit->name, machine_name(loss->machine, loss->hostname, false).text,
+                              left_s);
         } else if (stop_s == 0 && !is_given_up) {
                 losses->is_unconfirmed = true;
-                cli_warn(
+                xstrlist_addf(
+                        &losses->doubts,
                         "%s may still run on the lost machine %s, until that returns. If it is off for good, run: fleetctl remove %s",
                         unit->name, machine_name(loss->machine, loss->hostname, false).text,
                         loss->machine);
@@ -334,18 +339,14 @@ static int check_gone(Client *client, const HistoryPage *page, Losses *losses, D
         return r;
 }
 
-/* Fills in `losses`, and prints the warnings. A cluster without a history is no error. */
-static int find_losses(Client *client, Losses *losses, Diag *diag) {
+/* Fills in what the history says now. */
+static int read_losses(Client *client, Losses *losses, Diag *diag) {
         const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
-        _cleanup_(strlist_done) StrList just_gone = { 0 };
-        Diag cause = { 0 };
-        int listed, r;
+        int r;
 
-        listed = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
-                         ?: list_absent(client, &losses->watch->unrecorded, &just_gone, &cause);
-        if (losses->absent.n_items > 0 || just_gone.n_items > 0)
-                sleep_ms(RECORDING_MS);
+        strlist_done(&losses->doubts);
+        losses->is_unconfirmed = false;
         r = client_history(client, &query, &page, diag) ?: check_gone(client, &page, losses, diag);
 
         /* A cluster need not keep a history. Then nothing shows that the machine was shut down. */
@@ -355,20 +356,40 @@ static int find_losses(Client *client, Losses *losses, Diag *diag) {
                 if (last && last->kind == EVENT_GONE)
                         continue;
                 losses->is_unconfirmed = true;
-                cli_warn("units may still run on the lost machine %s, until that returns",
-                         losses->absent.items[i]);
+                xstrlist_addf(&losses->doubts,
+                              "units may still run on the lost machine %s, until that returns",
+                              losses->absent.items[i]);
+        }
+        return is_transient(r) ? r : 0;
+}
+
+/* The history lags. So it is read again if a machine has just gone, and before it fails a command: the
+ * machine may just have returned, or been removed. */
+static int find_losses(Client *client, Losses *losses, Diag *diag) {
+        _cleanup_(strlist_done) StrList just_gone = { 0 };
+        Diag cause = { 0 };
+        const int listed = list_absent(client, &losses->watch->awaited, &losses->absent, &cause)
+                                   ?: list_absent(client, &losses->watch->unrecorded, &just_gone,
+                                                  &cause);
+        int r = read_losses(client, losses, diag);
+
+        if (losses->is_unconfirmed || losses->absent.n_items > 0 || just_gone.n_items > 0) {
+                sleep_ms(RECORDING_MS);
+                r = read_losses(client, losses, diag);
         }
         if (listed < 0)
                 return diag_set(diag, listed,
                                 "cannot find out whether a machine was lost meanwhile: %s",
                                 diag_cause(&cause, listed));
-        return is_transient(r) ? r : 0;
+        return r;
 }
 
 int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch, Diag *diag) {
         _cleanup_(losses_done) Losses losses = { .found = found, .watch = watch };
         const int r = find_losses(client, &losses, diag);
 
+        for (size_t i = 0; i < losses.doubts.n_items; i++)
+                cli_warn("%s", losses.doubts.items[i]);
         if (losses.is_unconfirmed)
                 return diag_set(
                         diag, -EHOSTDOWN,

@@ -40,7 +40,8 @@ class TransferTest(JoinedTest):
         for machine in self.cluster.running():
             wrap(machine, "rsync", None)
         if units := self.cluster.units():
-            self.cluster.fleetctl("destroy", *units).ok()
+            self.cluster.fleetctl("destroy", "--no-block", *units).ok()  # a machine may be between two leases
+            wait_for(lambda: not self.cluster.states(), WAIT_S, "no unit is reported")
         self.cluster.fleetctl("undrain", "m*").ok()
 
     def start_on_m2(self, units):

@@ -524,7 +524,6 @@ START_TEST(test_stop_names_copies_on_lost_machines) {
 
                 if (i == 1) {
                         follow_advice();
-                        rig_run_ms(&site->sim.rig, 2000);
                         EXPECT(0, "stop %s", units[i]);
                         ck_assert_ptr_null(strstr(shop.output, "may still run"));
                 }
