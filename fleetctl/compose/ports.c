@@ -3,6 +3,7 @@
 /* ports, expose and --domain. */
 
 #include "fleetctl/compose/project.h"
+#include "lib/unit/options/endpoint.h"
 
 /* An entry of ports or expose. Absent parts are empty, and a port may be a range. */
 typedef struct Mapping {
@@ -161,13 +162,43 @@ static void refuse_middlewares(const Container *container) {
                 }
 }
 
+/* An update then waits for the port to listen. Of several ports, some may be meant to stay closed, such
+ * as a debugger's; and Port= would offer one that is not published to all to the other projects. */
+static void declare_only_port(Container *container, const Mapping *port) {
+        const char *unit = document_format(container->document, "%s.container", container->name);
+
+        if (*port->published && !strchr(port->target, '-') &&
+            STREQ_ANY(port->address, "", "0.0.0.0") && !container->is_job &&
+            endpoint_labels(unit, &(EndpointLabels){ 0 }))
+                container_add(container, IN_FLEET, "Port=%s", port->target);
+}
+
+static void declare_http_port(Container *container, const StrList *chosen,
+                              const StrList *possible) {
+        const StrList *http = chosen->n_items > 0 ? chosen : possible;
+
+        refuse_middlewares(container);
+        if (http->n_items == 1)
+                container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);
+        else if (chosen->n_items > 1)
+                node_fault(
+                        container->document, container->node,
+                        "--domain names the ports %s and %s, but the import gives all domains of a service one port: choose one",
+                        chosen->items[0], chosen->items[1]);
+        else
+                node_fault(
+                        container->document, container->node,
+                        "say which one of the container's ports serves HTTP: --domain=%s:PORT=HOST",
+                        container->node->key);
+}
+
 void ports_translate(Container *container) {
         Document *document = container->document;
         _cleanup_(strlist_done) StrList chosen = { 0 }, possible = { 0 };
         const bool has_domain = add_domains(container, &chosen);
         const char *mode = node_text(document, node_get(container->node, "network_mode"));
-        const StrList *http;
-        Mapping port;
+        Mapping port, last_tcp = { 0 };
+        unsigned n_tcp = 0;
 
         FOREACH_CHILD (node, node_expect(document, node_get(container->node, "ports"), NODE_LIST)) {
                 if (!read_mapping(document, node, &port))
@@ -188,28 +219,20 @@ void ports_translate(Container *container) {
                 else if (container->joined || STREQ_ANY(mode, "host", "none"))
                         node_ignore(document, node,
                                     "with this network_mode, a container publishes no ports");
-                else
+                else {
                         publish(container, &port);
+                        if (!*port.protocol) {
+                                last_tcp = port;
+                                n_tcp++;
+                        }
+                }
         }
         /* Containers in one network reach all of each other's ports, so expose only documents them. */
         FOREACH_CHILD (node, node_expect(document, node_get(container->node, "expose"), NODE_LIST))
                 if (read_mapping(document, node, &port) && may_be_http(&port))
                         xstrlist_add_once(&possible, port.target);
-        if (!has_domain)
-                return;
-
-        refuse_middlewares(container);
-        http = chosen.n_items > 0 ? &chosen : &possible;
-        if (http->n_items == 1)
-                container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);
-        else if (chosen.n_items > 1)
-                node_fault(
-                        document, container->node,
-                        "--domain names the ports %s and %s, but the import gives all domains of a service one port: choose one",
-                        chosen.items[0], chosen.items[1]);
-        else
-                node_fault(
-                        document, container->node,
-                        "say which one of the container's ports serves HTTP: --domain=%s:PORT=HOST",
-                        container->node->key);
+        if (has_domain)
+                declare_http_port(container, &chosen, &possible);
+        else if (n_tcp == 1)
+                declare_only_port(container, &last_tcp);
 }

@@ -263,6 +263,11 @@ static bool is_followed(const Container *container) {
         return false;
 }
 
+static bool says_how_to_stop(const Container *container) {
+        return node_find(container->node, "stop_signal") ||
+               node_find(container->node, "stop_grace_period");
+}
+
 /* After a boot, Docker starts only what it always restarts, whereas fleet starts all but finished jobs.
  * That does a server no harm, but a script that has filled the project's database would do so again. */
 void process_find_job(Container *container) {
@@ -274,7 +279,7 @@ void process_find_job(Container *container) {
                                     node_find(container->node, "entrypoint"));
 
         if (container->is_job || container->is_awaited || ports_are_named(container) ||
-            has_check(container))
+            has_check(container) || (!says_no && says_how_to_stop(container)))
                 return;
         if (says_no && !is_followed(container)) {
                 container->is_job = true;

@@ -179,12 +179,18 @@ class Translating(ImportTest):
             self.translate('restart: "no"', line, flags=flags)
             self.assertEqual(self.values("Type"), [])
 
+    def test_an_update_waits_for_the_only_published_port(self):
+        for ports, declared in (("'80:8080'", ["8080"]), ("'80:8080', '81:81/udp'", ["8080"]), ("'80:80', '9229:9229'", []), ("'127.0.0.1:80:80'", []),
+                                ("'80'", []), ("'80-81:80-81'", [])):
+            self.translate(f"ports: [{ports}]")
+            self.assertEqual(self.values("Port"), declared, ports)
+
     def test_a_service_that_may_be_a_script_must_say_so(self):
         alone, needed = "  db: {image: a}\n", "  db: {image: a, depends_on: [web]}\n"
         for lines, rest, advice in ((["command: seed"], alone, "restart: no"), (["entrypoint: seed", "restart: on-failure:3"], alone, "restart: no"),
                                     (["command: seed"], needed, "service_completed"), (['restart: "no"'], needed, "service_completed")):
             self.assertRegex(self.translate(*lines, rest=rest, code=1), "compose.yaml:2: .*restart: unless-stopped.*" + advice)
-        for line, rest, types in (("restart: unless-stopped", needed, []), ("restart: no", alone, ["oneshot"]),
+        for line, rest, types in (("restart: unless-stopped", needed, []), ("stop_signal: SIGINT", needed, []), ("restart: no", alone, ["oneshot"]),
                                   ("", "  db: {image: a, depends_on: {web: {condition: service_completed_successfully}}}\n", ["oneshot"])):
             self.translate("command: seed", line, rest=rest)
             self.assertEqual(self.values("Type"), types)
