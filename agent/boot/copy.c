@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/number.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 
@@ -59,10 +60,7 @@ static const char *take_field(const char **text, const char *end) {
 static bool take_number(const char **text, const char *end, uint64_t *ret_number) {
         const char *field = take_field(text, end);
 
-        if (!field || !*field || field[strspn(field, "0123456789")])
-                return false;
-        *ret_number = strtoull(field, NULL, 10);
-        return *ret_number <= INT64_MAX;
+        return field && number_parse_within(field, 0, INT64_MAX, ret_number) == 0;
 }
 
 static bool take_entry(const char **text, const char *end, CopyEntry *ret_entry) {

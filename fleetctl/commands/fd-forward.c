@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "fleetctl/cli.h"
-#include "fleetctl/ssh/unix-socket.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/unix-socket.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
 
@@ -62,7 +62,7 @@ static int join(int socket_fd) {
 
 static int run(Cli *cli) {
         const char *path = cli->args.items[0];
-        _cleanup_(fd_closep) int fd = unix_socket_connect(path);
+        _cleanup_(fd_closep) int fd = unix_socket_connect(path, 0);
         int r;
 
         if (fd < 0)

@@ -17,6 +17,7 @@
 #include "fleetctl/units/wait.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/number.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
@@ -45,13 +46,13 @@ static void scale_done(Scale *scale) {
 static int read_word(Scale *scale, const char *word, Diag *diag) {
         _cleanup_(freep) char *left = NULL, *name = NULL;
         const char *sign = strchr(word, '=');
-        unsigned long count;
+        uint64_t count = 0;
+        const int r = sign ? number_parse_within(sign + 1, 0, INSTANCES_MAX, &count) : -EINVAL;
 
-        if (!sign || !sign[1] || sign[1 + strspn(sign + 1, "0123456789")] != '\0')
+        if (!sign || r == -EINVAL)
                 return diag_set(diag, -EINVAL,
                                 "%.300s: expected TEMPLATE=NUMBER, as in web@.service=5", word);
-        count = strtoul(sign + 1, NULL, 10);
-        if (count > INSTANCES_MAX)
+        if (r < 0)
                 return diag_set(diag, -EINVAL, "%.300s: the maximum is %d", word, INSTANCES_MAX);
 
         left = xstrndup(word, (size_t)(sign - word));

@@ -4,6 +4,7 @@
 
 #include "fleetctl/compose/document.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/number.h"
 
 void document_done(Document *document) {
         for (size_t i = 0; i < document->n_blocks; i++)
@@ -206,12 +207,11 @@ bool node_boolean(Document *document, Node *node, bool fallback) {
 
 unsigned node_count(Document *document, Node *node, unsigned fallback) {
         const char *text = node_text(document, node);
+        uint64_t count = fallback;
 
-        if (text && text_consists_of(text, DIGITS) && strlen(text) <= 6)
-                return (unsigned)strtoul(text, NULL, 10);
-        if (text)
+        if (text && number_parse_within(text, 0, 999999, &count) < 0)
                 node_refuse(document, node, "write a whole number, up to 999999");
-        return fallback;
+        return (unsigned)count;
 }
 
 unsigned node_seconds(Document *document, Node *node, unsigned fallback_s) {

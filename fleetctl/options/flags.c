@@ -20,7 +20,10 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
+#include "lib/base/timespan.h"
 
 enum { SECONDS_MAX = 24 * 60 * 60 }; /* a longer wait is a typing error */
 
@@ -109,29 +112,21 @@ static int parse_bool(const char *text, bool *ret_value) {
 }
 
 static int parse_count(const char *text, uint64_t min, uint64_t max, Count *ret_count) {
-        char *end;
-        /* A number that overflows becomes the largest one, which is beyond any `max`. */
-        const unsigned long long value = strtoull(text, &end, 10);
+        uint64_t value;
 
-        if (!isdigit((unsigned char)text[0]) || *end != '\0' || value < min || value > max)
+        if (number_parse_within(text, min, max, &value) < 0)
                 return -EINVAL;
         *ret_count = (Count){ value, true };
         return 0;
 }
 
-/* Accepts only plain decimal numbers: nobody means the other forms that strtod(3) reads. */
-static int parse_seconds(const char *text, uint64_t *ret_ms) {
-        double seconds;
-        char *end;
+static int parse_duration(const char *text, uint64_t *ret_ms) {
+        uint64_t us;
 
-        if (text[0] == '\0' || strspn(text, "0123456789.") != strlen(text))
+        if (timespan_parse(text, &us) < 0 || us < US_PER_MS ||
+            us > (uint64_t)SECONDS_MAX * US_PER_S)
                 return -EINVAL;
-
-        seconds = strtod(text, &end);
-        if (*end != '\0' || seconds * 1000 < 1 || seconds > SECONDS_MAX)
-                return -EINVAL;
-
-        *ret_ms = (uint64_t)(seconds * 1000);
+        *ret_ms = us / US_PER_MS;
         return 0;
 }
 
@@ -146,7 +141,7 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
         case FLAG_PORT:
                 return parse_count(text, 1, UINT16_MAX, field);
         case FLAG_SECONDS:
-                return parse_seconds(text, field);
+                return parse_duration(text, field);
         case FLAG_FORMAT:
                 *(bool *)field = streq(text, "json");
                 return streq(text, "json") || streq(text, "table") ? 0 : -EINVAL;
@@ -229,7 +224,7 @@ int flag_assign(const Flag *flag, const char *value, Options *options, Diag *dia
                 [FLAG_BOOL] = "true or false",
                 [FLAG_COUNT] = "a whole number of 0 or more",
                 [FLAG_PORT] = "a port, from 1 to 65535",
-                [FLAG_SECONDS] = "seconds, from 0.001 to a day",
+                [FLAG_SECONDS] = "seconds, or a duration such as 5m; from 1ms to a day",
                 [FLAG_FORMAT] = "table or json",
         };
 

@@ -13,7 +13,7 @@ typedef enum FlagKind {
         FLAG_BOOL,     /* no value, or =true/=false; bool */
         FLAG_COUNT,    /* a whole number; Count */
         FLAG_PORT,     /* a port number, from 1 to 65535; Count */
-        FLAG_SECONDS,  /* seconds, more than 0, may have a fraction; uint64_t milliseconds */
+        FLAG_SECONDS,  /* a duration of more than 0; uint64_t milliseconds */
         FLAG_FORMAT,   /* "table" or "json"; bool, true for json */
         FLAG_STRING,   /* any text; const char * */
         FLAG_OPTIONAL, /* no value, which counts as "", or =TEXT; const char * */

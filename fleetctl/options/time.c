@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/timespan.h"
 #include "lib/unit/options/exclusive.h"
 
 enum { TEXT_BYTES = 128 };

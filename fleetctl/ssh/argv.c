@@ -8,14 +8,13 @@
 #include "fleetctl/ssh/argv.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "lib/base/address.h"
 #include "lib/base/macro.h"
 
 enum {
-        PORT_MAX = 65535,
         HOST_MAX_BYTES = 255, /* RFC 1035 */
         MS_PER_S = 1000,
 };
@@ -41,52 +40,16 @@ int ssh_host_check(const char *name, Diag *diag) {
         return 0;
 }
 
-static int parse_port(const char *text, uint32_t *ret_port) {
-        uint32_t port = 0;
-
-        for (; isdigit((unsigned char)*text) && port <= PORT_MAX; text++)
-                port = port * 10 + (uint32_t)(*text - '0');
-        if (*text != '\0' || port == 0 || port > PORT_MAX)
-                return -EINVAL;
-
-        *ret_port = port;
-        return 0;
-}
-
-/* Returns the length of the host name and finds the port, or NULL. Moves `*text` past an opening
- * bracket. */
-static size_t host_split(const char **text, const char **ret_port) {
-        const char *colon = strchr(*text, ':');
-        const char *bracket = (*text)[0] == '[' ? strchr(*text, ']') : NULL;
-
-        *ret_port = NULL;
-        if (bracket) {
-                if (bracket[1] == ':')
-                        *ret_port = bracket + 2;
-                else if (bracket[1] != '\0')
-                        return 0;
-                (*text)++;
-                return (size_t)(bracket - *text);
-        }
-        if (!colon || strchr(colon + 1, ':'))
-                return strlen(*text);
-        *ret_port = colon + 1;
-        return (size_t)(colon - *text);
-}
-
 int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag) {
-        const char *given = text, *port;
-        size_t n_bytes = host_split(&text, &port);
-        _cleanup_(freep) char *name = xstrndup(text, n_bytes);
-        uint32_t number = 0;
+        AddressParts parts;
         int r;
 
-        if (port && parse_port(port, &number) < 0)
+        if (!address_split(text, strlen(text), &parts))
                 return diag_set(diag, -EINVAL, "\"%s\" names no port from 1 to %d: HOST[:PORT]",
-                                given, PORT_MAX);
-        r = ssh_host_check(name, diag);
+                                text, UINT16_MAX);
+        r = ssh_host_check(parts.host, diag);
         if (r == 0)
-                *ret_host = (SshHost){ TAKE(name), number };
+                *ret_host = (SshHost){ xstrdup(parts.host), parts.port };
         return r;
 }
 

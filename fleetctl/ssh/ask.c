@@ -17,9 +17,9 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/scratch.h"
-#include "fleetctl/ssh/unix-socket.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/unix-socket.h"
 
 enum { QUESTION_MAX_BYTES = 16 * 1024 };
 
@@ -184,7 +184,7 @@ static bool helper_copy_answer(int fd) {
 
 static int ask_over_socket(const char *folder, const char *question) {
         _cleanup_(freep) char *path = xformat("%s/ask", folder);
-        _cleanup_(fd_closep) int fd = unix_socket_connect(path);
+        _cleanup_(fd_closep) int fd = unix_socket_connect(path, 0);
 
         if (fd < 0 || send(fd, question, strlen(question), MSG_NOSIGNAL) < 0 ||
             shutdown(fd, SHUT_WR) < 0)

@@ -26,9 +26,9 @@
 #include "fleetctl/ssh/ask.h"
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
-#include "fleetctl/ssh/unix-socket.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/unix-socket.h"
 
 enum {
         SHELL_NOT_FOUND = 127, /* a shell's exit code if it cannot find the program */

@@ -8,6 +8,7 @@
 #include <openssl/sha.h>
 #include <unistd.h>
 
+#include "lib/base/number.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
@@ -67,10 +68,8 @@ static bool take_text(const BackupEntry *entry, char *ret_text, size_t n_bytes) 
 static bool take_number(const BackupEntry *entry, uint64_t *ret_number) {
         char text[19]; /* at most 18 digits, so that the number fits an int64_t */
 
-        if (!take_text(entry, text, sizeof(text)) || !*text || text[strspn(text, "0123456789")])
-                return false;
-        *ret_number = strtoull(text, NULL, 10);
-        return true;
+        return take_text(entry, text, sizeof(text)) &&
+               number_parse_within(text, 0, INT64_MAX, ret_number) == 0;
 }
 
 bool backup_head_take(BackupHead *head, const BackupEntry *entry) {

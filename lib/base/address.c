@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
 
 static_assert(ADDRESS_BYTES == INET6_ADDRSTRLEN, "any address fits");
 
@@ -44,6 +45,32 @@ HostAndPort address_join_port(const char *host, uint16_t port) {
         (void)snprintf(joined.text, sizeof(joined.text), strchr(host, ':') ? "[%s]:%u" : "%s:%u",
                        host, port);
         return joined;
+}
+
+bool address_split(const char *text, size_t n_bytes, AddressParts *ret_parts) {
+        char copy[sizeof(HostAndPort)], *host = copy, *rest;
+        uint64_t port = 0;
+
+        if (n_bytes >= sizeof(copy))
+                return false;
+        memcpy(copy, text, n_bytes);
+        copy[n_bytes] = '\0';
+        if (*copy == '[') {
+                rest = strchr(++host, ']');
+                if (!rest || rest == host)
+                        return false;
+                *rest++ = '\0';
+        } else
+                rest = strchr(copy, ':') == strrchr(copy, ':') ? strchrnul(copy, ':')
+                                                               : copy + n_bytes;
+        if (*rest && (*rest != ':' || number_parse_within(rest + 1, 1, UINT16_MAX, &port) < 0))
+                return false;
+        *rest = '\0';
+        if (strlen(host) >= sizeof(ret_parts->host))
+                return false;
+        *ret_parts = (AddressParts){ .port = (uint16_t)port, .is_bracketed = host != copy };
+        memcpy(ret_parts->host, host, strlen(host));
+        return true;
 }
 
 bool address_is_numeric(const char *text) {

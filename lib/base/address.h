@@ -49,6 +49,18 @@ typedef struct HostAndPort {
 } HostAndPort;
 HostAndPort address_join_port(const char *host, uint16_t port);
 
+/* The parts of "HOST:PORT". */
+typedef struct AddressParts {
+        char host[256]; /* without brackets; may be empty */
+        uint16_t port;  /* 0 if it is absent */
+        bool is_bracketed;
+} AddressParts;
+
+/* Split `n_bytes` of HOST, HOST:PORT, [HOST] or [HOST]:PORT. Several colons without brackets are an
+ * IPv6 address without a port. Returns false if the brackets or the port are bad, or if the host is
+ * too long; which characters a host may have is up to the caller. */
+bool address_split(const char *text, size_t n_bytes, AddressParts *ret_parts);
+
 /* Is this an IPv4 or IPv6 address, as opposed to a name? */
 bool address_is_numeric(const char *text);
 

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
 
 char *text_vformat(const char *format, va_list args) {
         char *text;
@@ -49,10 +50,7 @@ void text_mask(char *text) {
 uint64_t number_parse(const char *text) {
         uint64_t number;
 
-        if (text[strspn(text, "0123456789")] != '\0' || *text == '0')
-                return 0;
-        number = strtoull(text, NULL, 10);
-        return number <= INT64_MAX ? number : 0;
+        return *text != '0' && number_parse_within(text, 1, INT64_MAX, &number) == 0 ? number : 0;
 }
 
 int boolean_parse(const char *text) {

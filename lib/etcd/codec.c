@@ -477,15 +477,15 @@ int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token) {
 /* Copies the URL's host to `ret_address`. Returns whether other machines can reach that address. */
 static bool take_address(const char *url, char ret_address[static ADDRESS_BYTES]) {
         const char *host = strstr(url, "://");
-        size_t n_host;
+        AddressParts parts;
 
         if (!host)
                 return false;
         host += strlen("://");
-        host += *host == '[';
-        n_host = strcspn(host, host[-1] == '[' ? "]" : ":/");
-        (void)snprintf(ret_address, ADDRESS_BYTES, "%.*s", (int)n_host, host);
-        return n_host < ADDRESS_BYTES && address_is_reachable(ret_address);
+        if (!address_split(host, strcspn(host, "/"), &parts) || !address_is_reachable(parts.host))
+                return false;
+        (void)snprintf(ret_address, ADDRESS_BYTES, "%.*s", ADDRESS_BYTES - 1, parts.host);
+        return true;
 }
 
 static bool find_address(const Etcd__Member *member, char ret_address[static ADDRESS_BYTES]) {

@@ -6,40 +6,15 @@
 
 #include <assert.h>
 
+#include "lib/base/address.h"
 #include "lib/base/backoff.h"
 #include "lib/base/macro.h"
 
-static bool port_parse(const char *text, size_t n_bytes, uint16_t *ret_port) {
-        unsigned long port = strtoul(text, NULL, 10);
-
-        *ret_port = (uint16_t)port;
-        return n_bytes <= 5 && strspn(text, "0123456789") == n_bytes && port > 0 &&
-               port <= UINT16_MAX;
-}
-
-/* Finds the colon before the port in HOST:PORT. Returns NULL if there is no usable host. */
-static const char *authority_split(const char *authority, size_t n_bytes, const char **ret_host,
-                                   size_t *ret_n_host) {
-        const char *colon = memrchr(authority, ':', n_bytes);
-        bool is_bracketed;
-
-        if (!colon || colon == authority)
-                return NULL;
-
-        is_bracketed = *authority == '[' && colon[-1] == ']';
-        *ret_host = authority + is_bracketed;
-        *ret_n_host = (size_t)(colon - authority) - 2 * is_bracketed;
-        if (colon - authority <= 2 * is_bracketed ||
-            (!is_bracketed && memchr(*ret_host, ':', *ret_n_host)) ||
-            strcspn(*ret_host, "/?#@[]% \t") < *ret_n_host)
-                return NULL;
-        return colon;
-}
-
 static int endpoint_parse(EtcdEndpoint *endpoint, const char *url, Diag *diag) {
         static const char plain[] = "http://", tls[] = "https://";
-        const char *authority, *host, *colon;
-        size_t n_authority, n_host;
+        const char *authority;
+        size_t n_authority;
+        AddressParts parts;
 
         endpoint->is_tls = begins_with(url, tls);
         authority = url + strlen(endpoint->is_tls ? tls : plain);
@@ -52,14 +27,14 @@ static int endpoint_parse(EtcdEndpoint *endpoint, const char *url, Diag *diag) {
         n_authority = strlen(authority);
         if (n_authority > 0 && authority[n_authority - 1] == '/')
                 n_authority--;
-        colon = authority_split(authority, n_authority, &host, &n_host);
-        if (!colon ||
-            !port_parse(colon + 1, n_authority - (size_t)(colon + 1 - authority), &endpoint->port))
+        if (!address_split(authority, n_authority, &parts) || parts.port == 0 || !*parts.host ||
+            strpbrk(parts.host, "/?#@[]% \t"))
                 return diag_set(diag, -EINVAL, "etcd endpoint \"%s\" is not like %sHOST:PORT", url,
                                 endpoint->is_tls ? tls : plain);
 
         endpoint->url = strdup(url);
-        endpoint->host = strndup(host, n_host);
+        endpoint->host = strdup(parts.host);
+        endpoint->port = parts.port;
         return endpoint->url && endpoint->host ? 0 : -ENOMEM;
 }
 

@@ -38,31 +38,18 @@ typedef struct Server {
 } Server;
 
 int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Diag *diag) {
-        const char *colon = strchr(text, ':'), *bracket = *text == '[' ? strchr(text, ']') : NULL;
-        const char *rest = text + strlen(text);
-        _cleanup_(freep) char *host = NULL;
-        unsigned long port = PKI_PORT;
+        AddressParts parts;
 
-        if (bracket)
-                rest = bracket + 1;
-        else if (colon && colon == strrchr(text, ':'))
-                rest = colon;
-        host = bracket ? strndup(text + 1, (size_t)(bracket - text) - 1)
-                       : strndup(text, (size_t)(rest - text));
-        if (!host)
-                return diag_set(diag, -ENOMEM, "out of memory");
-        if (*rest)
-                port = *rest == ':' && !rest[1 + strspn(rest + 1, "0123456789")]
-                               ? strtoul(rest + 1, NULL, 10)
-                               : 0;
         /* The message does not quote `text`, which may be a token given in the wrong place. */
-        if (!pki_host_is_valid(host) || begins_with(host, "fleet1-") || port == 0 ||
-            port > UINT16_MAX)
+        if (!address_split(text, strlen(text), &parts) || !pki_host_is_valid(parts.host) ||
+            begins_with(parts.host, "fleet1-"))
                 return diag_set(diag, -EINVAL,
                                 "the authority's address must be HOST, HOST:PORT or [IPV6]:PORT");
-        *ret_host = TAKE(host);
+        *ret_host = strdup(parts.host);
+        if (!*ret_host)
+                return diag_set(diag, -ENOMEM, "out of memory");
         if (ret_port)
-                *ret_port = (uint16_t)port;
+                *ret_port = parts.port ?: PKI_PORT;
         return 0;
 }
 

@@ -6,47 +6,42 @@
 #include <netinet/in.h>
 #include <stdio.h>
 
+#include "lib/base/address.h"
+#include "lib/base/number.h"
 #include "lib/store-server/serve.h"
 
-/* Parses `text` as a port. Returns 0 if it is not one. */
-static uint16_t read_port(const char *text) {
-        unsigned long port;
+/* Without a host, the address is the loopback. */
+static bool split(const char *text, AddressParts *ret_parts) {
+        uint64_t port;
 
-        if (!*text || strlen(text) > 5 || text[strspn(text, "0123456789")])
-                return 0;
-        port = strtoul(text, NULL, 10);
-        return port <= UINT16_MAX ? (uint16_t)port : 0;
+        if (number_parse_within(text, 1, UINT16_MAX, &port) == 0)
+                *ret_parts = (AddressParts){ .port = (uint16_t)port };
+        else if (!address_split(text, strlen(text), ret_parts))
+                return false;
+        if (!*ret_parts->host)
+                (void)snprintf(ret_parts->host, sizeof(ret_parts->host), "127.0.0.1");
+        return ret_parts->port != 0;
 }
 
 int serve_address_parse(const char *text, ServeAddress *ret_address, Diag *diag) {
-        const char *colon = strrchr(text, ':');
-        const char *port = colon ? colon + 1 : text;
-        const char *host = text;
-        size_t n_host = colon ? (size_t)(colon - text) : 0;
-        bool is_bracketed = n_host > 2 && host[0] == '[' && host[n_host - 1] == ']';
-        ServeAddress address = { .port = read_port(port) };
+        AddressParts parts;
         struct in6_addr six;
         struct in_addr four;
 
-        if (is_bracketed) {
-                host++;
-                n_host -= 2;
-        }
-        if (n_host == 0) {
-                host = "127.0.0.1";
-                n_host = strlen(host);
-        }
-        if (n_host < sizeof(address.host))
-                (void)snprintf(address.host, sizeof(address.host), "%.*s", (int)n_host, host);
-        if (address.port == 0 || (is_bracketed ? inet_pton(AF_INET6, address.host, &six)
-                                               : inet_pton(AF_INET, address.host, &four)) != 1)
+        if (!split(text, &parts) ||
+            (parts.is_bracketed ? inet_pton(AF_INET6, parts.host, &six)
+                                : inet_pton(AF_INET, parts.host, &four)) != 1)
                 return diag_set(
                         diag, -EINVAL,
                         "\"%s\" is not an address to listen on; write ADDRESS:PORT with a numeric address, or a port alone for the loopback",
                         text);
 
-        address.is_loopback = is_bracketed ? IN6_IS_ADDR_LOOPBACK(&six)
-                                           : ntohl(four.s_addr) >> 24 == IN_LOOPBACKNET;
-        *ret_address = address;
+        *ret_address = (ServeAddress){
+                .port = parts.port,
+                .is_loopback = parts.is_bracketed ? IN6_IS_ADDR_LOOPBACK(&six)
+                                                  : ntohl(four.s_addr) >> 24 == IN_LOOPBACKNET,
+        };
+        (void)snprintf(ret_address->host, sizeof(ret_address->host), "%.*s", ADDRESS_BYTES - 1,
+                       parts.host);
         return 0;
 }

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 
 #include "lib/base/text.h"
+#include "lib/base/timespan.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/memory.h"
 #include "lib/unit/unit-file.h"

@@ -11,12 +11,12 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
-#include <ctype.h>
-#include <math.h>
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
 #include "lib/base/text.h"
+#include "lib/base/timespan.h"
 #include "lib/etcd/endpoints.h"
 #include "lib/store-server/serve.h"
 #include "lib/store/store.h"
@@ -25,8 +25,6 @@ enum {
         DAY_S = 86400,
         PREFIX_MAX_BYTES = 255, /* the registry allows 256, and may append a slash */
 };
-
-static const double SECONDS_MIN = 0.1;
 
 /* ---- the parsers (ConfigValueFn) */
 
@@ -41,14 +39,15 @@ static int config_value_bool(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-static int read_uint16(const char *text, int min, int max, uint16_t *target, Diag *diag) {
-        char *end;
-        const long number = strtol(text, &end, 10);
+static int read_uint16(const char *text, unsigned min, unsigned max, uint16_t *target, Diag *diag) {
+        uint64_t number;
+        const int r = number_parse_within(text, min, max, &number);
 
-        if (end == text || *end || isspace((unsigned char)*text))
-                return diag_set(diag, -EINVAL, "\"%s\" is not a whole number", text);
-        if (number < min || number > max)
-                return diag_set(diag, -EINVAL, "%s is not in the range from %d to %d", text, min,
+        if (r == -EINVAL)
+                return diag_set(diag, r, "\"%s\" is not a whole number from %u to %u", text, min,
+                                max);
+        if (r < 0)
+                return diag_set(diag, -EINVAL, "%s is not in the range from %u to %u", text, min,
                                 max);
         *target = (uint16_t)number;
         return 0;
@@ -103,39 +102,32 @@ int config_value_evictions(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-/* double: a number of seconds, from 0.1 to a day. */
-static int config_value_seconds(const char *text, void *target, Diag *diag) {
-        char *end;
-        const double number = strtod(text, &end);
-
-        if (end == text || *end || isspace((unsigned char)*text))
-                return diag_set(diag, -EINVAL, "\"%s\" is not a number of seconds", text);
-        if (!isfinite(number) || number < SECONDS_MIN || number > DAY_S)
-                return diag_set(diag, -EINVAL,
-                                "%s seconds are not in the range from 0.1 seconds to a day", text);
-
-        *(double *)target = number;
-        return 0;
-}
-
-/* Reads a duration between `least_us` and a day. `least` is that minimum as text, for the message. */
-static int parse_duration(const char *text, uint64_t least_us, const char *least, uint64_t *ret_us,
-                          Diag *diag) {
+/* `range` has the limits as text, for the message. */
+static int read_duration(const char *text, uint64_t min_us, uint64_t max_days, const char *range,
+                         uint64_t *ret_us, Diag *diag) {
         uint64_t us;
-        const int r = duration_parse(text, &us);
 
-        if (r == -EINVAL)
+        if (timespan_parse(text, &us) < 0)
                 return diag_set(diag, -EINVAL,
                                 "\"%s\" is not a duration such as 15s, 1m30s or 2500ms", text);
-        if (r < 0 || us < least_us || us > (uint64_t)DAY_S * US_PER_S)
-                return diag_set(diag, -EINVAL, "%s is not in the range from %s to 24h", text,
-                                least);
+        if (us < min_us || us > max_days * DAY_S * US_PER_S)
+                return diag_set(diag, -EINVAL, "%s is not in the range from %s", text, range);
 
         *ret_us = us;
         return 0;
 }
 
-/* uint64_t: a duration (machine/config/duration.c) from 2 s, the shortest lease that etcd grants, to
+/* double: a duration from 0.1 s to a day, in seconds. */
+static int config_value_seconds(const char *text, void *target, Diag *diag) {
+        uint64_t us = 0;
+        const int r = read_duration(text, US_PER_S / 10, 1, "0.1s to 24h", &us, diag);
+
+        if (r == 0)
+                *(double *)target = (double)us / US_PER_S;
+        return r;
+}
+
+/* uint64_t: a duration from 2 s, the shortest lease that etcd grants, to
  * a day; in microseconds. "auto" is 0. */
 static int config_value_ttl(const char *text, void *target, Diag *diag) {
         static_assert(STORE_LEASE_TTL_MIN_S == 2, "as the message says");
@@ -144,31 +136,18 @@ static int config_value_ttl(const char *text, void *target, Diag *diag) {
                 *(uint64_t *)target = 0;
                 return 0;
         }
-        return parse_duration(text, (uint64_t)STORE_LEASE_TTL_MIN_S * US_PER_S,
-                              "2s, the shortest lease that etcd grants,", target, diag);
+        return read_duration(text, (uint64_t)STORE_LEASE_TTL_MIN_S * US_PER_S, 1,
+                             "2s, the shortest lease that etcd grants, to 24h", target, diag);
 }
 
 /* uint64_t: a duration from 0 to a day, in microseconds. */
 static int config_value_duration(const char *text, void *target, Diag *diag) {
-        return parse_duration(text, 0, "0", target, diag);
+        return read_duration(text, 0, 1, "0 to 24h", target, diag);
 }
 
-/* uint64_t: a duration or a number of days ("7d"), up to ten years, in microseconds. */
+/* uint64_t: a duration of up to ten years, in microseconds. */
 static int config_value_age(const char *text, void *target, Diag *diag) {
-        const uint64_t day_us = (uint64_t)DAY_S * US_PER_S;
-        const size_t n_digits = strspn(text, "0123456789");
-        uint64_t us = 0;
-
-        if (n_digits > 0 && n_digits <= 4 && streq(text + n_digits, "d"))
-                us = strtoull(text, NULL, 10) * day_us;
-        else if (duration_parse(text, &us) < 0)
-                us = UINT64_MAX;
-        if (us > 3650 * day_us)
-                return diag_set(diag, -EINVAL,
-                                "\"%s\" is not an age such as 7d or 36h, from 0 to 3650d", text);
-
-        *(uint64_t *)target = us;
-        return 0;
+        return read_duration(text, 0, 3650, "0 to 3650d", target, diag);
 }
 
 /* char *: anything. */

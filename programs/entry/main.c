@@ -14,7 +14,6 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,6 +22,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 #include "lib/base/system/state.h"
+#include "lib/base/system/unix-socket.h"
 #include "lib/base/text.h"
 
 enum {
@@ -49,17 +49,11 @@ typedef enum Answer {
 
 /* Returns a connection on which the request has been sent, or -1. */
 static int ask(const char *path, const char *request) {
-        const struct timeval timeout = { .tv_sec = SOCKET_TIMEOUT_S };
-        struct sockaddr_un address = { .sun_family = AF_UNIX };
-        const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        const int fd = unix_socket_connect(path, (uint64_t)SOCKET_TIMEOUT_S * US_PER_S);
 
         if (fd < 0)
                 return -1;
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-        if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
-            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
-            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            send(fd, request, strlen(request), MSG_NOSIGNAL) != (ssize_t)strlen(request)) {
+        if (send(fd, request, strlen(request), MSG_NOSIGNAL) != (ssize_t)strlen(request)) {
                 close(fd);
                 return -1;
         }

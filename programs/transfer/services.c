@@ -9,6 +9,7 @@
 
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
+#include "lib/base/timespan.h"
 #include "lib/host/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "programs/transfer/checks.h"

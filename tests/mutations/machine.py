@@ -2,10 +2,6 @@
 """Mutations of machine/; `run` says what the columns are."""
 
 MUTATIONS = [
-    ("duration-fraction-overflows", "machine/config/duration.c",
-     "fraction * (unit->ns / scale) + fraction * (unit->ns % scale) / scale",
-     "fraction * unit->ns / scale",
-     "tests/unit/fleetd/test-duration", "0.33333333h is 20 minutes"),
     ("hostname-change-untold", "machine/state/identity.c",
      "identity->hostname = copy;\n        return 1;",
      "identity->hostname = copy; return 0;",

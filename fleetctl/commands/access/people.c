@@ -13,6 +13,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
+#include "lib/base/timespan.h"
 #include "lib/model/machine-name.h"
 #include "lib/pki/client.h"
 #include "lib/unit/options/exclusive.h"

@@ -17,6 +17,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
+#include "lib/base/timespan.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/exclusive.h"

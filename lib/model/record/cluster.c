@@ -4,6 +4,7 @@
 
 #include <strings.h>
 
+#include "lib/base/address.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/system/state.h"
 #include "lib/model/json/fields.h"
@@ -14,28 +15,22 @@
 
 bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES],
                        uint16_t *ret_port) {
-        const char *host, *port;
-        unsigned long number;
-        bool is_v6;
+        AddressParts parts;
         size_t n;
 
         if (!begins_with(url, "https://"))
                 return false;
-        host = url + strlen("https://");
-        is_v6 = *host == '[';
-        host += is_v6;
-        n = strspn(host, is_v6 ? "0123456789abcdefABCDEF:." : NAME_CHARACTERS);
-        if (n == 0 || n >= CLUSTER_HOST_BYTES || !begins_with(host + n, is_v6 ? "]:" : ":"))
+        url += strlen("https://");
+        if (!address_split(url, strlen(url), &parts) || parts.port == 0)
                 return false;
-        port = host + n + 1 + is_v6;
-        number = strtoul(port, NULL, 10);
-        if (port[strspn(port, "0123456789")] || number == 0 || number > UINT16_MAX)
+        n = strspn(parts.host, parts.is_bracketed ? "0123456789abcdefABCDEF:." : NAME_CHARACTERS);
+        if (n == 0 || parts.host[n])
                 return false;
 
-        memcpy(ret_host, host, n);
-        ret_host[n] = '\0';
+        static_assert(sizeof(parts.host) == CLUSTER_HOST_BYTES);
+        memcpy(ret_host, parts.host, n + 1);
         if (ret_port)
-                *ret_port = (uint16_t)number;
+                *ret_port = parts.port;
         return true;
 }
 

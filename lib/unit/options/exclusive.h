@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "lib/base/diag.h"
+#include "lib/base/timespan.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -26,7 +27,3 @@ enum {
  * WatchdogSec=) has TimeoutAbortSec=. Sockets likewise (systemd.socket(5)). Returns 0, or -EINVAL
  * with the reason why the file gives no such time, or none that is accepted. */
 int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag);
-
-/* Parse a time span (systemd.time(7)); "infinity" and spans too long to represent give UINT64_MAX.
- * Returns 0 or -EINVAL. */
-int timespan_parse(const char *text, uint64_t *ret_us);

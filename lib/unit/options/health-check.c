@@ -14,7 +14,9 @@
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
+#include "lib/base/number.h"
 #include "lib/base/text.h"
+#include "lib/base/timespan.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/ports.h"
@@ -66,9 +68,9 @@ static int read_time(const UnitFile *file, const char *name, uint32_t *ms, Diag 
 
 /* Returns 0 unless the text is a number from 1 to `max`. */
 static unsigned parse_count(const char *text, unsigned max) {
-        const unsigned long n = text[strspn(text, "0123456789")] ? 0 : strtoul(text, NULL, 10);
+        uint64_t n;
 
-        return n <= max ? (unsigned)n : 0;
+        return number_parse_within(text, 1, max, &n) == 0 ? (unsigned)n : 0;
 }
 
 static int read_settings(const UnitFile *file, HealthCheck *check, Diag *diag) {

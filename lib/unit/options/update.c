@@ -6,6 +6,7 @@
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/timespan.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/quadlet.h"

@@ -7,6 +7,7 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/option.h"
+#include "lib/base/timespan.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/metadata.h"
 #include "lib/pki/sign.h"
@@ -18,7 +19,7 @@ static int read_seconds(const char *text, uint64_t min_s, uint64_t max_s, uint64
                         Diag *diag) {
         uint64_t us;
 
-        if (duration_parse(text, &us) < 0 || us / US_PER_S < min_s || us / US_PER_S > max_s)
+        if (timespan_parse(text, &us) < 0 || us / US_PER_S < min_s || us / US_PER_S > max_s)
                 return diag_set(diag, -EINVAL,
                                 "write a time such as 90s, 5m or 24h, from %llus to %lluh",
                                 (unsigned long long)min_s, (unsigned long long)max_s / 3600);

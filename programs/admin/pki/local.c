@@ -5,27 +5,23 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/time.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "lib/base/retry.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/unix-socket.h"
 
 enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250, ATTEMPTS_MAX = 16 };
 
 /* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
-static int converse(int fd, const struct sockaddr_un *address, const char *method, const char *path,
-                    const char *json, uint64_t timeout_us, Buf *reply) {
-        const struct timeval limit = { .tv_sec = (time_t)(timeout_us / US_PER_S),
-                                       .tv_usec = (suseconds_t)(timeout_us % US_PER_S) };
+static int converse(const char *socket_path, const char *method, const char *path, const char *json,
+                    uint64_t timeout_us, Buf *reply) {
+        _cleanup_(fd_closep) int fd = unix_socket_connect(socket_path, timeout_us);
 
-        if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0 ||
-            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
-            connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ||
-            dprintf(fd,
+        if (fd < 0)
+                return fd;
+        if (dprintf(fd,
                     "%s /fleet/v1/%s HTTP/1.0\r\nHost: localhost\r\n"
                     "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
                     method, path, strlen(json), json) < 0)
@@ -59,7 +55,7 @@ static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
 
 /* fleet.socket may be configured with another path, so fleetd leaves a link to the socket in its
  * runtime directory. Its children inherit $RUNTIME_DIRECTORY. */
-static void find_socket(struct sockaddr_un *address) {
+static const char *find_socket(char room[static PATH_MAX]) {
         const char *const directories[] = { getenv("RUNTIME_DIRECTORY") ?: "/run/fleet",
                                             "/run/fleet" };
         const char *given = getenv("FLEET_PKI_SOCKET");
@@ -68,11 +64,10 @@ static void find_socket(struct sockaddr_un *address) {
         for (size_t i = 0; !given && i < ELEMENTSOF(directories); i++) {
                 (void)snprintf(link, sizeof(link), "%.*s/api.sock",
                                (int)strcspn(directories[i], ":"), directories[i]);
-                if (readlink(link, address->sun_path, sizeof(address->sun_path) - 1) > 0)
-                        return;
+                if (readlink(link, room, PATH_MAX - 1) > 0)
+                        return room;
         }
-        (void)snprintf(address->sun_path, sizeof(address->sun_path), "%s",
-                       given ?: "/run/fleet.sock");
+        return given ?: "/run/fleet.sock";
 }
 
 /* Connecting to the socket would start fleetd again after `systemctl stop fleet`. That is right for
@@ -89,22 +84,17 @@ static bool must_stay_stopped(void) {
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag) {
         _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
-        struct sockaddr_un address = { .sun_family = AF_UNIX };
-        _cleanup_(fd_closep) int fd = -1;
+        char room[PATH_MAX] = "";
+        const char *socket_path = find_socket(room);
         int r;
 
         if (must_stay_stopped())
                 return diag_set(diag, -ECONNREFUSED, "fleet.service is stopped on this machine");
-        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0)
-                return diag_set(diag, -errno, "cannot make a socket: %s", strerror(errno));
-        find_socket(&address);
-        r = converse(fd, &address, method, path, json ? json : "", timeout_us, &reply);
+        r = converse(socket_path, method, path, json ? json : "", timeout_us, &reply);
         if (r == -EAGAIN)
                 r = -ETIMEDOUT;
         if (r < 0)
-                return diag_set(diag, r, "cannot ask fleetd at %s: %s", address.sun_path,
-                                strerror(-r));
+                return diag_set(diag, r, "cannot ask fleetd at %s: %s", socket_path, strerror(-r));
         return read_reply(&reply, body, diag);
 }
 

@@ -45,8 +45,44 @@ START_TEST(test_is_reachable) {
 }
 END_TEST
 
+START_TEST(test_host_and_port) {
+        static const struct {
+                const char *text, *host; /* NULL if the text is refused */
+                uint16_t port;
+        } rows[] = {
+                { "a", "a" },
+                { "a:1", "a", 1 },
+                { ":65535", "", 65535 },
+                { "[::1]", "::1" },
+                { "[::1]:80", "::1", 80 },
+                { "::1:80", "::1:80" },
+                { "a:" },
+                { "a:0" },
+                { "a:65536" },
+                { "a:+1" },
+                { "[]:1" },
+                { "[::1" },
+                { "[::1]1" },
+        };
+        AddressParts parts;
+        char long_host[256];
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                const bool is_valid = address_split(rows[i].text, strlen(rows[i].text), &parts);
+
+                ck_assert_msg(rows[i].host ? is_valid && streq(parts.host, rows[i].host) &&
+                                                     parts.port == rows[i].port
+                                           : !is_valid,
+                              "%s", rows[i].text);
+        }
+        memset(long_host, 'a', sizeof(long_host));
+        ck_assert(address_split(long_host, sizeof(long_host) - 1, &parts));
+        ck_assert(!address_split(long_host, sizeof(long_host), &parts));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_format, test_is_reachable };
+        const TTest *const tests[] = { test_format, test_is_reachable, test_host_and_port };
 
         return tests_run("address", tests, ELEMENTSOF(tests));
 }

@@ -124,9 +124,7 @@ START_TEST(test_flags_messages) {
                   "whole number of 0 "
                   "or more" },
                 { { "--request-timeout=never" },
-                  "invalid value \"never\" for flag --request-timeout: expected seconds, from "
-                  "0.001 "
-                  "to a day" },
+                  "invalid value \"never\" for flag --request-timeout: expected seconds, or a duration such as 5m; from 1ms to a day" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
@@ -166,7 +164,7 @@ START_TEST(test_flags_environment) {
 }
 END_TEST
 
-/* Seconds may have a fraction; zero, infinity and anything but a number are refused. */
+/* A duration may have a fraction or units; zero and infinity are refused. */
 START_TEST(test_seconds) {
         static const struct {
                 const char *text;
@@ -177,7 +175,7 @@ START_TEST(test_seconds) {
                 { ".25", 0, 250 },       { "86400", 0, 86400000 }, { "", -EINVAL, 7 },
                 { "0", -EINVAL, 7 },     { "0.0001", -EINVAL, 7 }, { "86401", -EINVAL, 7 },
                 { "-1", -EINVAL, 7 },    { "1e3", -EINVAL, 7 },    { "inf", -EINVAL, 7 },
-                { "nan", -EINVAL, 7 },   { "0x10", -EINVAL, 7 },   { "1s", -EINVAL, 7 },
+                { "nan", -EINVAL, 7 },   { "0x10", -EINVAL, 7 },   { "1m30s", 0, 90000 },
                 { "1.2.3", -EINVAL, 7 }, { ".", -EINVAL, 7 },      { " 1", -EINVAL, 7 },
         };
 

@@ -53,7 +53,7 @@ START_TEST(test_host_refused) {
                 { "*", "\"*\" is not a host name or address" },
                 { "", "\"\" is not a host name or address" },
                 { ":22", "\"\" is not a host name or address" },
-                { "[::1]x", "\"\" is not a host name or address" },
+                { "[::1]x", "\"[::1]x\" names no port from 1 to 65535: HOST[:PORT]" },
                 { "h:0", "\"h:0\" names no port from 1 to 65535: HOST[:PORT]" },
                 { "h:65536", "\"h:65536\" names no port from 1 to 65535: HOST[:PORT]" },
                 { "h:", "\"h:\" names no port from 1 to 65535: HOST[:PORT]" },

@@ -1450,7 +1450,7 @@ class Usage(CommandTest):
     def test_usage_bad_values(self):
         for words, err in (
             ("list-units --full=maybe", 'invalid value "maybe" for flag --full: expected true or false'),
-            ("list-units --request-timeout 0", 'invalid value "0" for flag --request-timeout: expected seconds, from 0.001 to a day'),
+            ("list-units --request-timeout 0", 'invalid value "0" for flag --request-timeout: expected seconds, or a duration such as 5m; from 1ms to a day'),
             ("list-units --endpoint", "flag --endpoint needs a value: --endpoint=URL"),
         ):
             self.check(words, err="Error: %s\nRun 'fleetctl list-units --help' for usage.\n" % err, code=2)

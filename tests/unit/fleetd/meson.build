@@ -1,4 +1,4 @@
-foreach name : ['address', 'config', 'config-bounds', 'duration', 'facts', 'hardware', 'identity', 'judge', 'runtime', 'store-choice', 'witness']
+foreach name : ['address', 'config', 'config-bounds', 'facts', 'hardware', 'identity', 'judge', 'runtime', 'store-choice', 'witness']
   test('fleetd ' + name,
     executable('test-fleetd-' + name, 'test-' + name + '.c', dependencies: unit_test,
       link_with: [fleetd_parts, serve, etcd, store, model, unit, loop, base]),

@@ -133,7 +133,7 @@ START_TEST(test_bad_options_quote_no_token) {
                 { { "init", "--metadata=a" }, "--metadata: " },
                 { { "init", "--metadata=a=1\nb=2" }, "line break" },
                 { { "init", "--metadata=a=1", "--metadata=b=2" }, "give it once" },
-                { { "init", "--timeout=5" }, "write a time" },
+                { { "init", "--timeout=5x" }, "write a time" },
                 { { "init", "--certificate-lifetime=119s" }, "from 120s" },
                 { { "init", "--name=a b" }, "host name" },
                 { { "init", "--no-token", "--token-file=f" }, "either" },

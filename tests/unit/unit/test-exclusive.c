@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "lib/base/timespan.h"
 #include "tests/unit/fault.h"
 
 static UnitFile *parse(const char *text) {
