@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-dns serve ASKED ANSWERS RESOLV_CONF: the resolver for fleet.internal (docs/guides/names.md), on
+/* fleet-dns serve ASKED ANSWERS RESOLV_CONF: the resolver for fleet.internal (docs/reference/names.md), on
  * the sockets that systemd passes. It has no connection to the store; it talks to fleetd through the
  * two directories (machine/dns-answer.h).
  *

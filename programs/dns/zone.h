@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the names under fleet.internal mean (docs/guides/names.md), and their records. Pure. */
+/* What the names under fleet.internal mean (docs/reference/names.md), and their records. Pure. */
 
 #include "machine/dns-answer.h"
 #include "programs/dns/message.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/guides/names.md, "Containers on a bridge": no machine is given an address that means something else there."""
+"""docs/reference/names.md, "Containers on a bridge": no machine is given an address that means something else there."""
 
 import re
 

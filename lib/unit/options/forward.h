@@ -3,7 +3,7 @@
 
 /* Containers and pods on a bridge of their machine. Their address means something else on each other
  * machine, so only their own machine uses it. If they have a Domain=, fleet-forward serves their TCP
- * ports at the machine's address (docs/guides/names.md). */
+ * ports at the machine's address (docs/reference/names.md). */
 
 #include "lib/unit/options/endpoint.h"
 
