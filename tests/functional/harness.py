@@ -8,6 +8,7 @@ Tests wait for conditions with wait_for(), and never sleep.
 """
 
 import base64
+import contextlib
 import ctypes
 import functools
 import hashlib
@@ -40,6 +41,7 @@ SANITIZER_REPORTS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime
 
 _PR_SET_CHILD_SUBREAPER = 36
 _lab_numbers = itertools.count(1)
+_corrections_s = []  # for processor_time_s()
 
 
 def adopt_orphans():
@@ -49,10 +51,15 @@ def adopt_orphans():
 
 def _reap_orphans():
     try:
-        while os.waitpid(-1, os.WNOHANG) != (0, 0):
-            pass
+        while (ended := os.wait4(-1, os.WNOHANG))[0] != 0:
+            _corrections_s.append(-ended[2].ru_utime - ended[2].ru_stime)  # their lab's cgroup has counted it
     except ChildProcessError:
         pass
+
+
+def processor_time_s():
+    """Return what this process, its commands and its former labs have taken."""
+    return sum(os.times()[:4]) + sum(_corrections_s)
 
 
 @functools.cache
@@ -165,6 +172,9 @@ class Lab:
         return int(pid) if fields[0] != "Z" and fields[19] == started else None
 
     def down(self):
+        with contextlib.suppress(FileNotFoundError):  # it has never been up
+            cgroup = Path((self.state / "cgroup").read_text().strip())
+            _corrections_s.append(int(re.search(r"usage_usec (\d+)", (cgroup / "cpu.stat").read_text())[1]) / 1e6)
         result = self.call("down")
         _reap_orphans()
         result.ok()
