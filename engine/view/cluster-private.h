@@ -33,6 +33,18 @@ void cluster_collect_file(Cluster *cluster, ClusterFile *file);
 /* Free the unit's own wanted placement. `wanted` is then `stored` if `has_wanted`, else empty. */
 void cluster_placement_share(ClusterUnit *unit, bool has_wanted);
 
+/* What an assignment has stored while it is not in the store. */
+extern const ClusterSchedule cluster_no_schedule;
+
+/* Free an assignment. */
+void cluster_assignment_free(ClusterAssignment *assignment);
+
+/* Frees a separate `stored`, and points it to `wanted` if `is_stored`, else to an empty schedule. */
+void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored);
+
+/* PlacementRecord.found: 7 digits of the content's hash. The whole would cost each unit a pointer. */
+uint32_t cluster_found_mark(const ClusterUnit *unit);
+
 /* Marking units for planning: engine/view/cluster.c */
 
 /* In the next round, plan the units whose MachineOf names this one. */
@@ -43,8 +55,12 @@ void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine);
 
 /* Wanted assignments: engine/view/cluster-wanted.c */
 
-/* Free an assignment. */
-void cluster_assignment_free(ClusterAssignment *assignment);
+/* Queues the unit for the next commit, which compares its wanted records with the stored ones. */
+void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit);
+
+/* Sets how long the new copy of a moving unit must be healthy before the old copy stops: as long as its
+ * file says. If an update has set a time, that stays, since the update's client measures it. */
+void cluster_watch_successor(ClusterAssignment *assignment, bool is_update);
 
 /* Add a unit's Conflicts, Replaces and memory to the machine's counters; subtract unless `is_in`. */
 void cluster_count_rules(ClusterMachine *machine, const Requirements *requirements, bool is_in);

@@ -13,6 +13,7 @@
 #include "engine/keyed.h"
 #include "engine/view/cluster-data.h"
 #include "engine/view/cluster-private.h"
+#include "engine/view/cluster-wanted.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
@@ -431,6 +432,55 @@ void cluster_init(Cluster *cluster, uint64_t seed) {
                 .texts = hash_map_make(seed),
                 .units = hash_map_make(seed),
         };
+}
+
+const ClusterSchedule cluster_no_schedule = { .file = "" };
+
+void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored) {
+        if (assignment->stored != &assignment->wanted &&
+            assignment->stored != &cluster_no_schedule) {
+                ClusterSchedule *own = (ClusterSchedule *)assignment->stored;
+
+                cluster_schedule_done(own);
+                free(own);
+        }
+        assignment->stored = is_stored ? &assignment->wanted : &cluster_no_schedule;
+        assignment->is_stored = is_stored;
+}
+
+void cluster_assignment_free(ClusterAssignment *assignment) {
+        list_remove(&assignment->unit_node);
+        list_remove(&assignment->machine_node);
+        list_remove(&assignment->family_node);
+        assignment->unit->n_assignments--;
+        assignment->machine->n_assignments--;
+        cluster_assignment_share(assignment, false);
+        cluster_schedule_done(&assignment->wanted);
+        free(assignment);
+}
+
+bool cluster_has_machine(const Cluster *cluster, const char *id) {
+        const ClusterMachine *machine = cluster_find_machine(cluster, id);
+
+        return machine && (machine->is_present || machine->is_leaving);
+}
+
+const ClusterPlacement *cluster_placement(const ClusterUnit *unit) {
+        return unit->has_wanted ? unit->wanted : &unit->stored;
+}
+
+uint32_t cluster_found_mark(const ClusterUnit *unit) {
+        char digits[8] = "";
+
+        memcpy(digits, unit->record.file, strnlen(unit->record.file, sizeof(digits) - 1));
+        return (uint32_t)strtoul(digits, NULL, 16) ?: 1;
+}
+
+bool cluster_stays_where_found(const ClusterUnit *unit) {
+        const ClusterPlacement *known = cluster_placement(unit);
+
+        return known->found != 0 && known->found == cluster_found_mark(unit) &&
+               (known->home || known->generation == unit->record.generation);
 }
 
 /* Frees the assignments and the links between units first, so that freeing a unit touches no other. */
