@@ -26,6 +26,7 @@ typedef struct ApiFetchSlot ApiFetchSlot;
 typedef struct ApiFetchSpan ApiFetchSpan;
 typedef struct LevelCheck LevelCheck;
 typedef struct MembersCheck MembersCheck;
+typedef struct ServiceMetrics ServiceMetrics;
 
 /* The 503 of fleet 1.0 on a machine that is not in the cluster. Scripts match it. */
 #define API_UNAVAILABLE "fleet server unable to communicate with etcd"
@@ -91,8 +92,9 @@ struct Api {
         bool has_set_index;        /* engine/sets was there when it was last read */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];
-        RateLimit refusals;     /* limits log lines about clients that lack a role */
-        RateLimit tls_refusals; /* limits log lines about refused TLS handshakes */
+        RateLimit refusals;              /* limits log lines about clients that lack a role */
+        RateLimit tls_refusals;          /* limits log lines about refused TLS handshakes */
+        ServiceMetrics *service_metrics; /* owned; NULL except around a scrape of the leader */
         Cipher cipher;
         LoopDeferred closing;
         void (*closed)(void *userdata);

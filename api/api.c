@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "api/api-private.h"
+#include "api/state/service-metrics.h"
 #include "lib/base/collections/foreach.h"
 
 static void api_on_closing(LoopDeferred *deferred) {
@@ -21,6 +22,7 @@ static void api_on_closing(LoopDeferred *deferred) {
                 return;
         }
 
+        service_metrics_free(api);
         free(api->why_closed);
         free(api);
         closed(userdata);

@@ -57,11 +57,12 @@ typedef struct ApiOptions {
         int (*local)(ApiLocal *ret_local, void *userdata);
         /* Measures this machine's memory. Set together with `local`. */
         int (*measure)(Usages *ret_usages, void *userdata);
-        void *userdata;             /* for all callbacks */
-        unsigned max_logs_requests; /* limit of concurrent GET journal and GET status requests */
-        bool has_user_manager;      /* units run in the user's systemd */
-        const Access *access;       /* borrowed, may change; NULL = there is no access.conf */
-        const KeyTable *keys;       /* borrowed, may change; NULL = an empty table */
+        bool (*leads)(void *userdata); /* does this machine lead the cluster? May be NULL */
+        void *userdata;                /* for all callbacks */
+        unsigned max_logs_requests;    /* limit of concurrent GET journal and GET status requests */
+        bool has_user_manager;         /* units run in the user's systemd */
+        const Access *access;          /* borrowed, may change; NULL = there is no access.conf */
+        const KeyTable *keys;          /* borrowed, may change; NULL = an empty table */
         void (*on_backup)(void *userdata); /* called at a backup's last page; or NULL */
         ApiAuthorityFn authority;          /* or NULL */
         const char *state_directory; /* holds the secrets key; borrowed; NULL = /var/lib/fleet */

@@ -14,7 +14,7 @@ api = static_library('api', [
     'level-check.c',
     'list.c',
     'machines.c',
-    'metrics.c',
+    'metrics.c', 'state/service-metrics.c',
     'page-token.c',
     'routes.c', 'scope-hide.c',
     'scope.c',

@@ -6,11 +6,11 @@
 
 #include <stdio.h>
 
-#include "api/api-private.h"
+#include "api/state/service-metrics.h"
 #include "lib/base/metrics.h"
 #include "lib/store/space.h"
 
-enum { METRICS_MAX_BYTES = 1024 * 1024, METRICS_SPACE_AGE_US = 5 * US_PER_S };
+enum { METRICS_MAX_BYTES = 2 * 1024 * 1024, METRICS_SPACE_AGE_US = 5 * US_PER_S };
 
 static int append_requests(Buf *out, const Api *api) {
         static const char *const classes[_API_CLASS_MAX] = {
@@ -111,7 +111,7 @@ static int append_store(Buf *out, const Api *api) {
         return r;
 }
 
-void api_reply_metrics(Api *api, HttpExchange *exchange) {
+void api_send_metrics(Api *api, HttpExchange *exchange, const Buf *services) {
         _cleanup_(buf_done) Buf body = buf_make(METRICS_MAX_BYTES);
         int r = append_requests(&body, api);
 
@@ -120,11 +120,17 @@ void api_reply_metrics(Api *api, HttpExchange *exchange) {
                 r = append_store(&body, api);
         if (r == 0 && api->options.metrics)
                 r = api->options.metrics(&body, api->options.userdata);
+        if (r == 0 && services && services->n_bytes > 0)
+                r = buf_append(&body, services->data, services->n_bytes);
         if (r == 0)
                 api_reply_bytes(api, exchange, 200, "text/plain; version=0.0.4; charset=utf-8",
                                 &body);
         else
                 api_reply_failure(api, exchange, r);
+}
+
+void api_reply_metrics(Api *api, HttpExchange *exchange) {
+        service_metrics_scrape(api, exchange);
 }
 
 void api_metrics(Api *api, HttpExchange *exchange) {

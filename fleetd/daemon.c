@@ -276,10 +276,17 @@ static int watch_signals(Daemon *daemon) {
         return 0;
 }
 
+static bool leads(void *userdata) {
+        const Daemon *daemon = userdata;
+
+        return engine_is_leading(daemon->engine);
+}
+
 static int make_api(Daemon *daemon) {
         const ApiOptions options = {
                 .token_limit = daemon->config->token_limit,
                 .metrics = daemon_on_metrics,
+                .leads = leads,
                 .machine = daemon->identity->machine,
                 .report = daemon_report,
                 .obstacle = daemon_obstacle,

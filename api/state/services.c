@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "api/list.h"
+#include "api/state/service-metrics.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
@@ -34,6 +35,7 @@ typedef struct Sum {
         uint64_t n_states;
         uint64_t n_steady;  /* copies that are launched, up, and not provisional */
         uint64_t n_ended;   /* copies that ended cleanly; healthy if the service is a job */
+        bool is_job;        /* false unless its content was read */
         bool is_counted;    /* its instances were only counted, and need not be read */
         bool is_unfinished; /* an update of one of its units has no verdict yet */
 } Sum;
@@ -127,17 +129,30 @@ static int finish(Sum *sum) {
         return sum->is_unfinished && !entry->update ? text_copy("unfinished", &entry->update) : 0;
 }
 
+static bool is_for_metrics(const ApiCall *call) {
+        return call->handler == &api_service_metrics;
+}
+
+static bool is_lasting(const Sum *sum) {
+        return exists(sum) && !sum->is_job;
+}
+
 static int reply(ApiCall *call) {
         ServicesCall *services = services_of(call);
         _cleanup_(freep) ServiceEntry *items = calloc(services->sums.n_nodes + 1, sizeof(*items));
-        int r = items ? choose(call, exists) : -ENOMEM;
+        int r = choose(call, is_for_metrics(call) ? is_lasting : exists);
 
+        if (!items)
+                return -ENOMEM;
         for (size_t i = 0; r == 0 && i < services->n_chosen; i++) {
                 r = finish(sum_at(call, i));
                 items[i] = sum_at(call, i)->entry;
         }
         if (r < 0)
                 return r;
+        if (is_for_metrics(call))
+                return service_metrics_take(call->api, &(ServiceList){ items, services->n_chosen })
+                               ?: api_call_reply(call, 204, NULL);
         return api_call_reply_value(call, &service_list_schema,
                                     &(ServiceList){ items, services->n_chosen });
 }
@@ -179,7 +194,8 @@ static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const int r = api_page_parse(page, &file);
 
-        if (file && unit_runs_once(file))
+        sum_at(call, i)->is_job = file && unit_runs_once(file);
+        if (sum_at(call, i)->is_job)
                 sum_at(call, i)->entry.count.n_healthy += sum_at(call, i)->n_ended;
         return r;
 }
@@ -188,7 +204,13 @@ static bool may_be_job(const Sum *sum) {
         return exists(sum) && sum->n_ended > 0;
 }
 
+static bool is_not_up(const Sum *sum) {
+        return exists(sum) && sum->entry.count.n_healthy == 0;
+}
+
 static int read_contents(ApiCall *call) {
+        if (is_for_metrics(call))
+                return fetch(call, is_not_up, content_range, content_take, reply);
         return fetch(call, may_be_job, content_range, content_take, read_releases);
 }
 
@@ -359,3 +381,11 @@ static int services_start(ApiCall *call) {
 
 const ApiHandler api_services = { services_start, sizeof(ServicesCall), .done = services_done,
                                   .is_slow = true };
+
+static void metrics_done(ApiCall *call) {
+        services_done(call);
+        service_metrics_end(call->api);
+}
+
+const ApiHandler api_service_metrics = { services_start, sizeof(ServicesCall), .done = metrics_done,
+                                         .is_slow = true };

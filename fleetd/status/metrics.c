@@ -329,6 +329,16 @@ static int append_certificates(Daemon *daemon, Buf *out) {
         return r;
 }
 
+/* The entry's counters, which fleet-entry-watch copies from HAProxy. */
+static int append_entry(Buf *out) {
+        enum { ENTRY_MAX_BYTES = 512 * 1024 };
+        _cleanup_(freep) char *text = NULL;
+
+        return file_read("/run/fleet-entry/metrics", ENTRY_MAX_BYTES, &text, NULL) < 0
+                       ? 0
+                       : buf_append_string(out, text);
+}
+
 int daemon_on_metrics(Buf *out, void *userdata) {
         Daemon *daemon = userdata;
         const MetricsSample connections = {
@@ -339,6 +349,7 @@ int daemon_on_metrics(Buf *out, void *userdata) {
         int r = append_health(daemon, out);
 
         r = r ?: append_certificates(daemon, out);
+        r = r ?: append_entry(out);
         r = r ?: append_units(daemon->agent, daemon->host, out);
         r = r ?: append_engine(daemon->engine, out);
         r = r ?: append_agent(daemon->agent, out);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* metrics_listen: /metrics, /healthz and /readyz for anybody, in plain HTTP. All three are answered
- * from what the daemon knows already. The server is one of its own, so its clients can neither reach
- * the API nor displace those of the API. */
+ * from what the daemon knows already, except the leader's metrics of services. The server is one of its
+ * own, so its clients can neither reach the API nor displace those of the API. */
 
 #include "fleetd/daemon-private.h"
 
-enum { MONITOR_REPLY_MAX_BYTES = 1024 * 1024 };
+enum { MONITOR_REPLY_MAX_BYTES = 2 * 1024 * 1024 };
 
 const char *daemon_why_unready(const Daemon *daemon) {
         if (daemon->leave.stage != LEAVE_NOT)

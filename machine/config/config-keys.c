@@ -363,7 +363,7 @@ const ConfigKey config_keys[] = {
         { KEY("metrics_listen", metrics_listen, config_value_listen_one), .needs_restart = true,
           .initial = "",
           .help = "Where to serve /metrics, /healthz and /readyz in plain HTTP: ADDRESS:PORT.\n"
-                  "Anybody who reaches it sees the names of units that fail. Empty: nowhere." },
+                  "Anybody who reaches it sees the names of services and domains. Empty: nowhere." },
         { KEY("public_ip", public_ip, config_value_address), .initial = "",
           .help = "Address by which others reach this machine, IPv4 or IPv6; no two machines have\n"
                   "the same. Empty: the one from which this machine reaches the store or, if that\n"

@@ -5,7 +5,8 @@
  *
  * The command writes "DIGEST SECONDS" to $RUNTIME_DIRECTORY/next, and exits with 0. It runs again after
  * that time, when GET domains has another digest, or when the keys for secrets change. With --proxy,
- * it also runs when HAProxy starts, reloads or stops answering, or a server's check fails or recovers.
+ * it also runs when HAProxy starts, reloads or stops answering, or a server's check fails or recovers;
+ * and HAProxy's counters are copied to a file for fleetd.
  *
  * A cluster keeps its scripts when the package is upgraded, so this interface must stay as it is. */
 
@@ -19,6 +20,7 @@
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/metrics.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 #include "lib/base/system/state.h"
@@ -29,10 +31,12 @@ enum {
         LOOK_MS = 2000, /* between looks at files and the proxy, and after an error of fleetd */
         SOCKET_TIMEOUT_S = 5,
         LINE_MAX_BYTES = 256,
+        METRICS_MAX_BYTES = 512 * 1024,
 };
 
 static const char api_socket[] = "/run/fleet.sock";
 static const char proxy_socket[] = "/run/fleet-entry-proxy/stats";
+static const char metrics_path[] = "/run/fleet-entry/metrics";
 static const char proxy_configuration[] = "/run/fleet-entry-proxy/haproxy.cfg";
 
 /* What the command has asked to wait for. */
@@ -102,9 +106,51 @@ static uint64_t add_servers(uint64_t sum) {
         return sum;
 }
 
+/* --- the proxy's counters, as metrics that fleetd serves --- */
+
+/* Appends a sample if the row of "show table" has this counter. The keys are valid domains. */
+static int append_counter(Buf *out, MetricsFamily *family, const char *row, const char *counter) {
+        const char *value = strstr(row, counter);
+        char domain[256];
+
+        if (!value || sscanf(row, "%*s key=%255s", domain) != 1)
+                return 0;
+        return metrics_append_labelled(out, family, domain, strtod(value + strlen(counter), NULL));
+}
+
+static void copy_counters(void) {
+        MetricsFamily families[] = {
+                { "fleet_entry_requests_total", "domain", "counter",
+                  "Requests to the entry on this machine." },
+                { "fleet_entry_errors_total", "domain", "counter",
+                  "Of them, those that the server failed." },
+        };
+        _cleanup_(buf_done) Buf requests = buf_make(METRICS_MAX_BYTES),
+                                errors = buf_make(METRICS_MAX_BYTES);
+        _cleanup_(freep) char *row = NULL;
+        const int fd = ask(proxy_socket, "show table entry-domains\n");
+        FILE *rows = fd < 0 ? NULL : fdopen(fd, "r");
+        size_t n_allocated = 0;
+        int r = 0;
+
+        if (!rows) {
+                fd_closep(&fd);
+                return;
+        }
+        while (r == 0 && getline(&row, &n_allocated, rows) > 0)
+                r = append_counter(&requests, &families[0], row, " http_req_cnt=")
+                            ?: append_counter(&errors, &families[1], row, " http_fail_cnt=");
+        (void)fclose(rows);
+        if (r == 0 && buf_append_string(&requests, errors.data ?: "") == 0 &&
+            !file_has_text(metrics_path, requests.data ?: ""))
+                (void)file_write(metrics_path, requests.data ?: "", requests.n_bytes, 0644);
+}
+
 static uint64_t look(bool with_proxy) {
         const uint64_t sum = add_file(0, state_path(STATE_SECRETS_KEY).text);
 
+        if (with_proxy)
+                copy_counters();
         return with_proxy ? add_servers(add_file(sum, proxy_configuration)) : sum;
 }
 

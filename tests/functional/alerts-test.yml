@@ -6,6 +6,10 @@ tests:
     input_series:
       - {series: 'up{job="fleet"}', values: 1x10 0x10}
       - {series: fleet_ready, values: 1x10 0x10}
+      - {series: 'fleet_service_wanted_copies{service="db.service",set="shop"}', values: 1x20}
+      - {series: 'fleet_service_healthy_copies{service="db.service",set="shop"}', values: 1x10 0x10}
+      - {series: 'fleet_service_wanted_copies{service="stopped.service"}', values: 0x20}
+      - {series: 'fleet_service_healthy_copies{service="stopped.service"}', values: 0x20}
       - {series: fleet_unit_failed, values: _x11 1x10}
       - {series: fleet_unit_ended, values: _x11 1x10}
       - {series: fleet_unit_restarts_total, values: 9x10 9+1x10}
@@ -29,4 +33,4 @@ tests:
       - {series: fleet_store_disk_size_bytes, values: 100x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 16}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 17}]}

@@ -76,14 +76,14 @@ def parse(text):
 
 def documented():
     """Return the families in docs/reference/metrics.md: name -> (type, names of the labels)."""
-    rows = re.findall(r"^\| `(\w+)` \| (\w+) \|([^|]*)\|", DOCUMENT.read_text(encoding="utf-8"), re.MULTILINE)
-    return {name: (kind, frozenset(re.findall(r"`(\w+)`", labels))) for name, kind, labels in rows}
+    rows = re.findall(r"^\| (`[\w`, ]+`) \| (\w+) \|([^|]*)\|", DOCUMENT.read_text(encoding="utf-8"), re.MULTILINE)
+    return {name: (kind, frozenset(re.findall(r"`(\w+)`", labels))) for names, kind, labels in rows for name in re.findall(r"\w+", names)}
 
 
 def exposed(families):
-    """Return the same for parsed families."""
+    """Return the same for parsed families, but for those of services, which stay for a moment after their last unit."""
 
     def labels_of(family):
         return frozenset(pair[0] for key in family.samples for pair in key if isinstance(pair, tuple) and pair[0] != "le")
 
-    return {family.name: (family.kind, labels_of(family)) for family in families.values()}
+    return {family.name: (family.kind, labels_of(family)) for family in families.values() if not family.name.startswith("fleet_service_")}

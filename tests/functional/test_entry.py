@@ -59,6 +59,7 @@ class Serving(JoinedTest, EntryTest):
         self.assertEqual(entry.count_orders(), 2)
         self.assertIn("NIST CURVE: P-256", entry.certificate("shop.test", "-text"))
         self.check_routes()
+        self.check_counters()
         self.check_protocols()
         self.check_claims()
         self.check_keys_are_hidden()
@@ -69,6 +70,19 @@ class Serving(JoinedTest, EntryTest):
         self.assertEqual(set(outcome["pages"]), {"shop 1", "shop 2"})
         self.assertGreater(outcome["echoes"], 0)
         self.assertEqual(entry.count_orders(), 2)
+
+    def check_counters(self):
+        def counts(word):
+            page = self.machines[0].exec("curl", "-sS", "--unix-socket", "/run/fleet.sock", "http://fleet/metrics").ok()
+            return {domain: int(n) for domain, n in re.findall(rf'fleet_entry_{word}_total{{domain="(.*)"}} (\d+)', page)}
+
+        at = self.machines[0].address
+        for host in "Shop.test", "chat.test", "other.test":
+            self.entry.curl("https://shop.test/", "-H", f"Host: {host}", at=at)
+        wait_for(lambda: set(counts("requests")) == {"shop.test", "chat.test"})
+        before = counts("errors")
+        self.assertEqual(self.status("https://chat.test/fail", at=at), "500")
+        wait_for(lambda: counts("errors") == {**before, "chat.test": before["chat.test"] + 1})
 
     def check_routes(self):
         for url, page in ("shop.test/api", "chat 1"), ("shop.test/api/x", "chat 1"), ("shop.test/apis", "shop 1"):

@@ -152,6 +152,7 @@ def main() -> None:
     write_lines("sole-hosts", [f"{name} {host}" for name, host in find_sole_hosts(routes).items()])
     write_lines("delays", [f"{name} {ms}" for name, ms in find_delays(state, routes).items()])
     write_lines("hosts", hosts_of(state["domains"]))
+    write_lines("counted", [f"{host} {host}" for host in hosts_of(state["domains"])])
     write_lines("trusted", state["balancer"]["ranges"])
     usable = unpack_all(state, faults)
     write_lines("next-change", [str(find_next_change(usable))])

@@ -9,6 +9,7 @@
 
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
+#include "lib/store-server/serve.h"
 #include "machine/address.h"
 #include "machine/state/store-choice.h"
 #include "programs/admin/join/setup.h"
@@ -77,6 +78,21 @@ void configure_copy_shared(Edit *to, const char *from, const Edit *own) {
                 if (!value)
                         edit_copy(to, from, keys[i]);
         }
+}
+
+void configure_inherit_metrics(Setup *setup, const char *settings) {
+        _cleanup_(freep) char *own = edit_get(setup->edit.text ?: "", "metrics_listen"),
+                              *listen = edit_get(settings, "metrics_listen");
+        char address[ADDRESS_BYTES];
+        ServeAddress theirs;
+
+        if (own || !listen || !*listen || serve_address_parse(listen, &theirs, NULL) < 0)
+                return;
+        if (!address_is_reachable(theirs.host))
+                edit_set(&setup->edit, "metrics_listen", listen);
+        else if (address_towards(theirs.host, address))
+                edit_set(&setup->edit, "metrics_listen",
+                         address_join_port(address, theirs.port).text);
 }
 
 /* Points the etcd_* keys to the store at `url`, with this machine's certificate. NULL unsets them. */

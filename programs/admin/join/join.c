@@ -373,6 +373,7 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
                 if (!streq(prefix, setup->config.etcd_key_prefix))
                         edit_set(&setup->edit, "etcd_key_prefix", prefix);
                 configure_copy_shared(&setup->edit, join->settings.text, &setup->edit);
+                configure_inherit_metrics(setup, join->settings.text);
         }
         configure_machine(setup);
         return configure_check(setup, diag);

@@ -132,6 +132,10 @@ void configure_use_store(Setup *setup, const char *url);
  * are set in `own`, which may be the same as `to`. `from` and `own` may be NULL. */
 void configure_copy_shared(Edit *to, const char *from, const Edit *own);
 
+/* Take metrics_listen from the authority's settings, unless fleet.conf has the key. An address of the
+ * authority's machine becomes this machine's address on the way to it. */
+void configure_inherit_metrics(Setup *setup, const char *settings);
+
 /* Does the configuration on disk select the built-in store? */
 bool configure_uses_builtin(const Setup *setup);
 

@@ -6,15 +6,18 @@
 
 #include "lib/base/env.h"
 #include "lib/base/revoked.h"
+#include "lib/base/system/file.h"
 #include "lib/model/entity/access.h"
 #include "machine/state/hardware.h"
 #include "programs/admin/backup/copies.h"
+#include "programs/admin/join/setup.h"
 #include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 enum {
         DAEMON_TIMEOUT_US = 8 * US_PER_S, /* shorter than a client's own timeout */
         JSON_MAX_BYTES = 16 * 1024,
+        CONFIG_TEXT_MAX_BYTES = 1024 * 1024,
         REFUSALS_LOGGED_MAX = 20, /* per minute */
 };
 
@@ -153,6 +156,22 @@ static int add_file(PkiMessage *reply, const char *field, StateFile name, Diag *
         return r == -ENOENT ? 0 : r;
 }
 
+/* metrics_listen is usually set long after `fleetd init`, so its present value is sent. */
+static int add_settings(PkiMessage *reply, Diag *diag) {
+        _cleanup_(edit_done) Edit settings = { 0 };
+        _cleanup_(freep) char *config = NULL, *listen = NULL;
+        const int r = state_read(STATE_AUTHORITY_JOIN_CONF, &settings.text, diag);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        if (file_read(CONFIG_DEFAULT_PATH, CONFIG_TEXT_MAX_BYTES, &config, NULL) == 0)
+                listen = edit_get(config, "metrics_listen");
+        edit_delete(&settings, "metrics_listen");
+        edit_set(&settings, "metrics_listen", listen);
+        pki_message_add(reply, "settings", settings.text);
+        return 0;
+}
+
 static void add_epoch(PkiMessage *reply) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
 
@@ -200,7 +219,7 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
         pki_message_add(reply, "people-ca", authority->certificates[PKI_PERSON]);
         add_epoch(reply);
         r = applicant->has_token ? add_file(reply, "keyring", STATE_SECRETS_KEY, diag) : 0;
-        return r < 0 ? r : add_file(reply, "settings", STATE_AUTHORITY_JOIN_CONF, diag);
+        return r < 0 ? r : add_settings(reply, diag);
 }
 
 static int grant_store(const Authority *authority, const Applicant *applicant, const Own *own,

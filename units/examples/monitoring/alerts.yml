@@ -2,6 +2,15 @@
 groups:
   - name: fleet
     rules:
+      # Without the instance, so that a new leader does not begin the alert again.
+      - alert: FleetServiceDown
+        expr: max by (job, set, service) (fleet_service_healthy_copies) == 0 and max by (job, set, service) (fleet_service_wanted_copies) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.service }}{{ with $labels.set }} of the set {{ . }}{{ end }} has no healthy copy'
+          description: 'fleetctl doctor says why, and what to do.'
+
       - alert: FleetUnitFailed
         expr: fleet_unit_failed == 1
         labels: {severity: critical}
