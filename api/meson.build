@@ -26,7 +26,7 @@ api = static_library('api', [
     'doctor/findings.c',
     'doctor/machines.c',
     'doctor/memory.c',
-    'doctor/moves.c',
+    'doctor/monitor.c', 'doctor/moves.c', 'doctor/services.c',
     'doctor/store.c',
     'doctor/updates.c',
     'doctor/view.c',

@@ -35,7 +35,7 @@ ROUTE("/discard", "", HTTP_POST, ROLE_ADMIN, api_discard, API_CLASS_ACCESS, ROUT
 ROUTE("/discovery", "", HTTP_GET, ROLE_VIEW, api_discovery, API_CLASS_DISCOVERY, 0, "getDiscovery",
       "Describe the routes of fleet 1.0", "200", .reply = DOCUMENT)
 ROUTE("/doctor", "", HTTP_GET, ROLE_VIEW, api_doctor, API_CLASS_DOCTOR, ROUTE_LOCAL, "runDoctor",
-      "Check the cluster", "200", "quick progress", .reply = { &doctor_outcome_schema })
+      "Check the cluster", "200", "quick progress alerts lost", .reply = { &doctor_outcome_schema })
 ROUTE("/domains", "", HTTP_GET, ROLE_VIEW, api_domains, API_CLASS_ENDPOINTS, 0, "listDomains",
       "List the domains of all units, and the secrets of the entry", "200 204", "after", .reply = { &domains_record_schema })
 ROUTE("/drains", "", HTTP_GET, ROLE_VIEW, api_drains_list, API_CLASS_OPERATIONS, 0, "listDrains",
@@ -80,6 +80,10 @@ ROUTE("/members/", "{machine}", HTTP_DELETE, ROLE_ADMIN, api_member_delete, API_
       "Have a member of a replicated store taken out", "204")
 ROUTE("/memory", "", HTTP_GET, ROLE_VIEW, api_memory, API_CLASS_DOCTOR, 0, "getMemory",
       "Show reserved and used memory, in MiB", "200", .reply = { &usages_schema })
+ROUTE("/monitor", "", HTTP_GET, ROLE_ADMIN, api_monitor, API_CLASS_DOCTOR, ROUTE_FOR_ROOT, "getMonitor",
+      "Show what the monitors remember", "200", .reply = { &monitor_record_schema })
+ROUTE("/monitor", "", HTTP_PUT, ROLE_ADMIN, api_monitor, API_CLASS_DOCTOR, ROUTE_FOR_ROOT, "putMonitor",
+      "Replace that, unless the other monitor has", "204", .request = { &monitor_record_schema })
 ROUTE("/new-secrets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_secret_create, API_CLASS_SECRETS, 0, "createSecret",
       "Store a value, unless the secret has another one", "200", "by", .request = BYTES, .reply = { &secret_entry_schema })
 ROUTE("/openapi", "", HTTP_GET, ROLE_VIEW, api_openapi, API_CLASS_DISCOVERY, ROUTE_LOCAL, "getOpenAPI",

@@ -212,10 +212,11 @@ static bool api_route_is_local(const HttpExchange *exchange) {
 
 /* Rejects malformed parameters: a handler would treat one as absent, and might skip a safeguard. */
 static int query_check(const char *query, Diag *diag) {
-        static const char booleans[][12] = { "current",  "facts",    "follow", "generations",
-                                             "globals",  "health",   "list",   "local",
-                                             "previous", "progress", "quick",  "reboot",
-                                             "sets",     "states",   "terse",  "writable" };
+        static const char booleans[][12] = { "alerts",      "current",  "facts",    "follow",
+                                             "generations", "globals",  "health",   "list",
+                                             "local",       "previous", "progress", "quick",
+                                             "reboot",      "sets",     "states",   "terse",
+                                             "writable" };
 
         if (!http_query_is_valid(query))
                 return diag_set(

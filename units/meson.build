@@ -55,4 +55,7 @@ configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service',
 configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true, install_dir: unitdir)
 install_subdir('entry', install_dir: get_option('datadir') / 'fleet', exclude_directories: ['__pycache__'])
+configure_file(input: 'monitor/monitor@.service.in', output: 'monitor@.service', configuration: { 'monitor': guard_dir / 'fleet-monitor' },
+  install: true, install_dir: get_option('datadir') / 'fleet' / 'monitor')
+install_data('monitor/fleet.set', install_dir: get_option('datadir') / 'fleet' / 'monitor')
 install_subdir('examples/address', install_dir: get_option('datadir') / 'doc' / 'fleet' / 'examples')

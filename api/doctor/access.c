@@ -32,11 +32,17 @@ static void check_expiry(Findings *findings, const char *subject, const char *wh
         static const char remedy[] =
                 "renew it (fleet-certs(8)) and replace the file; nothing needs a restart";
 
+        if (expires_s > now_s + (uint64_t)DOCTOR_EXPIRY_DAYS * DAY_S)
+                return;
+        /* The last day and the expiry are each worth another message. */
+        findings_tag(findings, (Finding){ .kind = FINDING_CERTIFICATE,
+                                          .number = 1U + (expires_s <= now_s + DAY_S) +
+                                                    (expires_s <= now_s) });
         if (expires_s <= now_s)
                 findings_add(findings, subject, remedy, "%s has expired", which);
         else if (expires_s - now_s <= DAY_S)
                 findings_add(findings, subject, remedy, "%s expires within a day", which);
-        else if (expires_s - now_s <= (uint64_t)DOCTOR_EXPIRY_DAYS * DAY_S)
+        else
                 findings_add(findings, subject, remedy, "%s expires within %u days", which,
                              (unsigned)((expires_s - now_s + DAY_S - 1) / DAY_S));
 }
@@ -95,10 +101,13 @@ void check_access(Findings *findings, const DoctorView *view) {
         }
         if (open_store)
                 add_open_store(findings, view, open_store);
-        for (size_t i = 0; i < view->expiring.n_items; i++)
+        for (size_t i = 0; i < view->expiring.n_items; i++) {
+                findings_tag(findings, (Finding){ .kind = FINDING_CERTIFICATE,
+                                                  .id = view->expiring.items[i] });
                 findings_add(findings, NULL,
                              "invite it again, replace its FLEETCTL_LOGIN, and revoke this key",
                              "%s expires within 30 days, or has expired", view->expiring.items[i]);
+        }
         if (view->client_expires_s > 0)
                 check_expiry(findings, NULL, "your own certificate", view->client_expires_s, now_s);
         if (n_ruled > 0 || n_certified > 0 || findings->n_reported > 0)

@@ -39,13 +39,15 @@ void check_backups(Findings *findings, const DoctorView *view) {
         for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
                 const ReportRecord *report = &answer->report;
 
-                if (report->backup_fault)
+                if (report->backup_fault) {
+                        findings_tag(findings, (Finding){ .kind = FINDING_BACKUP });
                         findings_add(
                                 findings, answer->machine->id,
                                 "fix that; it is tried again by itself, and at once after 'systemctl reload fleet' there",
                                 "the automatic backup fails on %s: %s",
                                 findings_label(report->hostname, report->address).text,
                                 report->backup_fault);
+                }
                 if (report->makes_backups &&
                     report->backup_s > (maker ? maker->report.backup_s : 0))
                         maker = answer;
@@ -59,11 +61,13 @@ void check_backups(Findings *findings, const DoctorView *view) {
         label = findings_label(maker->report.hostname, maker->report.address);
         if (maker->report.wall_ms / 1000 > maker->report.backup_s)
                 age_s = maker->report.wall_ms / 1000 - maker->report.backup_s;
-        if (age_s >= OLD_S && view->units.n_nodes > 0)
+        if (age_s >= OLD_S && view->units.n_nodes > 0) {
+                findings_tag(findings, (Finding){ .kind = FINDING_BACKUP });
                 findings_add(findings, maker->machine->id,
                              "run 'fleetd backup' there, which makes one or says why it cannot",
                              "the last backup on %s is %zu hours old", label.text,
                              (size_t)(age_s / HOUR_S));
+        }
         if (maker->report.shares_backups)
                 check_copies(findings, view, maker, age_s, &n_copies);
         if (maker->report.shares_backups || findings->n_reported > 0)
@@ -80,11 +84,13 @@ static void check_repository(Findings *findings, const DoctorView *view) {
                         last = view->backups.items[i].backup.check;
                         unit = view->backups.items[i].unit;
                 }
-        if (last.fault)
+        if (last.fault) {
+                findings_tag(findings, (Finding){ .kind = FINDING_BACKUP, .id = "repository" });
                 findings_add(
                         findings, unit,
                         "see what is damaged with 'restic check --read-data', and repair it; then check again with: fleetctl data backup UNIT",
                         "the check of the repository of all backups has failed: %s", last.fault);
+        }
 }
 
 void check_data_backups(Findings *findings, const DoctorView *view) {
@@ -94,14 +100,17 @@ void check_data_backups(Findings *findings, const DoctorView *view) {
                 const BackupState state = data_backup_state(data, view->asked_ms / 1000);
                 char span[SPAN_TEXT_BYTES];
 
-                if (state == BACKUP_FAILED)
+                if (state == BACKUP_FAILED) {
+                        findings_tag(findings, (Finding){ .kind = FINDING_BACKUP });
                         findings_add(findings, data->unit,
                                      "remove the cause, then run: fleetctl data backup UNIT",
                                      "its backup has failed: %s", data->backup.fault);
-                else if (state == BACKUP_OVERDUE)
+                } else if (state == BACKUP_OVERDUE) {
+                        findings_tag(findings, (Finding){ .kind = FINDING_BACKUP });
                         findings_add(findings, data->unit,
                                      "fleetctl data backup UNIT makes one, or says why it cannot",
                                      "its backup is overdue by %s",
                                      span_format(view->asked_ms - data->backup.due_s * 1000, span));
+                }
         }
 }

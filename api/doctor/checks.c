@@ -12,12 +12,13 @@
 
 static void check_leader(Findings *findings, const DoctorView *view) {
         findings_begin(findings, "leader");
-        if (!view->leader)
+        if (!view->leader) {
+                findings_tag(findings, (Finding){ .kind = FINDING_STORE, .id = "leader" });
                 findings_add(
                         findings, NULL,
                         "look at journalctl -u fleet on the machines; at least one must not have disable_engine set",
                         "no machine leads: nothing is scheduled");
-        else if (!doctor_is_present(view, view->leader))
+        } else if (!doctor_is_present(view, view->leader))
                 findings_add(findings, view->leader,
                              "wait for agent_ttl; look at journalctl -u fleet",
                              "the leader's machine is not there");
@@ -476,7 +477,9 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         _cleanup_(freep) HashNode **machines = NULL;
         _cleanup_(freep) HashNode **answers = NULL;
         _cleanup_(freep) HashNode **units = NULL;
-        Findings findings = { .outcome = outcome, .view = view };
+        Findings findings = { .outcome = outcome,
+                              .view = view,
+                              .lists_alerts = view->lists_alerts };
 
         if (findings_name_machines(view) < 0 || hash_map_sorted(&view->machines, &machines) < 0 ||
             hash_map_sorted(&view->answers, &answers) < 0 ||
@@ -506,7 +509,10 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         check_access(&findings, view);
         check_backups(&findings, view);
         check_units(&findings, view, units);
-        check_records(&findings, view);
+        if (view->lists_alerts)
+                check_services(&findings, view);
+        else
+                check_records(&findings, view);
         return findings.error;
 }
 
@@ -519,13 +525,16 @@ static const char *remedy_for_store(bool is_closed, bool is_replicated) {
 }
 
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       ApiObstacle obstacle, DoctorOutcome *outcome) {
+                       ApiObstacle obstacle, bool lists_alerts, DoctorOutcome *outcome) {
         const char *out_of_reach = is_closed ? "closed" : "out of reach";
         const MachineName name = machine_name(machine ?: "", report->hostname, false);
-        Findings findings = { .outcome = outcome, .own_name = name.text };
+        Findings findings = { .outcome = outcome,
+                              .own_name = name.text,
+                              .lists_alerts = lists_alerts };
 
         outcome->machine = machine ? strdup(machine) : NULL;
         findings_begin(&findings, "store");
+        findings_tag(&findings, (Finding){ .kind = FINDING_NO_STORE, .id = "" });
         findings_add(&findings, machine,
                      obstacle.remedy ?: remedy_for_store(is_closed, obstacle.is_replicated),
                      "this machine %s: %s. Its %zu unit%s %s running, unless Exclusive",

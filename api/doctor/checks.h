@@ -16,7 +16,9 @@ typedef struct Findings {
         size_t n_reported;      /* findings of this check that are reported */
         size_t n_more;          /* findings of this check that are only counted */
         uint64_t n_problems;
-        int error; /* negative errno after a failure, else 0 */
+        Finding tag;       /* for the next finding; see findings_tag() */
+        bool lists_alerts; /* list only the findings that have a tag */
+        int error;         /* negative errno after a failure, else 0 */
 } Findings;
 
 /* Start a check. `check` is static. */
@@ -25,6 +27,12 @@ void findings_begin(Findings *findings, const char *check);
 /* Add a finding about `subject`, which may be NULL; without a remedy it is a note. */
 void findings_add(Findings *findings, const char *subject, const char *remedy, const char *format,
                   ...) __attribute__((format(printf, 4, 5)));
+
+/* Make the next finding one that fleet-monitor reports. `tag` borrows, and needs a `kind`. Its `id`
+ * tells it from others of the kind, and is the subject by default. Its `remedy` is for a note. */
+static inline void findings_tag(Findings *findings, Finding tag) {
+        findings->tag = tag;
+}
 
 /* End the check with a summary of what was examined. */
 void findings_end(Findings *findings, const char *format, ...)
@@ -90,6 +98,9 @@ static const char check_remedy_quota[] =
         "mkdir -p /etc/systemd/system/fleet-etcd.service.d && "
         "printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8589934592\\n' >/etc/systemd/system/fleet-etcd.service.d/quota.conf && "
         "systemctl daemon-reload && systemctl restart fleet-etcd fleet-members";
+
+/* services.c: sums up the units' findings for alerts: the services without a healthy copy. */
+void check_services(Findings *findings, const DoctorView *view);
 
 /* moves.c: reports units that are down after a move, and could not return. Part of "units". */
 void check_data_moves(Findings *findings, const DoctorView *view);

@@ -441,7 +441,7 @@ static int reply_alone(ApiCall *call, ReportRecord report, const char *why) {
 
         report.why = report.why ?: why;
         if (doctor_check_alone(api->options.machine, &report, !!api->why_closed, api_obstacle(api),
-                               &outcome) < 0)
+                               list_parameter_is(call->exchange, "alerts", "true"), &outcome) < 0)
                 return api_call_give_up(call, -ENOMEM);
         return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
 }
@@ -481,6 +481,25 @@ bool api_call_claim_doctor(ApiCall *call, bool is_quick) {
         return false;
 }
 
+/* The history is read only for the last hour, so the monitor names the machines lost before that. */
+static int take_known_losses(DoctorCall *doctor) {
+        DoctorView *view = &doctor->view;
+
+        for (unsigned i = 0; i < DOCTOR_FINDINGS_MAX; i++) {
+                _cleanup_(freep) char *id = http_query_parameter(
+                        http_exchange_query(doctor->call.exchange), "lost", i);
+                Event *loss;
+
+                if (!id)
+                        break;
+                loss = ARRAY_APPEND(view->losses, view->n_losses);
+                if (!loss)
+                        return -ENOMEM;
+                loss->machine = TAKE(id);
+        }
+        return 0;
+}
+
 static int doctor_start(ApiCall *call) {
         const HttpPeer *peer = http_exchange_peer(call->exchange);
         DoctorCall *doctor = doctor_of(call);
@@ -503,6 +522,9 @@ static int doctor_start(ApiCall *call) {
         doctor->timer.fn = on_timer;
         doctor->tick.fn = on_tick;
         doctor->view.is_quick = is_quick;
+        doctor->view.lists_alerts = list_parameter_is(call->exchange, "alerts", "true");
+        if (take_known_losses(doctor) < 0)
+                return api_call_give_up(call, -ENOMEM);
         doctor->wants_progress = list_parameter_is(call->exchange, "progress", "true");
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
         doctor->view.etcdctl = report.etcdctl;

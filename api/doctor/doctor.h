@@ -17,6 +17,7 @@
 #include "lib/unit/quadlet.h"
 
 typedef struct DoctorMachine DoctorMachine;
+typedef struct DoctorSet DoctorSet;
 
 enum {
         DOCTOR_FINDINGS_MAX = 100,         /* findings reported per check; the rest are counted */
@@ -53,8 +54,9 @@ struct DoctorMachine {
         bool is_present;      /* it has a record */
         bool is_bad;          /* ...which does not parse */
         bool is_drained;
-        bool has_reboot;  /* fleetctl reboot has not finished with it */
-        bool is_retained; /* missing, but keeps its units because of the eviction pause */
+        bool has_reboot;   /* fleetctl reboot has not finished with it */
+        bool is_rebooting; /* it has been told to go down */
+        bool is_retained;  /* missing, but keeps its units because of the eviction pause */
         char id[];
 };
 
@@ -64,11 +66,13 @@ typedef struct DoctorUnit {
         UnitRecord record; /* valid if is_known and not is_bad */
         PlacementRecord placement;
         const struct DoctorUnit *ahead_of; /* a sibling instance with older content; or NULL */
+        DoctorSet *set;                    /* only with lists_alerts; or NULL */
         uint64_t ended;       /* generation of the last request whose job succeeded; 0 = none */
         size_t n_assignments; /* assignments on present machines */
         bool is_known;
         bool is_bad;
         bool has_placement;
+        bool has_transfer;         /* a backup, restore or move of its data is under way */
         bool has_assignment_there; /* it has an assignment on the machine that its placement names */
         char name[];
 } DoctorUnit;
@@ -87,12 +91,14 @@ typedef struct DoctorFile {
         char hash[];
 } DoctorFile;
 
-/* A set that has releases. */
-typedef struct DoctorSet {
+/* A set that has releases or, with lists_alerts, units. */
+struct DoctorSet {
         HashNode node;      /* DoctorView.sets, by name */
         uint64_t updated_s; /* latest time its last update may have changed units; 0 = it failed */
+        uint64_t failed;    /* its latest release, if that has failed; else 0 */
+        bool is_changing; /* an update of it is under way, or a planned change of one of its units */
         char name[];
-} DoctorSet;
+};
 
 /* A unit on a machine. */
 typedef struct DoctorAssignment {
@@ -156,6 +162,7 @@ typedef struct DoctorView {
         const DoctorAnswer *first_answer;   /* likewise */
         const char *leader;                 /* owned: machine ID, or NULL */
         const char *standby;                /* owned: likewise */
+        bool lists_alerts;                  /* the run is for fleet-monitor */
         bool is_quick;                      /* ask only the leader, and read no per-unit records */
         uint64_t spread_us;                 /* the daemons spread their answers over this time */
         uint64_t round_trip_us;             /* how long the request for the store's status took */
@@ -202,6 +209,11 @@ static inline bool doctor_is_present(const DoctorView *view, const char *id) {
         return machine && machine->is_present;
 }
 
+/* Is the machine down, or about to be, because somebody has asked for that? Takes NULL. */
+static inline bool doctor_is_maintained(const DoctorMachine *machine) {
+        return machine && (machine->is_rebooting || (machine->is_drained && !machine->is_present));
+}
+
 /* How long the daemons get to answer. Each needs three round trips to the store. */
 static inline uint64_t doctor_view_patience_us(const DoctorView *view) {
         return DOCTOR_TIMEOUT_US + view->spread_us + 3 * view->round_trip_us;
@@ -244,4 +256,4 @@ int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outco
 /* Like doctor_check(), for a daemon that is outside the cluster: checks only what it knows by itself.
  * If the obstacle has no remedy, the store is closed or unreachable. */
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       ApiObstacle obstacle, DoctorOutcome *outcome);
+                       ApiObstacle obstacle, bool lists_alerts, DoctorOutcome *outcome);

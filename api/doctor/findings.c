@@ -32,14 +32,37 @@ static const char *subject_name(const Findings *findings, const char *subject) {
         return machine && machine->record.hostname ? machine->name.text : NULL;
 }
 
+static void add_alert(Findings *findings, Finding finding, const Finding *tag) {
+        const DoctorUnit *unit = findings->view && finding.subject
+                                         ? doctor_unit(findings->view, finding.subject)
+                                         : NULL;
+        _cleanup_(freep) char *id = text_format("%s/%s", finding_kind_to_string(tag->kind), tag->id ?: finding.subject ?: "");
+
+        if (!id)
+                findings->error = -ENOMEM;
+        finding.id = id;
+        finding.kind = tag->kind;
+        finding.name = finding.name ?: tag->name;
+        finding.is_planned = tag->is_planned;
+        finding.number = tag->number ?: 1;
+        finding.remedy = finding.remedy ?: tag->remedy;
+        finding.set = unit && unit->set ? unit->set->name : tag->set;
+        add_finding(findings, finding);
+}
+
 void findings_add(Findings *findings, const char *subject, const char *remedy, const char *format,
                   ...) {
+        const Finding tag = findings->tag;
         _cleanup_(freep) char *what = NULL;
+        Finding finding;
         va_list arguments;
 
         assert(findings->check);
 
+        findings->tag = (Finding){ 0 };
         findings->n_problems += !!remedy;
+        if (findings->lists_alerts && tag.kind == FINDING_OTHER)
+                return;
         if (findings->n_reported == DOCTOR_FINDINGS_MAX) {
                 findings->n_more++;
                 return;
@@ -51,11 +74,15 @@ void findings_add(Findings *findings, const char *subject, const char *remedy, c
         va_end(arguments);
         if (!what)
                 findings->error = -ENOMEM;
-        add_finding(findings, (Finding){ .subject = subject,
-                                         .name = subject_name(findings, subject),
-                                         .what = what,
-                                         .remedy = remedy,
-                                         .is_note = !remedy });
+        finding = (Finding){ .subject = subject,
+                             .name = subject_name(findings, subject),
+                             .what = what,
+                             .remedy = remedy,
+                             .is_note = !remedy };
+        if (findings->lists_alerts)
+                add_alert(findings, finding, &tag);
+        else
+                add_finding(findings, finding);
 }
 
 void findings_end(Findings *findings, const char *format, ...) {
@@ -68,7 +95,11 @@ void findings_end(Findings *findings, const char *format, ...) {
 
                 (void)snprintf(more, sizeof(more), "%zu more finding%s of this kind",
                                PLURAL(findings->n_more));
-                add_finding(findings, (Finding){ .what = more, .is_note = true });
+                if (findings->lists_alerts)
+                        add_alert(findings, (Finding){ .what = more, .is_note = true },
+                                  &(Finding){ .kind = FINDING_MORE, .id = findings->check });
+                else
+                        add_finding(findings, (Finding){ .what = more, .is_note = true });
         }
         added = findings->error == 0 ? ARRAY_APPEND(outcome->checks, outcome->n_checks) : NULL;
         if (!added) {

@@ -14,7 +14,29 @@ static bool is_removed(const DoctorView *view, const char *id) {
         return strlist_has(&view->revoked, id) && !strlist_has(&view->admitted, id);
 }
 
+static void tag_loss(Findings *findings, const DoctorView *view, const char *id,
+                     const char *hostname) {
+        findings_tag(
+                findings,
+                (Finding){
+                        .kind = FINDING_MACHINE,
+                        .name = hostname,
+                        .is_planned = doctor_is_maintained(doctor_machine(view, id)),
+                        .remedy =
+                                "start the machine, or repair its network. If it is gone for good, fleetctl remove it" });
+}
+
+/* A machine that has left in order is not lost, unless units wait for it. */
+static bool is_lost(const DoctorView *view, const DoctorMachine *machine) {
+        FOREACH_IN_ARRAY (const Event, loss, view->losses, view->n_losses)
+                if (streq(loss->machine, machine->id) && machine->n_assignments > 0)
+                        return true;
+        return machine->is_retained || machine->n_singles > 0;
+}
+
 static void check_absent(Findings *findings, const DoctorView *view, const DoctorMachine *machine) {
+        if (!is_removed(view, machine->id) && is_lost(view, machine))
+                tag_loss(findings, view, machine->id, NULL);
         if (machine->is_retained)
                 findings_add(
                         findings, machine->id,
@@ -79,15 +101,19 @@ static void check_losses(Findings *findings, const DoctorView *view) {
                 const DoctorMachine *machine = doctor_machine(view, loss->machine);
                 const QuorumMember *member = view->quorum ? quorum_find(view->quorum, loss->machine)
                                                           : NULL;
+                const bool has_units = machine &&
+                                       (machine->is_retained || machine->n_assignments > 0);
 
-                if (is_removed(view, loss->machine))
+                if (is_removed(view, loss->machine) || doctor_is_present(view, loss->machine))
                         continue;
+                if (!has_units)
+                        tag_loss(findings, view, loss->machine, loss->hostname);
                 if (member && member->health == QUORUM_HEALTHY)
                         findings_add(
                                 findings, loss->machine, NULL,
                                 "%s was lost within the last hour, but its member of the store still answers: run fleetctl doctor there",
                                 machine_name(loss->machine, loss->hostname, false).text);
-                else if (!machine || (!machine->is_retained && machine->n_assignments == 0))
+                else if (!has_units)
                         findings_add(
                                 findings, loss->machine, NULL,
                                 "%s was lost within the last hour, and has not come back; if it is gone for good and not removed yet, run: fleetctl remove %s",
@@ -143,10 +169,12 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
                 findings_add(findings, id, check_remedy_resolver, "on %s: %s", label.text,
                              report->resolver_fault);
         for (const char *line = report->entry_faults, *end; line && (end = strchr(line, '\n'));
-             line = end + 1)
+             line = end + 1) {
+                findings_tag(findings, (Finding){ .kind = FINDING_ENTRY });
                 findings_add(findings, id,
                              "see \"When a domain does not work\" in fleet's entry.md",
                              "the entry on %s: %.*s", label.text, (int)(end - line), line);
+        }
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
                 findings_add(
                         findings, id, NULL,

@@ -32,10 +32,12 @@ static void check_space(Findings *findings, const DoctorView *view) {
         if (!remedy)
                 findings->error = -ENOMEM;
         else if (status->is_full) /* every member reports the alarm, whichever has raised it */
+        {
+                findings_tag(findings, (Finding){ .kind = FINDING_STORE, .id = "full" });
                 findings_add(
                         findings, "etcd", remedy,
                         "the store is full (alarm NOSPACE): units keep running, but nothing is scheduled and no state is reported");
-        else if (quota > 0 && status->size_bytes / 100 * 100 >= quota / 100 * DOCTOR_FULL_PERCENT)
+        } else if (quota > 0 && status->size_bytes / 100 * 100 >= quota / 100 * DOCTOR_FULL_PERCENT)
                 findings_add(findings, view->endpoint, remedy,
                              "the store takes %lld MiB, which is near %s of %lld MiB%s",
                              (long long)(status->size_bytes >> 20),
@@ -62,18 +64,23 @@ static void check_status(Findings *findings, const DoctorView *view) {
         if (*status->version)
                 check_space(findings, view);
         else if (status->is_full) /* the built-in store has no version of its own */
+        {
+                findings_tag(findings, (Finding){ .kind = FINDING_STORE, .id = "full" });
                 findings_add(
                         findings, endpoint,
                         "see journalctl -u fleet on its machine. If the disk is full, make room; fleet resumes by itself",
                         "the store accepts no more writes: %s. Units keep running, but nothing is scheduled and no state is reported",
                         status->troubles);
-        if (status->is_corrupt)
+        }
+        if (status->is_corrupt) {
+                findings_tag(findings, (Finding){ .kind = FINDING_STORE, .id = "corrupt" });
                 findings_add(
                         findings, "etcd",
                         view->quorum
                                 ? "restore a backup on one member: fleetd restore --replicated --force; journalctl -u fleet-etcd says which member differs"
                                 : "replace the member whose data differ, see etcd's documentation on data corruption",
                         "the store's members have different data (alarm CORRUPT)");
+        }
         if (!status->has_leader)
                 findings_add(
                         findings, endpoint,
@@ -142,13 +149,17 @@ static void check_member(Findings *findings, const QuorumMember *member) {
                         findings, name,
                         "unless fleetd join --store is still running there, repeat it. If that machine is gone, the next fleetd join --store removes the learner",
                         "this member of the store is a learner that was never promoted, so it has no vote");
-        else if (member->health == QUORUM_DOWN)
+        else if (member->health == QUORUM_DOWN) {
+                findings_tag(findings,
+                             (Finding){ .kind = FINDING_STORE,
+                                        .is_planned = member->absence == QUORUM_REBOOTS ||
+                                                      member->absence == QUORUM_MAINTAINED });
                 findings_add(
                         findings, name,
                         "start the machine, or see systemctl status fleet-etcd there. If it or its data is lost, replace it: fleetctl remove (with --force if units have local data there), then fleetd join --store on another one, or there with --force",
                         "this member of the store is missing: %s does not answer%s",
                         member->url ?: "it", describe_absence(member));
-        else if (member->health == QUORUM_BEHIND)
+        } else if (member->health == QUORUM_BEHIND)
                 findings_add(
                         findings, name,
                         "if this lasts, see journalctl -u fleet-etcd there, and check that the members reach each other on port 4380",

@@ -4,6 +4,7 @@
  * Pure. */
 
 #include "api/doctor/checks.h"
+#include "lib/base/text.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/health.h"
 
@@ -80,6 +81,22 @@ static void check_mixed(Findings *findings, const DoctorUnit *unit, StrList *rep
                         unit->ahead_of->record.file);
 }
 
+static void check_failed_release(Findings *findings, const DoctorSet *set) {
+        _cleanup_(freep) char *remedy = text_format(
+                "fleetctl history --set=%s names it, and fleetctl list-services shows what runs now; then deploy or apply a corrected version",
+                set->name);
+
+        if (!remedy)
+                findings->error = -ENOMEM;
+        findings_tag(findings, (Finding){ .kind = FINDING_UPDATE,
+                                          .id = set->name,
+                                          .set = set->name,
+                                          .number = (uint32_t)set->failed,
+                                          .remedy = remedy });
+        findings_add(findings, NULL, NULL, "the update to release %llu has failed",
+                     (unsigned long long)set->failed);
+}
+
 void check_updates(Findings *findings, const DoctorView *view, HashNode *const *units) {
         _cleanup_(strlist_done) StrList secrets = { 0 }, services = { 0 };
 
@@ -97,7 +114,12 @@ void check_updates(Findings *findings, const DoctorView *view, HashNode *const *
         }
         for (size_t i = 0; i < view->updates.n_items; i++)
                 findings_add(findings, NULL, NULL, "%s", view->updates.items[i]);
-        for (size_t i = 0; i < view->abandoned.n_items; i++)
+        FOREACH_IN_MAP (const DoctorSet, set, &view->sets, node)
+                if (set->failed > 0 && view->lists_alerts)
+                        check_failed_release(findings, set);
+        for (size_t i = 0; i < view->abandoned.n_items; i++) {
+                findings_tag(findings, (Finding){ .kind = FINDING_UPDATE });
                 findings_add(findings, NULL, "repeat the command to finish it", "%s",
                              view->abandoned.items[i]);
+        }
 }

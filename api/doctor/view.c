@@ -191,9 +191,10 @@ static int apply_operation(DoctorView *view, const Record *record) {
         machine = view_machine(view, record->key.machine);
         if (!machine)
                 return -ENOMEM;
-        if (is_reboot)
+        if (is_reboot) {
                 machine->has_reboot = true;
-        else
+                machine->is_rebooting = record->reboot.stage >= REBOOT_DUE;
+        } else
                 machine->is_drained = true;
         if (machine->record.hostname)
                 return 0;
@@ -436,8 +437,11 @@ static int apply_releases(DoctorView *view, const Record *record) {
         if (update.outcome != RELEASE_FAILED)
                 set->updated_s = update.at_s + RELEASES_HEARTBEAT_S;
         update.outcome = releases_outcome(&update, view->asked_ms / 1000);
+        set->is_changing = update.outcome == RELEASE_IN_PROGRESS;
         for (size_t i = 0; i < update.services.n_items; i++)
                 has_services |= hash_map_get(&view->units, update.services.items[i]) != NULL;
+        if (has_services && update.outcome == RELEASE_FAILED)
+                set->failed = update.to;
         if (!has_services || view->updates.n_items >= DOCTOR_FINDINGS_MAX)
                 return 0;
         if (releases_advise(&update, record->key.unit, &advice))
@@ -453,6 +457,12 @@ static int apply_releases(DoctorView *view, const Record *record) {
 static int apply_transfer(DoctorView *view, const Record *record) {
         const TransferRecord *move = &record->transfer;
 
+        FOREACH_IN_ARRAY (const TransferPart, part, move->parts, move->n_parts) {
+                DoctorUnit *unit = doctor_unit(view, part->unit);
+
+                if (unit && !transfer_has_ended(move) && doctor_is_present(view, move->machine))
+                        unit->has_transfer = true;
+        }
         return move->source && move->why && transfer_has_ended(move)
                        ? transfer_list_add(&view->moves, move)
                        : 0;
@@ -497,6 +507,11 @@ static int apply_versions(DoctorView *view, const Record *record) {
         const DoctorSet *set = history->set ? (DoctorSet *)hash_map_get(&view->sets, history->set)
                                             : NULL;
 
+        if (unit && history->set && view->lists_alerts) {
+                unit->set = ENTRY_GET(DoctorSet, name, &view->sets, history->set);
+                if (!unit->set)
+                        return -ENOMEM;
+        }
         if (!unit || !unit->has_placement || history->n_versions == 0 ||
             (set && history->versions[0].at_s <= set->updated_s))
                 return 0;

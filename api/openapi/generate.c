@@ -90,6 +90,7 @@ static const NamedSchema openapi_schemas[] = {
 static const OpenApiParameter openapi_parameters[] = {
         { "after", "string",
           "Begin after this revision, cursor of the journal, or digest of the domains" },
+        { "alerts", "boolean", "Only the findings that are worth an alert" },
         { "author", "string", "Only requests of this person" },
         { "awaited", "boolean", "Add the machines that are not back since a restore" },
         { "back", "integer", "Begin this many revisions ago" },
@@ -113,6 +114,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "lines", "integer", "journalctl's --lines" },
         { "list", "boolean", "First describe the state at the beginning" },
         { "local", "boolean", "Answer without the store" },
+        { "lost", "string", "The ID of a machine to report as lost until it is back or removed" },
         { "machine", "string", "Only this machine, by ID or host name" },
         { "machineID", "string", "The ID of a machine" },
         { "machinePrefix", "string", "Only machines whose IDs have this prefix" },

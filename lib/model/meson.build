@@ -37,6 +37,7 @@ model = static_library('model', [
     'record/event.c',
     'record/history.c',
     'record/machine.c',
+    'record/monitor.c',
     'record/operation.c',
     'record/record.c',
     'record/release.c',

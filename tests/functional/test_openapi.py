@@ -136,6 +136,8 @@ class OpenApi(JoinedTest):
         self.ask("DELETE", "/units/kept.service")
         self.ask("PUT", "/secrets/backup-repository", b"RESTIC_PASSWORD=a")
         self.ask("GET", "/backup-secret")
+        self.ask("PUT", "/monitor", {"serial": 1, "alerts": [{"id": "service/a.service", "kind": "service", "what": "down"}]})
+        self.ask("GET", "/monitor")
         self.ask("DELETE", "/secrets/backup-repository")
         self.ask("PUT", "/transfers/0123456789ab", {"verb": "snapshots", "machine": self.machine.id, "parts": [{"unit": "kept.service"}]})
         self.ask("PUT", "/transfer-reports/0123456789ab", {**self.ask("GET", "/transfers/0123456789ab").body, "stage": "taken"})

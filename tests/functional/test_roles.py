@@ -234,7 +234,7 @@ class Roles(LockedTest):
     def test_every_route_against_every_role(self):
         self.assertEqual([self.api_as("anna", "POST", V1 + path, {})[0] for path in FOR_ROOT], [403] * len(FOR_ROOT))
         self.assertEqual(self.api_as("anna", "PUT", V1 + "/cluster/0", {})[0], 403)
-        for method, path in ("GET", "/backup-secret"), ("PUT", "/backup-times/web.service"), ("PUT", "/transfer-reports/0123456789ab"):
+        for method, path in ("GET", "/monitor"), ("PUT", "/monitor"), ("GET", "/backup-secret"), ("PUT", "/backup-times/web.service"), ("PUT", "/transfer-reports/0123456789ab"):
             self.assertEqual(self.api_as("anna", method, V1 + path, None)[0], 403)
         rows = [(needed, method, V1 + path, *rest) for needed, method, path, *rest in ROUTES]
         for needed, method, path, body, expected in [*rows, ("view", "GET", "/metrics", None, 200), ("admin", "DELETE", "/v1-alpha/units/echo@.service", None, 204)]:

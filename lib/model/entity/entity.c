@@ -205,13 +205,19 @@ static const Schema check_schema = { SCHEMA(CheckResult, check_fields), "a check
 
 static const Field finding_fields[] = {
         { "check", MEMBER(Finding, check), FIELD_REQUIRED },
+        { "id", MEMBER(Finding, id) },
+        { "kind", MEMBER_WORD(Finding, kind) },
         { "name", MEMBER(Finding, name) },
         { "note", MEMBER(Finding, is_note) },
+        { "number", MEMBER(Finding, number) },
+        { "planned", MEMBER(Finding, is_planned) },
         { "remedy", MEMBER(Finding, remedy) },
+        { "set", MEMBER(Finding, set) },
         { "subject", MEMBER(Finding, subject) },
         { "what", MEMBER(Finding, what), FIELD_REQUIRED },
 };
-static const Schema finding_schema = { SCHEMA(Finding, finding_fields), "a finding" };
+static const Schema finding_schema = { SCHEMA(Finding, finding_fields), "a finding",
+                                       LINKS({ "kind", .words = &finding_kind_words }) };
 
 static const Field outcome_fields[] = {
         { "checks", MEMBER_ARRAY(DoctorOutcome, checks, n_checks), FIELD_ALWAYS },

@@ -16,6 +16,7 @@
 #include "lib/model/json/schema.h"
 #include "lib/model/level.h"
 #include "lib/model/metadata.h"
+#include "lib/model/record/monitor.h"
 #include "lib/model/record/secret.h"
 #include "lib/unit/unit-file.h"
 
@@ -259,6 +260,12 @@ typedef struct Finding {
         const char *what;    /* the fact that was found */
         const char *remedy;  /* what to do, or NULL */
         bool is_note;        /* worth knowing, but not a problem */
+        /* The rest is set only in the answer to alerts=true. */
+        bool is_planned; /* an update, a move or a reboot explains it */
+        FindingKind kind;
+        const char *id;  /* the same in each run while the problem lasts; findings may share it */
+        const char *set; /* the set concerned, or NULL */
+        uint32_t number; /* at least 1; the sum for an `id` grows when there is a further failure */
 } Finding;
 
 /* One check. Strings are owned. */

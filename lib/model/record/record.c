@@ -551,6 +551,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_KEY] = { "key/", 0, fingerprint_is_valid, &key_record_schema },
         [RECORD_MACHINE] = { "machine/", RECORD_HAS_MACHINE, NULL, &machine_record_schema },
         [RECORD_METADATA] = { "metadata/", RECORD_HAS_MACHINE, NULL, &metadata_record_schema },
+        [RECORD_MONITOR] = { "monitor", RECORD_IS_LOCAL, NULL, &monitor_record_schema },
         [RECORD_OPERATION] = { "order/", RECORD_HAS_MACHINE, is_verb, &operation_record_schema },
         [RECORD_ORIGIN] = { "origin", RECORD_IS_LOCAL, NULL, &origin_record_schema },
         [RECORD_PLACEMENT] = { "placement/", 0, unit_name_is_valid, &placement_record_schema },

@@ -20,6 +20,7 @@
 #include "lib/model/record/endpoint.h"
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
+#include "lib/model/record/monitor.h"
 #include "lib/model/record/operation.h"
 #include "lib/model/record/release.h"
 #include "lib/model/record/secret.h"
@@ -339,6 +340,7 @@ typedef enum RecordKind {
         RECORD_KEY,       /* key/<fingerprint> */
         RECORD_MACHINE,   /* machine/<machine> */
         RECORD_METADATA,  /* metadata/<machine> */
+        RECORD_MONITOR,   /* monitor */
         RECORD_OPERATION, /* order/<machine>/<verb> */
         RECORD_ORIGIN,    /* origin */
         RECORD_PLACEMENT, /* placement/<unit> */
@@ -445,6 +447,7 @@ typedef struct Record {
                 RebootRecord reboot;
                 ClosedRecord closed;
                 ClusterRecord cluster;
+                MonitorRecord monitor;
                 OriginRecord origin;
                 AwaitedRecord awaited;
                 VersionsRecord versions;

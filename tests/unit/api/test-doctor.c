@@ -597,6 +597,55 @@ START_TEST(test_a_machine_that_was_just_lost_is_named) {
 }
 END_TEST
 
+/* Checks the IDs of the findings for a monitor; '?' marks a planned one. */
+static void expect_alerts(Fixture *f, const char *query, const char *expected) {
+        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
+        _cleanup_(buf_done) Buf ids = buf_make(1024);
+        char path[128];
+        Reply reply;
+
+        (void)snprintf(path, sizeof(path), "/fleet/v1/doctor?alerts=true%s", query);
+        reply = request(f, "GET", path, NULL, NULL);
+        ck_assert_int_eq(doctor_outcome_decode(reply.body, strlen(reply.body), &outcome, NULL), 0);
+        reply_free(&reply);
+        for (size_t i = 0; i < outcome.n_findings; i++)
+                ck_assert_int_eq(buf_printf(&ids, "%s%s ", outcome.findings[i].id,
+                                            outcome.findings[i].is_planned ? "?" : ""),
+                                 0);
+        ck_assert_str_eq(ids.data ?: "", expected);
+}
+
+START_TEST(test_findings_for_a_monitor) {
+        Fixture *f = healthy();
+
+        expect_alerts(f, "", "");
+        put_key(f, 1, "removed", 9);
+        expect_alerts(f, "&lost=old&lost=m1&lost=removed", "machine/old ");
+
+        /* One healthy instance is enough. */
+        put(f, "/fleet/unit/b@1.service", UNIT);
+        expect_alerts(f, "", "service/b@.service ");
+        put(f, "/fleet/unit/b@2.service", UNIT);
+        put(f, "/fleet/schedule/m1/b@2.service", ROW);
+        put(f, "/fleet/state/m1/b@2.service", UP);
+        expect_alerts(f, "", "");
+
+        put(f, "/fleet/unit/c.service", UNIT);
+        put(f, "/fleet/placement/c.service", "{\"generation\":4,\"machine\":\"m2\"}");
+        put(f, "/fleet/schedule/m2/c.service", ROW);
+        expect_alerts(f, "", "machine/m2 service/c.service ");
+        put(f, "/fleet/order/m2/drain", "{}");
+        expect_alerts(f, "", "machine/m2? service/c.service? ");
+
+        answer(f, "/fleet/report/m1/1", 0,
+               ",\"backupFault\":\"no room\",\"entryFaults\":\"it expires\\n\"");
+        put(f, "/fleet/data/a.service",
+            "{\"backup\":\"daily\",\"backupDue\":1,\"machine\":\"m1\"}");
+        expect_alerts(f, "", "machine/m2? entry/m1 backup/m1 backup/a.service service/c.service? ");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_a_removed_machine_is_not_to_be_brought_back) {
         Fixture *f = healthy();
 
@@ -658,6 +707,7 @@ int main(void) {
                 test_no_false_alarms,
                 test_clock_of_a_late_answer,
                 test_an_unknown_expiry_is_not_a_past_one,
+                test_findings_for_a_monitor,
                 test_a_machine_that_was_just_lost_is_named,
         };
 
