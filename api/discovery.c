@@ -11,11 +11,13 @@
 
 #include "api/api-private.h"
 
-/* discovery.json without whitespace; the build generates it with embed-json. */
-extern const char discovery_json[];
+/* The file is one line, so that indentation takes no room in the daemon. */
+static const char discovery_json[] = {
+#embed "discovery.json"
+};
 
 static int reply_discovery(ApiCall *call) {
-        return api_call_reply_json(call, discovery_json, strlen(discovery_json));
+        return api_call_reply_json(call, discovery_json, sizeof(discovery_json) - strlen("\n"));
 }
 
 const ApiHandler api_discovery = { reply_discovery };

@@ -1,6 +1,3 @@
-discovery_json = custom_target(input: 'discovery.json', output: 'discovery-json.c',
-  command: [find_program('embed-json'), '@INPUT@'], capture: true)
-
 api = static_library('api', [
     'access.c',
     'api.c',
@@ -78,7 +75,7 @@ api = static_library('api', [
     'wait/read.c',
     'wait/wait.c',
     'wait/watch.c',
-  ], discovery_json,
+  ],
   link_with: [backup_entry, base, loop, unit, model, store, registry, http],
   include_directories: root)
 
