@@ -19,7 +19,7 @@ deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 python3-acme check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
-smoke_packages=("${quick_packages[@]}" git eslint lld haproxy pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
+smoke_packages=("${quick_packages[@]}" git lld haproxy pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
 test_packages=("${smoke_packages[@]}" redis-server "$clang" clang-tidy-22 libclang-rt-22-dev lld-22 chromium musl-tools prometheus keepalived
         tmux postgresql openapi-specification python3-django gunicorn nginx-light strace)
 package_test_packages=(debootstrap lintian)
@@ -101,6 +101,12 @@ install_packages() { # PACKAGE..: installs the missing ones, without starting or
         case " ${missing[*]} " in *" nginx-light "*) systemctl disable nginx.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" postgresql "*) systemctl disable postgresql.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" openssh-server "*) systemctl disable ssh.service >>"$logs/packages.log" 2>&1 || true ;; esac
+}
+
+has_node() { [ "$(node -p 'parseInt(process.versions.node)' 2>/dev/null)" -ge 26 ] 2>/dev/null && command -v npm >/dev/null; } # Debian's is older
+
+install_eslint() { # into node_modules, unless that is newer than the lock file
+        [ "$top/node_modules/.package-lock.json" -nt "$top/package-lock.json" ] || step "eslint" npm.log npm ci --prefix "$top" --no-audit --no-fund
 }
 
 known_debian_sources() {

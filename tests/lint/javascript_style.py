@@ -1,26 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs eslint, with the tree's .eslintrc.json, on every JavaScript file that .eslintignore does not list."""
+"""Runs the eslint of package.json on every JavaScript file that eslint.config.js does not exempt."""
 
+import json
 import os
-import re
 import subprocess
 from pathlib import Path
 
 from source import Violation, c_files
 
 TOP = Path(__file__).resolve().parent.parent.parent
-DEBIAN_MODULES = "/usr/share/nodejs:/usr/lib/nodejs"  # only Debian's own build of node searches them by itself
-_REPORT = re.compile(r"^(.*?):(\d+):\d+: (.*)", re.MULTILINE)
+ESLINT = TOP / "node_modules/.bin/eslint"
 
 
 def check(root: str, _law: object) -> list[Violation]:
-    exempt = (TOP / ".eslintignore").read_text(encoding="utf-8").splitlines()
-    paths = [path for path in c_files(root, (".js", ".mjs")) if path not in exempt]
+    paths = c_files(root, (".js", ".mjs"))
     if not paths:
         return []
-    command = ["eslint", "--no-eslintrc", f"--config={TOP / '.eslintrc.json'}", "--format=unix", *paths]
-    done = subprocess.run(command, cwd=root, env={**os.environ, "NODE_PATH": DEBIAN_MODULES}, capture_output=True, text=True, check=False)
-    violations = [Violation(os.path.relpath(path, os.path.realpath(root)), int(line), text) for path, line, text in _REPORT.findall(done.stdout)]
-    if done.returncode != 0 and not violations:
+    command = [str(ESLINT), f"--config={TOP / 'eslint.config.js'}", "--format=json", "--no-warn-ignored", *paths]
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    if not done.stdout:
         raise RuntimeError(f"eslint failed: {done.stderr.strip()}")
-    return violations
+    return [Violation(os.path.relpath(file["filePath"], os.path.realpath(root)), message["line"], message["message"])
+            for file in json.loads(done.stdout) for message in file["messages"]]

@@ -121,7 +121,7 @@ INNOCENT = [
     ("flake8", "tests/functional/x.py", f"X = '{'x' * 154}'\n"),
     ("mypy", "scripts/x-y", "#!/usr/bin/python3\ndef f(a: int) -> int:\n    return a\n"),
     ("mypy", "tests/functional/x.py", "def f(a):\n    return a\n"),
-    ("eslint", "fleetctl/ui/x.js", "document.title = `${1}`;\n"),
+    ("eslint", "fleetctl/ui/x.js", "document.title ??= `${document.body?.id}`;\n"),
     ("eslint", "fleetctl/ui/page.js", "nowhere();\n"),
 ]
 
@@ -135,6 +135,8 @@ def run(checks, law):
     wrong = []
 
     def expect(name, files, said, must_say):
+        if name not in checks:
+            return
         with tempfile.TemporaryDirectory() as root:
             for path, text in files.items():
                 (Path(root) / path).parent.mkdir(parents=True, exist_ok=True)

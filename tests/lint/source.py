@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
-SKIPPED_FOLDERS = re.compile(r"^(\.|build|subprojects$|__pycache__$)")
+SKIPPED_FOLDERS = re.compile(r"^(\.|build|node_modules$|subprojects$|__pycache__$)")
 
 
 @dataclass(frozen=True)
