@@ -153,9 +153,16 @@ static void verdict_done(ApiCall *call) {
         version_verdict_done(&verdict_of(call)->verdict);
 }
 
+static bool is_plain_restart(const UnitRecord *unit) {
+        return unit->edit == UNIT_EDIT_NONE &&
+               (unit->restart == unit->generation ||
+                unit_record_last_generation(unit) > unit->generation);
+}
+
 /* Writes the record of versions if the verdict changes a mark, or if end_watch() has already added a
- * write to the transaction. The history learns of the verdict from this write. */
-static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
+ * write to the transaction. The history learns of the verdict from this write, as the end of an update,
+ * which a restart is not. */
+static void mark_version(VerdictCall *verdict, const UnitRecord *unit, RegistryWrite *txn) {
         bool is_news = !registry_write_is_empty(txn);
 
         FOREACH_IN_ARRAY (Version, version, verdict->versions.versions,
@@ -172,6 +179,8 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
                 verdict->changes_mark = is_news = true;
         }
         memcpy(verdict->versions.judged, verdict->verdict.hash, UNIT_HASH_BYTES);
+        if (is_plain_restart(unit) && !verdict->changes_mark)
+                *verdict->versions.judged = '\0';
         if (is_news)
                 registry_write_put(txn, &(Record){ key_of(verdict, RECORD_VERSIONS),
                                                    .versions = verdict->versions });
@@ -231,7 +240,7 @@ static int verdict_on_unit(ApiCall *call, const Record *unit) {
                                       verdict->versions_revision);
         end_watch(verdict, &unit->unit, txn);
         if (*verdict->verdict.hash)
-                mark_version(verdict, txn);
+                mark_version(verdict, &unit->unit, txn);
         if (unit->unit.has_domains && streq(unit->unit.file, verdict->verdict.hash))
                 return api_call_get(call, key_of(verdict, RECORD_DOMAINS), verdict_on_domains);
         return api_call_commit(call);

@@ -474,6 +474,7 @@ int entries_add(Entries *entries, const Record *record, uint64_t now_ms) {
         case RECORD_STATE:
                 if (event.kind == EVENT_STATE)
                         event.desired = job_state_to_string(record->state.state);
+                event.content = NULL; /* the entries of requests have it */
                 break;
         case RECORD_VERSIONS:
                 event = of_verdict(record);

@@ -95,6 +95,7 @@ static const Field event_fields[] = {
         { "atMs", MEMBER(Event, at_ms) },
         { "by", MEMBER(Event, by) },
         { "change", MEMBER(Event, change) },
+        { "content", MEMBER(Event, content) },
         { "count", MEMBER(Event, count) },
         { "desiredState", MEMBER(Event, desired) },
         { "differs", MEMBER(Event, is_differing) },

@@ -73,6 +73,9 @@ typedef struct Event {
         const char *address;
         const char *desired;
         const char *hash;
+        /* STATE: hash of the content on the machine; not in the history. `hash` cannot carry it, since
+         * clients compare that member between daemons of different versions. */
+        const char *content;
         const char *by;     /* who made the request */
         const char *active; /* this and the next five members are as in StateRecord */
         const char *sub;

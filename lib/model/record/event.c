@@ -22,6 +22,7 @@ static Event of_state(const StateRecord *state) {
                         .active = *state->active ? state->active : "unknown",
                         .sub = *state->sub ? state->sub : "unknown",
                         .generation = state->generation,
+                        .content = *state->hash ? state->hash : NULL,
                         .why = state->why,
                         .waits = state->waits,
                         .fell = state->fell,
