@@ -36,18 +36,18 @@ typedef struct Worker {
         Output outputs[OUTPUTS];
 } Worker;
 
-typedef struct Pool {
+struct FanPool {
         Fan *fan;
         Ssh *ssh;
         Worker workers[FAN_PARALLEL_MAX];
         size_t n_workers;
         size_t n_started;
-} Pool;
+};
 
 /* --- in a worker */
 
 /* Signals stay blocked until ssh_fork(), or an inherited handler would remove the parent's files. */
-static int work(const Pool *pool, const sigset_t *mask) {
+static int work(const FanPool *pool, const sigset_t *mask) {
         Diag diag = { 0 };
         int r;
 
@@ -66,7 +66,7 @@ static int work(const Pool *pool, const sigset_t *mask) {
 
 /* --- in the parent */
 
-static int worker_fork(const Pool *pool, Worker *worker, const int fds[OUTPUTS]) {
+static int worker_fork(const FanPool *pool, Worker *worker, const int fds[OUTPUTS]) {
         const Spawn spawn = { { -1, fds[OUT], fds[ERR] }, SIGTERM };
         sigset_t mask;
 
@@ -77,7 +77,7 @@ static int worker_fork(const Pool *pool, Worker *worker, const int fds[OUTPUTS])
         return worker->pid < 0 ? worker->pid : 0;
 }
 
-static int pool_start_one(Pool *pool) {
+static int pool_start_one(FanPool *pool) {
         Worker *worker = &pool->workers[pool->n_workers++];
         int write_fds[OUTPUTS], r = 0;
 
@@ -134,7 +134,7 @@ static int output_read(Output *output) {
 }
 
 /* Reaps the workers whose outputs are both closed, which means that they are exiting. */
-static void pool_reap(Pool *pool) {
+static void pool_reap(FanPool *pool) {
         for (size_t i = pool->n_workers; i-- > 0;) {
                 Worker *worker = &pool->workers[i];
                 int status = W_EXITCODE(EXIT_FAILED, 0);
@@ -149,7 +149,7 @@ static void pool_reap(Pool *pool) {
         }
 }
 
-static int pool_turn(Pool *pool) {
+static int pool_poll(FanPool *pool, int timeout_ms) {
         struct pollfd fds[FAN_PARALLEL_MAX * OUTPUTS + ASK_POLL_FDS];
         size_t n = pool->n_workers * OUTPUTS;
         Ask *ask = ssh_ask(pool->ssh);
@@ -165,7 +165,7 @@ static int pool_turn(Pool *pool) {
                                           .events = POLLIN };
         }
         ask_poll(ask, fds + n);
-        if (poll(fds, n + ASK_POLL_FDS, FAN_TICK_MS) < 0 && errno != EINTR)
+        if (poll(fds, n + ASK_POLL_FDS, timeout_ms) < 0 && errno != EINTR)
                 return -errno;
 
         for (size_t i = 0; r == 0 && i < n; i++)
@@ -178,23 +178,43 @@ static int pool_turn(Pool *pool) {
         return r;
 }
 
-int fan_run(Fan *fan, Cli *cli, Diag *diag) {
-        int r = cli_ssh(cli, diag);
-        Pool pool = { .fan = fan, .ssh = cli->ssh };
+FanPool *fan_pool_new(Fan *fan, Ssh *ssh) {
+        FanPool *pool = xcalloc(1, sizeof(*pool));
 
         assert(fan->n_parallel > 0 && fan->n_parallel <= FAN_PARALLEL_MAX);
 
-        while (r == 0 && (pool.n_started < fan->n_jobs || pool.n_workers > 0))
-                if (pool.n_started < fan->n_jobs && pool.n_workers < fan->n_parallel)
-                        r = pool_start_one(&pool);
-                else
-                        r = pool_turn(&pool);
+        pool->fan = fan;
+        pool->ssh = ssh;
+        return pool;
+}
 
-        for (size_t i = 0; i < pool.n_workers; i++) {
-                output_close(&pool.workers[i].outputs[OUT]);
-                output_close(&pool.workers[i].outputs[ERR]);
-                child_end(pool.workers[i].pid);
+FanPool *fan_pool_free(FanPool *pool) {
+        for (size_t i = 0; pool && i < pool->n_workers; i++) {
+                output_close(&pool->workers[i].outputs[OUT]);
+                output_close(&pool->workers[i].outputs[ERR]);
+                child_end(pool->workers[i].pid);
         }
+        free(pool);
+        return NULL;
+}
+
+bool fan_pool_has_ended(const FanPool *pool) {
+        return pool->n_started == pool->fan->n_jobs && pool->n_workers == 0;
+}
+
+int fan_pool_turn(FanPool *pool, int timeout_ms) {
+        if (pool->n_started < pool->fan->n_jobs && pool->n_workers < pool->fan->n_parallel)
+                return pool_start_one(pool);
+        return pool_poll(pool, timeout_ms);
+}
+
+int fan_run(Fan *fan, Cli *cli, Diag *diag) {
+        int r = cli_ssh(cli, diag);
+        FanPool *pool = fan_pool_new(fan, cli->ssh);
+
+        while (r == 0 && !fan_pool_has_ended(pool))
+                r = fan_pool_turn(pool, FAN_TICK_MS);
+        fan_pool_free(pool);
         return r;
 }
 

@@ -37,5 +37,20 @@ struct Fan {
  * error from cli_ssh() comes with a message. */
 int fan_run(Fan *fan, Cli *cli, Diag *diag);
 
+/* The processes of a set of jobs, for a caller that cannot block in fan_run(). */
+typedef struct FanPool FanPool;
+
+/* Make a pool, which borrows the arguments and starts nothing yet. */
+FanPool *fan_pool_new(Fan *fan, Ssh *ssh);
+
+/* End the jobs that still run. Takes NULL; returns NULL. */
+FanPool *fan_pool_free(FanPool *pool);
+
+/* Start a job, or wait up to `timeout_ms` for output and pass it on. Returns 0 or a negative errno. */
+int fan_pool_turn(FanPool *pool, int timeout_ms);
+
+/* Have all jobs ended? */
+bool fan_pool_has_ended(const FanPool *pool);
+
 /* Print a line of a job as "LABEL: LINE". On a terminal, control characters are escaped. */
 void fan_print(FILE *file, const char *label, const Buf *line);

@@ -19,12 +19,16 @@ enum {
         FAILURE_LINES = 10,
         FAILURE_TIMEOUT_MS = 3000,
         MEANWHILE_US = 500 * US_PER_MS, /* less than the delay before TryElsewhere= moves it */
+        POLL_TURNS = 64,                /* per tail_poll(); each reads up to 16 KiB */
 };
 
-typedef struct Tail {
+struct Tail {
         Fan fan;
+        FanPool *pool; /* NULL if there is nothing to read */
         Cli *cli;
-        const char *machine_id;
+        char *machine_id;
+        StrList units;  /* the one unit, for `logs` */
+        char lines[16]; /* for `logs` */
         Places places;
         LogsRequest logs;
         uint64_t timeout_us, began_us;
@@ -38,9 +42,12 @@ typedef struct Tail {
         int code;
         bool is_of_failure; /* only the lines of a failed program are wanted */
         bool is_unprepared; /* the unit failed while pulling its image or getting secrets */
-} Tail;
+};
 
 static void tail_done(Tail *tail) {
+        fan_pool_free(tail->pool);
+        free(tail->machine_id);
+        strlist_done(&tail->units);
         places_done(&tail->places);
         strlist_done(&tail->all);
         strlist_done(&tail->own);
@@ -111,7 +118,7 @@ static void want_entries(Tail *tail) {
 /* If the unit has left the machine, limits the request to its last stay there. Errors are ignored: the
  * journal request that follows reports any problem. */
 static void limit_if_left(Tail *tail) {
-        const StrList machines = { &(char *){ (char *)tail->machine_id }, 1 };
+        const StrList machines = { &tail->machine_id, 1 };
         _cleanup_(formers_done) Formers formers = { 0 };
         _cleanup_(page_done) Page states = { 0 };
         Client *client = tail->cli->client;
@@ -138,39 +145,60 @@ static void reverse(StrList *list) {
         }
 }
 
-static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
-        const StrList units = { .items = &(char *){ (char *)unit }, .n_items = 1 };
-        char lines[16];
+static int fail(const Tail *tail, int r, Diag *diag) {
+        return diag_set(diag, r, "unable to read the journal: %s%s", strerror(-r),
+                        tail->errors.message);
+}
+
+/* Asks the API where the machine is. The machine itself is asked by the pool's job. */
+static int prepare(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
         int r = unit_name_check(unit, diag) ?: cli_ssh(tail->cli, diag);
 
         if (r != 0)
                 return r;
-        (void)snprintf(lines, sizeof(lines), "%u", n_lines);
+        xstrlist_add(&tail->units, unit);
+        (void)snprintf(tail->lines, sizeof(tail->lines), "%u", n_lines);
         tail->fan =
                 (Fan){ .n_jobs = 1, .n_parallel = 1, run, on_out, on_err, on_end, NULL, on_tick };
         tail->logs.kind = LOGS_JOURNAL;
-        tail->logs.units = &units;
-        tail->logs.lines = lines;
+        tail->logs.units = &tail->units;
+        tail->logs.lines = tail->lines;
 
         r = places_read_one(tail->cli, tail->machine_id, &tail->places);
-        if (r == 0) {
-                limit_if_left(tail);
-                /* After a failed pull, the journal has only the old container's lines. podman's error
-                 * is in the unit's reason, which has been printed already. */
-                if (tail->is_of_failure && tail->is_unprepared)
-                        return 0;
-                r = fan_run(&tail->fan, tail->cli, diag);
-        }
+        if (r < 0)
+                return fail(tail, r, diag);
+        limit_if_left(tail);
+        /* After a failed pull, the journal has only the old container's lines. podman's error is in
+         * the unit's reason, which has been printed already. */
+        if (!tail->is_of_failure || !tail->is_unprepared)
+                tail->pool = fan_pool_new(&tail->fan, tail->cli->ssh);
+        return 0;
+}
+
+/* Returns -EINPROGRESS while the job runs. */
+static int advance(Tail *tail, int timeout_ms, Diag *diag) {
+        const int r = fan_pool_turn(tail->pool, timeout_ms);
+
+        if (r == 0 && !fan_pool_has_ended(tail->pool))
+                return -EINPROGRESS;
+        tail->pool = fan_pool_free(tail->pool);
         if (logs_is_reversed(&tail->logs)) {
                 reverse(&tail->all);
                 reverse(&tail->own);
         }
         if (r < 0)
-                return diag_set(diag, r, "unable to read the journal: %s%s", strerror(-r),
-                                tail->errors.message);
+                return fail(tail, r, diag);
         return tail->code == 0 ? 0
                                : diag_set(diag, -EREMOTEIO, "unable to read the journal:%s",
                                           tail->errors.message);
+}
+
+static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
+        int r = prepare(tail, unit, n_lines, diag);
+
+        while (tail->pool)
+                r = advance(tail, FAN_TICK_MS, diag);
+        return r;
 }
 
 static void append_last(const StrList *entries, size_t n, Buf *out) {
@@ -181,7 +209,7 @@ static void append_last(const StrList *entries, size_t n, Buf *out) {
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag) {
         _cleanup_(tail_done) Tail tail = { .cli = cli,
-                                           .machine_id = machine_id,
+                                           .machine_id = xstrdup(machine_id),
                                            .timeout_us = (uint64_t)TAIL_TIMEOUT_S * US_PER_S };
         int r = fetch(&tail, unit, n_lines, diag);
 
@@ -190,10 +218,40 @@ int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lin
         return r;
 }
 
+int tail_begin(Tail **ret_tail, Cli *cli, const char *unit, const char *machine_id,
+               unsigned n_lines, Diag *diag) {
+        Tail *tail = xcalloc(1, sizeof(*tail));
+        int r;
+
+        tail->cli = cli;
+        tail->machine_id = xstrdup(machine_id);
+        tail->timeout_us = (uint64_t)TAIL_TIMEOUT_S * US_PER_S;
+        r = prepare(tail, unit, n_lines, diag);
+        *ret_tail = r < 0 ? tail_free(tail) : tail;
+        return r;
+}
+
+int tail_poll(Tail *tail, Buf *out, Diag *diag) {
+        int r = -EINPROGRESS;
+
+        for (int i = 0; i < POLL_TURNS && tail->pool; i++)
+                r = advance(tail, 0, diag);
+        if (r == 0)
+                append_last(&tail->all, SIZE_MAX, out);
+        return r;
+}
+
+Tail *tail_free(Tail *tail) {
+        if (tail)
+                tail_done(tail);
+        free(tail);
+        return NULL;
+}
+
 int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
                   uint64_t timeout_ms, Buf *out, Diag *diag) {
         _cleanup_(tail_done) Tail tail = { .cli = cli,
-                                           .machine_id = machine_id,
+                                           .machine_id = xstrdup(machine_id),
                                            .timeout_us = timeout_ms * US_PER_MS };
         int r;
 
@@ -217,7 +275,7 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
                         void (*meanwhile)(void *userdata), void *userdata) {
         Cli quiet = *cli;
         _cleanup_(tail_done) Tail tail = { .cli = &quiet,
-                                           .machine_id = machine_id,
+                                           .machine_id = xstrdup(machine_id),
                                            .timeout_us = FAILURE_TIMEOUT_MS * US_PER_MS,
                                            .is_of_failure = true,
                                            .meanwhile = meanwhile,
