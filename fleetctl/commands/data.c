@@ -43,26 +43,10 @@ static void append_machine(Cell *cell, const void *value) {
 
 static void append_backup(Cell *cell, const void *value) {
         const DataRecord *record = ((const Row *)value)->record;
-        const uint64_t now_s = date_now_ms() / 1000;
-        char span[SPAN_TEXT_BYTES];
-        BackupState state;
+        const BackupAge age = record ? data_backup_age(record, date_now_ms() / 1000)
+                                     : (BackupAge){ 0 };
 
-        if (!record || (record->backup.made_s == 0 && !record->backup.calendar)) {
-                cell_append(cell, "-");
-                return;
-        }
-        if (record->backup.made_s == 0)
-                cell_append(cell, "none yet");
-        else {
-                cell_append(cell, span_format(now_s > record->backup.made_s
-                                                      ? (now_s - record->backup.made_s) * 1000
-                                                      : 0,
-                                              span));
-                cell_append(cell, " ago");
-        }
-        state = data_backup_state(record, now_s);
-        if (record->has_unit && state != BACKUP_IN_ORDER)
-                cell_append(cell, state == BACKUP_FAILED ? ", failed" : ", overdue");
+        cell_append(cell, *age.text ? age.text : "-");
 }
 
 static const Column columns[] = {

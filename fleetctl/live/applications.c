@@ -17,6 +17,7 @@ void applications_done(Applications *applications) {
                 free(application->release);
                 strlist_done(&application->domains);
                 free(application->update);
+                strlist_done(&application->awaited);
                 strlist_done(&application->images);
         }
         free(applications->items);
@@ -47,6 +48,28 @@ Application *applications_find(const Applications *applications, const char *uni
         return service ? applications_find_set(applications, service->set) : NULL;
 }
 
+Verdict application_verdict(const Application *application) {
+        static const Verdict verdicts[] = {
+                [STAGE_NONE] = { GROUP_ACTIVE },
+                [STAGE_RUNNING] = { GROUP_UNSETTLED, "running" },
+                [STAGE_FAILING] = { GROUP_FAILING, "failing" },
+                [STAGE_STOPPED] = { GROUP_FAILING, "stopped" },
+        };
+        Verdict verdict = verdicts[application->stage];
+
+        verdict.why = application->update;
+        return verdict;
+}
+
+bool application_matches(const Application *application, const char *match) {
+        if (!application)
+                return false;
+        for (size_t i = 0; i < application->domains.n_items; i++)
+                if (strcasestr(application->domains.items[i], match))
+                        return true;
+        return strcasestr(application->set, match);
+}
+
 /* Only a job has healthy copies that do not run. */
 static bool is_finished_job(const ServiceEntry *service) {
         return service->count.n_healthy > service->count.n_running;
@@ -65,8 +88,8 @@ static void add_service(Applications *all, const ServiceEntry *service) {
                                               is_finished_job(service));
 
         if (!applications_find_set(all, service->set))
-                *XARRAY_APPEND(all->items, all->n_items) =
-                        (Application){ xstrdup(service->set ?: ""), .health = GROUP_ACTIVE };
+                *XARRAY_APPEND(all->items,
+                               all->n_items) = (Application){ xstrdup(service->set ?: "") };
         all->digest = text_digest(all->digest, text, strlen(text));
         FOREACH_IN_ARRAY (const ServiceVersion, version, service->versions, service->n_versions)
                 all->digest = text_digest(all->digest, version->hash, UNIT_HASH_SHORT);
@@ -111,24 +134,25 @@ static int add_hashes(Client *client, const ReleaseContent *content, StrList *ha
         return r == -ENOENT ? 0 : r;
 }
 
-/* Adds the names of the set's services that have a copy whose content is not in the release. */
-static int find_differing(Client *client, const ServiceList *services, const char *set,
-                          uint64_t release, StrList *names) {
+/* Reads the hashes that the copies of a release can report, sorted. */
+static int read_hashes(Client *client, const char *set, uint64_t release, StrList *hashes) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        _cleanup_(strlist_done) StrList hashes = { 0 };
         int r = releases_get(client, set, release, &record, NULL);
 
         for (size_t i = 0; r == 0 && i < record.of_one.n_contents; i++)
-                r = add_hashes(client, &record.of_one.contents[i], &hashes);
-        if (r < 0)
-                return r;
-        strlist_sort(&hashes);
+                r = add_hashes(client, &record.of_one.contents[i], hashes);
+        strlist_sort(hashes);
+        return r;
+}
+
+/* Adds the names of the set's services that have a copy whose content is not in `hashes`. */
+static void find_differing(const ServiceList *services, const char *set, const StrList *hashes,
+                           StrList *names) {
         FOREACH_IN_ARRAY (const ServiceEntry, service, services->items, services->n_items)
                 for (size_t i = 0; i < service->n_versions && streq(service->set ?: "", set); i++)
                         if (service->versions[i].n_copies > 0 &&
-                            !strlist_has_sorted(&hashes, service->versions[i].hash))
+                            !strlist_has_sorted(hashes, service->versions[i].hash))
                                 xstrlist_add_once(names, service->name);
-        return 0;
 }
 
 static char *describe_release(const Release *release, const StrList *images,
@@ -148,25 +172,49 @@ static char *describe_release(const Release *release, const StrList *images,
         return text.data;
 }
 
-static int read_release(Client *client, const ServiceList *services, Application *application) {
-        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        _cleanup_(strlist_done) StrList differing = { 0 };
-        int r = releases_get(client, application->set, 0, &record, NULL);
-        const Release *present = releases_present(&record);
+static bool is_failing(const UpdateRecord *record) {
+        return update_is_active(record) &&
+               (record->progress.is_reverting || record->progress.failed.n_items > 0);
+}
 
-        if (record.serial > 0 && record.outcome < RELEASE_COMPLETE) {
+/* A release counts as in progress until its update has ended, also while that is being taken back. */
+static UpdateStage stage_of(const ReleasesRecord *record, const UpdateList *updates,
+                            const char *set) {
+        if (record->serial == 0 || record->outcome >= RELEASE_COMPLETE)
+                return STAGE_NONE;
+        FOREACH_IN_ARRAY (const UpdateRecord, update, updates->items, updates->n_items)
+                if (streq_optional(update->set, set) && update->progress.release == record->to &&
+                    is_failing(update))
+                        return STAGE_FAILING;
+        return record->outcome == RELEASE_IN_PROGRESS ? STAGE_RUNNING : STAGE_STOPPED;
+}
+
+static int read_release(Client *client, const ServiceList *services, const UpdateList *updates,
+                        Application *application) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(strlist_done) StrList hashes = { 0 }, differing = { 0 };
+        int r = releases_get(client, application->set, 0, &record, NULL);
+        const Release *shown;
+
+        application->stage = stage_of(&record, updates, application->set);
+        if (application->stage != STAGE_NONE) {
                 application->unfinished = record.to;
                 application->update = xformat("release %" PRIu64 ": %s", record.to,
                                               release_outcome_to_string(record.outcome));
-                application->health = record.outcome == RELEASE_IN_PROGRESS ? GROUP_UNSETTLED
-                                                                            : GROUP_FAILING;
         }
-        if (!present)
+        shown = application->stage == STAGE_FAILING ? releases_complete(&record, 0)
+                                                    : releases_present(&record);
+        if (!shown)
                 return r;
         /* During an update, the rows show which copies have the new version. */
-        if (application->health != GROUP_UNSETTLED)
-                r = find_differing(client, services, application->set, present->number, &differing);
-        application->release = describe_release(present, &application->images, &differing);
+        if (!application_is_under_way(application)) {
+                r = read_hashes(client, application->set, shown->number, &hashes);
+                if (r == 0)
+                        find_differing(services, application->set, &hashes, &differing);
+                if (r == 0 && shown->number == application->unfinished)
+                        check_oom(strlist_copy(&hashes, &application->awaited));
+        }
+        application->release = describe_release(shown, &application->images, &differing);
         return r;
 }
 
@@ -178,11 +226,14 @@ static void describe_update(Applications *applications, const UpdateRecord *reco
 
         if (!application)
                 return;
-        if (!record->set && (is_paused || update_is_notable(record)))
-                application->health = record->state == UPDATE_RUNNING ? GROUP_UNSETTLED
-                                                                      : GROUP_FAILING;
+        if (!record->set && is_failing(record))
+                application->stage = STAGE_FAILING;
+        else if (!record->set && (is_paused || update_is_notable(record)))
+                application->stage = record->state == UPDATE_RUNNING ? STAGE_RUNNING
+                                                                     : STAGE_STOPPED;
         else if (!application->update || record->progress.release != application->unfinished)
                 return;
+        applications->is_updating |= update_is_active(record);
         must(update_append_status(record, &text));
         free(application->update);
         application->update = text.data;
@@ -202,12 +253,13 @@ static bool read_details(Client *client, Applications *all) {
                 if (is_cut_short(read_quadlet(client, all, service)))
                         return false;
         strlist_sort(&all->resources);
+        if (is_cut_short(updates_list(client, &updates, NULL)))
+                return false;
         FOREACH_IN_ARRAY (Application, application, all->items, all->n_items)
                 if (*application->set &&
-                    is_cut_short(read_release(client, &all->services, application)))
+                    is_cut_short(read_release(client, &all->services, &updates, application)))
                         return false;
-        if (is_cut_short(client_domains(client, &domains, NULL)) ||
-            is_cut_short(updates_list(client, &updates, NULL)))
+        if (is_cut_short(client_domains(client, &domains, NULL)))
                 return false;
 
         FOREACH_IN_ARRAY (const DomainClaim, claim, domains.claims.items, domains.claims.n_items) {
@@ -219,7 +271,7 @@ static bool read_details(Client *client, Applications *all) {
         FOREACH_IN_ARRAY (const UpdateRecord, record, updates.items, updates.n_items)
                 describe_update(all, record);
         FOREACH_IN_ARRAY (const Application, application, all->items, all->n_items)
-                all->is_updating |= application->health == GROUP_UNSETTLED;
+                all->is_updating |= application_is_under_way(application);
         return true;
 }
 

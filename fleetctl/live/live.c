@@ -6,14 +6,13 @@
 
 #include "fleetctl/client/data.h"
 #include "fleetctl/print/text.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
 enum {
         BACK_REVISIONS = 100,
         LOST_SHOWN_MS = 24 * 3600 * 1000,
-        BACKUPS_INTERVAL_MS = 30 * 1000,
+        UNWATCHED_DATA_MS = 60 * 1000, /* between two reads of the data while nobody looks */
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
         READS_PER_INTERVAL = 5, /* limits refreshes of the applications per meter interval */
@@ -106,7 +105,7 @@ static int on_event(Feed *feed, Event *event) {
         return 0;
 }
 
-/* Forgets all but the applications, because this may be called while they are being refreshed. */
+/* Keeps the applications and the data, because this may be called while they are being read. */
 static void on_gap(Feed *feed) {
         Live *live = container_of(feed, Live, feed);
 
@@ -130,6 +129,7 @@ void live_init(Live *live, int (*on_tick)(Feed *feed)) {
 void live_done(Live *live) {
         on_gap(&live->feed);
         applications_done(&live->applications);
+        data_list_done(&live->data);
 }
 
 void live_look(Live *live, uint64_t span_ms) {
@@ -175,22 +175,27 @@ static void read_lost_machines(Live *live, Client *client) {
                 picture_add_former(&live->picture, &page.events[i]);
 }
 
-/* No event tells that a backup is overdue. */
-static void read_backups(Live *live, Client *client) {
-        _cleanup_(data_list_done) DataList list = { 0 };
+/* No event tells of a backup, or that one is overdue. */
+static void read_data(Live *live, Client *client) {
+        DataList list = { 0 };
 
-        live->backups_read_ms = date_now_ms();
-        if (client_list_data(client, &list, &(Diag){ 0 }) < 0)
+        live->data_read_ms = date_now_ms();
+        if (client_list_data(client, &list, &(Diag){ 0 }) < 0) {
+                data_list_done(&list);
                 return;
-        live->backup_alarm = (Diag){ 0 };
-        FOREACH_IN_ARRAY (const DataRecord, data, list.items, list.n_items) {
-                const BackupState state = data_backup_state(data, live->backups_read_ms / 1000);
-
-                if (data->has_unit && state != BACKUP_IN_ORDER)
-                        (void)diag_set(&live->backup_alarm, 0,
-                                       "The backup of %s %s. See: fleetctl doctor", data->unit,
-                                       state == BACKUP_FAILED ? "has failed" : "is overdue");
         }
+        data_list_done(&live->data);
+        live->data = list;
+        live->data_as_of_s = date_now_ms() / 1000;
+}
+
+static bool is_data_due(const Live *live, uint64_t interval_ms, uint64_t now_ms) {
+        const uint64_t age_ms = now_ms - live->data_read_ms;
+
+        if (live->data_read_ms == 0 || age_ms < interval_ms)
+                return false;
+        return now_ms < live->meter.wanted_until_ms ||
+               (live->data.n_items > 0 && age_ms >= UNWATCHED_DATA_MS);
 }
 
 void live_read_details(Live *live, Client *client) {
@@ -198,8 +203,7 @@ void live_read_details(Live *live, Client *client) {
 
         if (!live->has_read_lost)
                 read_lost_machines(live, client);
-        if (live->backups_read_ms == 0)
-                read_backups(live, client);
+        read_data(live, client);
         applications_refresh(&live->applications, client);
         live->read_ms = date_now_ms();
         live->n_read_changes = n_changes + 1; /* ask() counts this read as a change, too */
@@ -239,9 +243,8 @@ int live_tick(Live *live, Client *client) {
                 return ask(live, client, live_read_details);
         if (!live->feed.is_store_full && meter_is_due(&live->meter, interval_ms, now_ms))
                 return ask(live, client, measure);
-        if (live->backups_read_ms > 0 && now_ms < live->meter.wanted_until_ms &&
-            now_ms - live->backups_read_ms >= BACKUPS_INTERVAL_MS)
-                return ask(live, client, read_backups);
+        if (is_data_due(live, interval_ms, now_ms))
+                return ask(live, client, read_data);
         return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "fleetctl/live/news.h"
 #include "lib/base/diag.h"
 #include "lib/model/entity/service.h"
+#include "lib/model/record/data/data.h"
 #include "lib/model/usage.h"
 
 /* --- The memory and CPU use of machines and units, computed from the last two measurements, and
@@ -57,16 +58,17 @@ typedef struct Live {
         Picture picture;
         News news[LIVE_NEWS_MAX]; /* a ring buffer */
         size_t n_news;            /* how many were ever added to `news` */
-        uint64_t n_changes; /* counts changes of the picture, meter, applications or `is_silent` */
+        uint64_t n_changes;       /* counts changes of the picture, meter, details or `is_silent` */
         Meter meter;
         Applications applications;
         uint64_t read_ms, n_read_changes; /* time and `n_changes` when `applications` was read */
-        Diag backup_alarm;                /* names a backup that has failed or is overdue */
-        uint64_t backups_read_ms;
-        bool has_read_lost; /* the picture has the history's lost machines */
-        bool is_silent;     /* the daemon's heartbeat is overdue */
-        bool is_asking;     /* live_tick() waits for a reply */
-        int tick_result;    /* what the feed's on_tick() returned during that wait */
+        DataList data;
+        uint64_t data_read_ms; /* when `data` was asked for last, even in vain; 0 = never */
+        uint64_t data_as_of_s; /* when it was read */
+        bool has_read_lost;    /* the picture has the history's lost machines */
+        bool is_silent;        /* the daemon's heartbeat is overdue */
+        bool is_asking;        /* live_tick() waits for a reply */
+        int tick_result;       /* what the feed's on_tick() returned during that wait */
 } Live;
 
 /* Initialise `live`, with `on_tick` as the callback of its feed. */
@@ -83,7 +85,7 @@ void live_look(Live *live, uint64_t span_ms);
  * recursively. Returns 0, or what the recursive on_tick() returned. */
 int live_tick(Live *live, Client *client);
 
-/* Read what the feed does not carry: applications, and machines lost earlier. Errors are ignored. */
+/* Read what the feed does not carry: applications, data, machines lost earlier. Errors are ignored. */
 void live_read_details(Live *live, Client *client);
 
 /* May the cluster differ from the picture? It was last known to be right at `feed.heard_ms`. */
@@ -97,6 +99,22 @@ uint64_t live_pace_us(const Live *live);
 
 /* --- overview.c: what top and ui show: machines, units and news, worst or latest first. Pure. */
 
+/* Which version a copy has, while its group has several. */
+typedef enum CopyVersion {
+        COPY_ALIKE,
+        COPY_OLD,
+        COPY_NEW,
+} CopyVersion;
+
+/* "old version" or "new version"; NULL for COPY_ALIKE. Static. */
+const char *copy_version_to_string(CopyVersion version);
+
+/* What is said about a unit's local data: "data on m2, backup 3 h ago". */
+typedef struct DataNote {
+        HealthGroup health; /* failing with a failed or overdue backup, unsettled without any */
+        char text[2 * UNIT_NAME_MAX_BYTES]; /* empty if there is no data */
+} DataNote;
+
 /* A unit on a machine, or on none. */
 typedef struct OverviewUnit {
         const char *name;
@@ -106,9 +124,11 @@ typedef struct OverviewUnit {
         uint64_t since_ms; /* when its state last changed, since the epoch; 0 = unknown */
         uint64_t n_restarts;
         Use use;
-        bool is_global;     /* the unit has a row for each of its machines */
-        size_t group;       /* private */
-        const Event *state; /* private; NULL if none is reported */
+        CopyVersion version;
+        const DataRecord *data; /* its local data, or NULL */
+        bool is_global;         /* the unit has a row for each of its machines */
+        size_t group;           /* private */
+        const Event *state;     /* private; NULL if none is reported */
 } OverviewUnit;
 
 /* The instances of a template, the copies of a global unit, or a single unit. The counts and sums
@@ -122,8 +142,12 @@ typedef struct OverviewGroup {
         ServiceCount count;
         size_t counts[_GROUP_MAX];
         /* How many copies a rollout has yet to reach; 0 = there is no rollout. For instances, the
-         * number is known only after one of them was seen to change. */
+         * number is known only after one of them was seen to change, or if their set's update has
+         * stopped halfway. */
         size_t n_outdated;
+        size_t n_updated;       /* with such copies: how many have the newer version */
+        bool is_reverting;      /* the rollout leads back to the older one */
+        const DataRecord *data; /* of the unit whose backup is worst; or NULL */
         uint64_t n_restarts;
         Use use;
         const Application *application; /* NULL if the unit's set is not known yet */
@@ -161,12 +185,20 @@ typedef struct Overview {
         bool is_stale; /* as live_is_stale(); the alarm says since when, and why */
 } Overview;
 
-/* Make an overview of the rows with `match` in their name, set, domains, machine or state, ignoring
- * case; "" matches all. It is empty while the feed is starting. Free it with overview_done(). */
+/* Make an overview of the rows with `match` in their name, service, set, domains, machine or state,
+ * ignoring case; "" matches all, and "*" any text in a name. It is empty while the feed is starting.
+ * Free it with overview_done(). */
 void overview_make(const Live *live, const char *match, Overview *ret_overview);
 
 /* Would an overview with this `match` have that news? */
-bool overview_matches_news(const News *news, const char *match);
+bool overview_matches_news(const Applications *applications, const News *news, const char *match);
+
+/* Describe the data of a unit, or of a group, which names the unit. */
+DataNote overview_unit_data(const Live *live, const OverviewUnit *unit);
+DataNote overview_group_data(const Live *live, const OverviewGroup *group);
+
+/* "updating" or "reverting" for a group with outdated copies; "mixed" if they stay so. Static. */
+const char *overview_rollout_word(const OverviewGroup *group);
 
 /* Free the arrays. */
 void overview_done(Overview *overview);

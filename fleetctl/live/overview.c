@@ -4,11 +4,15 @@
 
 #include "fleetctl/live/live.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/data.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/machine-name.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -53,6 +57,65 @@ static int compare_machines(const void *first, const void *second) {
         return strverscmp(a->name, b->name) ?: strcmp(a->id, b->id);
 }
 
+/* --- data --- */
+
+static const DataRecord *data_of(const Live *live, const char *unit) {
+        const DataRecord *data = data_list_find(&live->data, unit);
+
+        return data && data->has_unit && !data->is_dropped && !data->is_forgotten ? data : NULL;
+}
+
+static HealthGroup backup_health(const Live *live, const DataRecord *data) {
+        if (data_backup_state(data, live->data_as_of_s) != BACKUP_IN_ORDER)
+                return GROUP_FAILING;
+        return data->backup.made_s == 0 ? GROUP_UNSETTLED : GROUP_INACTIVE;
+}
+
+static bool has_worse_backup(const Live *live, const DataRecord *a, const DataRecord *b) {
+        if (backup_health(live, a) != backup_health(live, b))
+                return backup_health(live, a) < backup_health(live, b);
+        if (a->backup.made_s != b->backup.made_s)
+                return a->backup.made_s < b->backup.made_s;
+        return strverscmp(a->unit, b->unit) < 0;
+}
+
+static DataNote describe_data(const Live *live, const DataRecord *data, bool names_unit) {
+        DataNote note = { GROUP_INACTIVE };
+        BackupAge age;
+
+        if (!data)
+                return note;
+        age = data_backup_age(data, live->data_as_of_s);
+        note.health = backup_health(live, data);
+        (void)snprintf(note.text, sizeof(note.text), "data%s%s %s %s, %s%s",
+                       names_unit ? " of " : "", names_unit ? data->unit : "",
+                       data_record_is_certain(data) ? "on" : "perhaps on",
+                       machine_name(data->machine, data->hostname, false).text,
+                       *age.text ? "backup: " : "no backup", age.text);
+        return note;
+}
+
+DataNote overview_unit_data(const Live *live, const OverviewUnit *unit) {
+        return describe_data(live, unit->data, false);
+}
+
+DataNote overview_group_data(const Live *live, const OverviewGroup *group) {
+        return describe_data(live, group->data, true);
+}
+
+static void find_backup_alarm(const Live *live, Diag *alarm) {
+        FOREACH_IN_ARRAY (const DataRecord, data, live->data.items, live->data.n_items) {
+                const BackupState state = data_backup_state(data, live->data_as_of_s);
+
+                if (data->has_unit && state != BACKUP_IN_ORDER)
+                        (void)diag_set(alarm, 0, "The backup of %s %s. See: fleetctl doctor",
+                                       data->unit,
+                                       state == BACKUP_FAILED ? "has failed" : "is overdue");
+        }
+}
+
+/* --- units, machines and news --- */
+
 static void add_unit(Overview *overview, const Live *live, const Event *event, Verdict verdict) {
         const Picture *picture = &live->picture;
 
@@ -68,6 +131,7 @@ static void add_unit(Overview *overview, const Live *live, const Event *event, V
                 .n_restarts = event->facts.n_restarts,
                 .use = event->machine ? meter_read(&live->meter, event->unit, event->machine)
                                       : (Use){ 0 },
+                .data = data_of(live, event->unit),
                 .is_global = event->kind == EVENT_STATE &&
                              !picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL),
                 .state = event->kind == EVENT_STATE ? event : NULL,
@@ -138,12 +202,22 @@ static void add_machines(Overview *overview, const Picture *picture, const Meter
         ARRAY_SORT(overview->machines, overview->n_machines, compare_keys);
 }
 
+/* The screens name instances as "web@*" and as "web@.service", so both must find them. */
+static bool matches_name(const char *name, const char *match) {
+        _cleanup_(freep) char *pattern = strchr(match, '*') ? xformat("*%s*", match) : NULL;
+
+        if (pattern)
+                return fnmatch(pattern, name, FNM_CASEFOLD | FNM_NOESCAPE) == 0;
+        return strcasestr(name, match) ||
+               (strstr(match, "@.") && strcasestr(service_name(name).text, match));
+}
+
 /* If `match` names a health group, compare groups: as a substring, "active" would match "inactive". */
 static bool matches(const char *name, const Verdict *verdict, const char *match) {
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 if (streq(health_group_to_string(health), match))
                         return verdict->health == health;
-        return strcasestr(name, match) || strcasestr(verdict->word, match);
+        return matches_name(name, match) || strcasestr(verdict->word, match);
 }
 
 static void count_on_machine(Overview *overview, const OverviewUnit *unit) {
@@ -160,22 +234,13 @@ static const char *set_of(const OverviewGroup *group) {
         return group->application ? group->application->set : "";
 }
 
-static bool matches_application(const Application *application, const char *match) {
-        if (!application)
-                return false;
-        for (size_t i = 0; i < application->domains.n_items; i++)
-                if (strcasestr(application->domains.items[i], match))
-                        return true;
-        return strcasestr(application->set, match);
-}
-
 static void select_units(Overview *overview, const char *match) {
         size_t n = 0;
 
         FOREACH_IN_ARRAY (const OverviewUnit, unit, overview->units, overview->n_units) {
                 if (!matches(unit->name, &unit->verdict, match) &&
                     !strcasestr(unit->machine_name ?: "", match) &&
-                    !matches_application(overview->groups[unit->group].application, match))
+                    !application_matches(overview->groups[unit->group].application, match))
                         continue;
                 if (unit->machine)
                         count_on_machine(overview, unit);
@@ -195,15 +260,17 @@ static void select_machines(Overview *overview, const char *match) {
         ARRAY_SORT(overview->machines, n, compare_machines);
 }
 
-bool overview_matches_news(const News *news, const char *match) {
-        return matches(news->subject, &(Verdict){ news->health, news->text }, match);
+bool overview_matches_news(const Applications *applications, const News *news, const char *match) {
+        return matches(news->subject, &(Verdict){ news->health, news->text }, match) ||
+               (news->is_of_unit &&
+                application_matches(applications_find(applications, news->subject), match));
 }
 
 static void select_news(Overview *overview, const Live *live, const char *match) {
         const News *news;
 
         for (size_t i = 0; (news = live_news(live, i)); i++)
-                if (overview_matches_news(news, match))
+                if (overview_matches_news(&live->applications, news, match))
                         overview->news[overview->n_news++] = news;
 }
 
@@ -244,7 +311,7 @@ static void find_alarm(Overview *overview, const Live *live) {
                 (void)diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor",
                                unhealthy->name, unhealthy->verdict.why);
         else
-                *alarm = live->backup_alarm;
+                find_backup_alarm(live, alarm);
 }
 
 /* --- groups --- */
@@ -271,8 +338,9 @@ static int compare_templates(const void *first, const void *second) {
                        ?: strcmp(a.suffix, b.suffix) ?: !a.instance - !b.instance;
 }
 
-/* Returns the hash of the content that the latest update among these units replaced, or "". */
-static const char *former_content(const Picture *picture, const OverviewUnit *units, size_t n) {
+/* Returns the latest change of content that was seen among these units; a zeroed one if none was. */
+static const PictureUpdate *latest_update(const Picture *picture, const OverviewUnit *units,
+                                          size_t n) {
         static const PictureUpdate none;
         const PictureUpdate *latest = &none;
 
@@ -282,22 +350,61 @@ static const char *former_content(const Picture *picture, const OverviewUnit *un
                 if (request && picture_update(request)->revision > latest->revision)
                         latest = picture_update(request);
         }
-        return latest->former;
+        return latest;
 }
 
-/* Has a rollout yet to reach this copy? True if its unit still has the content `former`, or if its
- * state answers an earlier request, as on machines that a global unit's rollout has not reached. */
-static bool is_outdated(const Picture *picture, const OverviewUnit *unit, const char *former) {
+/* Has a rollout yet to reach this copy? Only contents decide, since a restart or a move, too, makes a
+ * state lag behind its request. */
+static bool is_outdated(const Picture *picture, const OverviewUnit *unit,
+                        const PictureUpdate *latest, const StrList *awaited) {
         const Event *request = picture_find(picture, PICTURE_UNITS, unit->name, NULL);
+        const Event *state = unit->state;
 
-        if (!request)
+        if (!request || !request->hash || (state && state->is_differing))
                 return false;
-        if (*former && streq_optional(request->hash, former))
+        if (state && state->content && !streq(state->content, request->hash))
                 return true;
-        if (!unit->state || !streq(request->desired, "launched"))
-                return false;
-        return unit->state->generation <
-               (unit->is_global ? request->generation : picture_update(request)->generation);
+        return awaited ? !strlist_has_sorted(awaited, request->hash)
+                       : streq(request->hash, latest->former);
+}
+
+/* The release at which an update has stopped says more than the changes that happened to be seen. */
+static void group_count_versions(OverviewGroup *group, const Picture *picture, OverviewUnit *units,
+                                 size_t n) {
+        const PictureUpdate *latest = latest_update(picture, units, n);
+        const Application *application = group->application;
+        const StrList *awaited = application && application->awaited.n_items > 0
+                                         ? &application->awaited
+                                         : NULL;
+
+        group->is_reverting = latest->is_revert && !awaited;
+        for (size_t i = 0; i < n; i++) {
+                const bool lags = is_outdated(picture, &units[i], latest, awaited);
+
+                units[i].version = lags == group->is_reverting ? COPY_NEW : COPY_OLD;
+                group->n_outdated += lags;
+                group->n_updated += units[i].version == COPY_NEW;
+        }
+        for (size_t i = 0; i < n && (group->n_outdated == 0 || n == 1); i++)
+                units[i].version = COPY_ALIKE;
+}
+
+const char *copy_version_to_string(CopyVersion version) {
+        static const char *const words[] = {
+                [COPY_OLD] = "old version", [COPY_NEW] = "new version"
+        };
+
+        return words[version];
+}
+
+/* Copies can have different versions for good, as after a rollback of one instance. */
+const char *overview_rollout_word(const OverviewGroup *group) {
+        const Application *application = group->application;
+
+        if (application && !application_is_under_way(application) &&
+            group->units[0]->verdict.health >= GROUP_ACTIVE)
+                return "mixed";
+        return group->is_reverting ? "reverting" : "updating";
 }
 
 static void group_count(OverviewGroup *group, const Picture *picture, const OverviewUnit *unit) {
@@ -314,7 +421,6 @@ static void group_count(OverviewGroup *group, const Picture *picture, const Over
 
 static void group_add(Overview *overview, const Live *live, OverviewUnit *units, size_t n) {
         const Picture *picture = &live->picture;
-        const char *former = former_content(picture, units, n);
         const UnitNameParts parts = parts_of(units->name);
         const bool shows_suffix = *parts.suffix && !streq(parts.suffix, "service");
         OverviewGroup *group = &overview->groups[overview->n_groups++];
@@ -322,7 +428,9 @@ static void group_add(Overview *overview, const Live *live, OverviewUnit *units,
         for (size_t i = 0; i < n; i++) {
                 units[i].group = overview->n_groups - 1;
                 group_count(group, picture, &units[i]);
-                group->n_outdated += is_outdated(picture, &units[i], former);
+                if (units[i].data &&
+                    (!group->data || has_worse_backup(live, units[i].data, group->data)))
+                        group->data = units[i].data;
         }
         group->units = overview->members + (units - overview->units);
         group->name = xstrdup(service_name(units->name).text);
@@ -331,6 +439,7 @@ static void group_add(Overview *overview, const Live *live, OverviewUnit *units,
                                shows_suffix ? parts.suffix : "", (size_t)group->count.n_healthy,
                                group->n_all);
         group->application = applications_find(&live->applications, units->name);
+        group_count_versions(group, picture, units, n);
 }
 
 /* Make a group for each template and each other unit, from all rows. This reorders the rows. */
@@ -378,7 +487,8 @@ static void groups_sort(OverviewGroup *groups, size_t n_groups) {
 
                 if (i == 0 || !streq(set_of(&groups[i]), set_of(&groups[i - 1])))
                         rank = MIN(group_rank(&groups[i]),
-                                   application ? application->health : GROUP_ACTIVE);
+                                   application ? application_verdict(application).health
+                                               : GROUP_ACTIVE);
                 groups[i].application_rank = rank;
         }
         ARRAY_SORT(groups, n_groups, compare_groups);

@@ -86,7 +86,8 @@ static void picture_set_request(Picture *picture, Event *event) {
         PictureUpdate update = before ? *picture_update(before) : (PictureUpdate){ 0 };
 
         if (before && before->hash && !streq_optional(before->hash, event->hash)) {
-                update = (PictureUpdate){ event->revision, event->generation };
+                update = (PictureUpdate){ event->revision, event->generation,
+                                          .is_revert = streq_optional(event->change, "reverted") };
                 (void)snprintf(update.former, sizeof(update.former), "%s", before->hash);
         }
         picture_set(picture, PICTURE_UNITS, event, true)->update = update;

@@ -50,6 +50,7 @@ typedef struct PictureUpdate {
         uint64_t revision;
         uint64_t generation;          /* of the request that changed the content */
         char former[UNIT_HASH_BYTES]; /* hash of the content before the change */
+        bool is_revert;               /* it has brought an earlier content back */
 } PictureUpdate;
 
 /* The last change of a unit's content. `request` must be an event from PICTURE_UNITS. */

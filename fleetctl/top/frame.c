@@ -214,7 +214,7 @@ static void draw_machine(Frame *frame, size_t i) {
 }
 
 static void put_progress(Frame *frame, const OverviewGroup *group) {
-        const size_t n_updated = group->n_all - group->n_outdated;
+        const size_t n_updated = group->n_updated;
         const int n_marks = (int)(n_updated * PROGRESS_COLUMNS / group->n_all);
 
         put_words(frame, colours[GROUP_UNSETTLED], "%zu/%zu updated [%.*s%.*s] ", n_updated,
@@ -225,11 +225,23 @@ static bool is_troubled(const OverviewUnit *unit) {
         return unit->verdict.health < GROUP_ACTIVE;
 }
 
-/* Copies can have different versions for good, as after a rollback of one instance. */
-static const char *word_for_mixed(const OverviewGroup *group) {
-        const bool is_at_rest = group->application && group->application->health != GROUP_UNSETTLED;
+static void put_data(Frame *frame, DataNote note) {
+        put(frame, colours[note.health], note.text, strlen(note.text));
+}
 
-        return is_at_rest && !is_troubled(group->units[0]) ? "mixed" : "updating";
+/* Draws a unit's version, its data and its reason. The reason comes last, since it may be long. */
+static void put_remarks(Frame *frame, const OverviewUnit *unit) {
+        const char *version = copy_version_to_string(unit->version), *why = unit->verdict.why;
+
+        if (version)
+                put_words(frame, unit->version == COPY_NEW ? bold : faint, "%s%s", version,
+                          unit->data || why ? "; " : "");
+        if (unit->data) {
+                put_data(frame, overview_unit_data(frame->live, unit));
+                put_words(frame, plain, why ? "; " : "");
+        }
+        if (why)
+                put(frame, plain, why, strlen(why));
 }
 
 /* A group's row shows the state of its worst unit, and names that unit if it is in trouble. */
@@ -245,13 +257,16 @@ static void draw_group(Frame *frame, const OverviewGroup *group) {
         put_cell(frame, plain, names_worst ? worst->machine_name : "",
                  frame->n_place_columns[PANE_UNITS]);
         put_cell(frame, colours[is_updating ? GROUP_UNSETTLED : worst->verdict.health],
-                 is_updating ? word_for_mixed(group) : worst->verdict.word, frame->n_state_columns);
+                 is_updating ? overview_rollout_word(group) : worst->verdict.word,
+                 frame->n_state_columns);
         put_use(frame, &group->use, false);
         put_restarts(frame, group->n_restarts);
         if (frame->is_wide)
                 put_cell(frame, plain, "", TIME_COLUMNS);
         if (group->n_outdated > 0)
                 put_progress(frame, group);
+        if (group->data && !names_worst && !is_open)
+                put_data(frame, overview_group_data(frame->live, group));
         if (names_worst && !worst->is_global)
                 put_words(frame, plain, "%.*s%s", (int)strcspn(strchrnul(worst->name, '@'), "."),
                           strchrnul(worst->name, '@'), worst->verdict.why ? ": " : "");
@@ -266,11 +281,14 @@ static void put_after_gap(Frame *frame, const char *style, const char *text) {
 }
 
 static void put_application(Frame *frame, const Application *application) {
+        const Verdict verdict = application_verdict(application);
+
         put_words(frame, bold, "%s%s", *application->set ? "set " : "no set", application->set);
-        if (application->health == GROUP_FAILING)
-                put_after_gap(frame, colours[GROUP_FAILING], "update stopped");
+        if (verdict.health == GROUP_FAILING)
+                put_words(frame, colours[GROUP_FAILING], "%*supdate %s", GAP_COLUMNS, "",
+                          verdict.word);
         put_after_gap(frame, plain, application->release);
-        put_after_gap(frame, colours[application->health], application->update);
+        put_after_gap(frame, colours[verdict.health], application->update);
         for (size_t i = 0; i < application->domains.n_items; i++)
                 put_after_gap(frame, faint, application->domains.items[i]);
 }
@@ -304,7 +322,8 @@ static void draw_unit(Frame *frame, size_t i) {
         }
         if (frame->is_wide)
                 put_cell(frame, faint, news_time(unit->since_ms, since), TIME_COLUMNS);
-        put_last(frame, plain, unit->verdict.why ?: "");
+        put_remarks(frame, unit);
+        put_last(frame, plain, "");
 }
 
 static void draw_news(Frame *frame, size_t i) {
@@ -487,23 +506,28 @@ static void put_selection(Frame *frame) {
         row = &(frame->view->pane == PANE_MACHINES ? &frame->machines : &frame->units)
                        ->items[cursor->row];
         if (row->application) {
-                put(frame, colours[row->application->health], row->application->update ?: "",
-                    SIZE_MAX);
+                put(frame, colours[application_verdict(row->application).health],
+                    row->application->update ?: "", SIZE_MAX);
                 return;
         }
         if (row->is_group && !is_troubled(row->unit)) {
                 put_words(frame, bold, "%s", row->group->name);
                 put_words(frame, plain, ": %zu of %zu are up", (size_t)row->group->count.n_healthy,
                           row->group->n_all);
+                put_words(frame, plain, row->group->data ? "; " : "");
+                put_data(frame, overview_group_data(frame->live, row->group));
                 return;
         }
         name = row->machine ? row->machine->name : row->unit->name;
         verdict = row->machine ? &row->machine->verdict : &row->unit->verdict;
         put(frame, bold, name, strlen(name));
         put_words(frame, colours[verdict->health], " %s", verdict->word);
-        if (verdict->why) {
+        if (row->machine && verdict->why) {
                 put_words(frame, plain, ": ");
                 put(frame, plain, verdict->why, SIZE_MAX);
+        } else if (!row->machine && (verdict->why || row->unit->data || row->unit->version)) {
+                put_words(frame, plain, ": ");
+                put_remarks(frame, row->unit);
         } else if (!row->machine && row->unit->machine_name) {
                 put_words(frame, plain, " on %s", row->unit->machine_name);
         }

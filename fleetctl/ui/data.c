@@ -41,15 +41,33 @@ static void put_use(JsonOut *json, const Use *use) {
         json_out_close(json, '}');
 }
 
-static void put_unit(JsonOut *json, const void *units, size_t i) {
-        const OverviewUnit *unit = (const OverviewUnit *)units + i;
+static void put_data(JsonOut *json, DataNote note) {
+        if (!*note.text)
+                return;
+        json_out_open_member(json, "data", '{');
+        json_out_string(json, "health", health_group_to_string(note.health));
+        put_text(json, "text", note.text);
+        json_out_close(json, '}');
+}
 
+/* An overview with what it was made of. */
+typedef struct Scene {
+        const Live *live;
+        const Overview *overview;
+} Scene;
+
+static void put_unit(JsonOut *json, const void *items, size_t i) {
+        const Scene *scene = items;
+        const OverviewUnit *unit = &scene->overview->units[i];
+
+        put_data(json, overview_unit_data(scene->live, unit));
         put_text(json, "machine", unit->machine);
         put_text(json, "machineName", unit->machine_name);
         put_text(json, "name", unit->name);
         json_out_number(json, "restarts", unit->n_restarts);
         json_out_number(json, "sinceMs", unit->since_ms);
         put_use(json, &unit->use);
+        json_out_string(json, "version", copy_version_to_string(unit->version));
         put_verdict(json, &unit->verdict);
 }
 
@@ -65,18 +83,21 @@ static void put_machine(JsonOut *json, const void *machines, size_t i) {
 }
 
 /* The member "units" holds indexes into the overview's units, of which DATA_UNITS_MAX are sent. */
-static void put_group(JsonOut *json, const void *overview, size_t i) {
-        const Overview *all = overview;
+static void put_group(JsonOut *json, const void *items, size_t i) {
+        const Scene *scene = items;
+        const Overview *all = scene->overview;
         const OverviewGroup *group = &all->groups[i];
 
         json_out_number(json, "all", group->n_all);
         put_counts(json, group->counts);
+        put_data(json, overview_group_data(scene->live, group));
         json_out_string(json, "health", health_group_to_string(group->units[0]->verdict.health));
         put_text(json, "label", group->label);
         json_out_number(json, "matching", group->n_units);
         put_text(json, "name", group->name);
-        json_out_number(json, "outdated", group->n_outdated);
         json_out_number(json, "restarts", group->n_restarts);
+        json_out_string(json, "rollout",
+                        group->n_outdated > 0 ? overview_rollout_word(group) : NULL);
         put_text(json, "set", group->application ? group->application->set : "");
         json_out_open_member(json, "units", '[');
         for (size_t k = 0; k < group->n_units; k++) {
@@ -89,18 +110,21 @@ static void put_group(JsonOut *json, const void *overview, size_t i) {
                 json_out_close(json, '}');
         }
         json_out_close(json, ']');
+        json_out_number(json, "updated", group->n_updated);
         put_use(json, &group->use);
 }
 
 static void put_application(JsonOut *json, const void *applications, size_t i) {
         const Application *application = (const Application *)applications + i;
         _cleanup_(freep) char *domains = must_have(strlist_join(&application->domains, " "));
+        const Verdict verdict = application_verdict(application);
 
         put_text(json, "domains", domains);
-        json_out_string(json, "health", health_group_to_string(application->health));
+        json_out_string(json, "health", health_group_to_string(verdict.health));
         put_text(json, "release", application->release);
         put_text(json, "set", application->set);
         put_text(json, "update", application->update);
+        put_text(json, "word", verdict.word);
 }
 
 static void put_news(JsonOut *json, const void *all, size_t i) {
@@ -139,11 +163,13 @@ static const char *timeline_row(const Event *event, const News *news) {
         return event->kind == EVENT_PLACED && event->from ? "moves" : "states";
 }
 
-static void put_event(JsonOut *json, const Event *event, const char *match) {
+static void put_event(JsonOut *json, const Event *event, const Applications *applications,
+                      const char *match) {
         _cleanup_(news_done) News news = { 0 };
 
         news_of_history(event, &news);
-        if (!news.text || (event->kind != EVENT_GAP && !overview_matches_news(&news, match)))
+        if (!news.text ||
+            (event->kind != EVENT_GAP && !overview_matches_news(applications, &news, match)))
                 return;
         json_out_open(json, '{');
         put_news(json, &(const News *){ &news }, 0);
@@ -197,6 +223,7 @@ uint64_t data_edition(const Live *live) {
 
 int data_append_overview(Buf *out, const Live *live, const char *match) {
         _cleanup_(overview_done) Overview all = { 0 };
+        const Scene scene = { live, &all };
         JsonOut json = json_out_begin(out);
 
         overview_make(live, match, &all);
@@ -206,7 +233,7 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
                     put_application);
         put_counts(&json, all.totals);
         json_out_number(&json, "edition", data_edition(live));
-        put_objects(&json, "groups", &all, MIN(all.n_groups, DATA_UNITS_MAX), put_group);
+        put_objects(&json, "groups", &scene, MIN(all.n_groups, DATA_UNITS_MAX), put_group);
         json_out_number(&json, "heardMs", live->feed.heard_ms);
         json_out_bool(&json, "isCurrent", live->feed.state == FEED_CURRENT && !all.is_stale);
         json_out_number(&json, "lostMachines", all.n_lost);
@@ -219,12 +246,13 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
         put_objects(&json, "news", all.news, all.n_news, put_news);
         json_out_number(&json, "newsEver", live->n_news);
         json_out_number(&json, "paceUs", live_pace_us(live));
-        put_objects(&json, "units", all.units, MIN(all.n_units, DATA_UNITS_MAX), put_unit);
+        put_objects(&json, "units", &scene, MIN(all.n_units, DATA_UNITS_MAX), put_unit);
         json_out_close(&json, '}');
         return json_out_end(&json);
 }
 
-int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const char *match) {
+int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit,
+                         const Applications *applications, const char *match) {
         uint64_t recorded = page->recorded, cut_ms = INT64_MAX;
         JsonOut json = json_out_begin(out);
 
@@ -233,7 +261,7 @@ int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const 
         for (size_t i = page->n_events; i-- > 0;) {
                 const Event *event = &page->events[i];
 
-                put_event(&json, event, match);
+                put_event(&json, event, applications, match);
                 cut_ms = MIN(cut_ms, history_event_end_ms(event));
                 recorded = MAX(recorded, event->last_revision ?: event->revision);
         }
@@ -293,7 +321,8 @@ static void find_machines(const Picture *picture, const char *match, StrList *ma
                         xstrlist_add(machines, event->machine);
 }
 
-void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines) {
+void timeline_narrow(const Picture *picture, const Applications *applications, const char *match,
+                     StrList *units, StrList *machines) {
         const char *part;
 
         /* A word such as "active" selects by state, so it must not filter by name. */
@@ -302,8 +331,13 @@ void timeline_narrow(const Picture *picture, const char *match, StrList *units, 
                         return;
         if (!*match || strpbrk(match, "*?[\\"))
                 return;
+        /* The units of a set have any names. */
+        for (size_t i = 0; i < applications->n_items; i++)
+                if (application_matches(&applications->items[i], match))
+                        return;
 
-        part = find_in_units(picture, match);
+        /* "web@.service" is in the template's name, but also means its instances. */
+        part = strstr(match, "@.") ? NULL : find_in_units(picture, match);
         find_machines(picture, match, machines);
         if (machines->n_items > HISTORY_QUERY_VALUES_MAX || (part && machines->n_items > 0))
                 strlist_done(machines);

@@ -21,7 +21,8 @@ int data_append_overview(Buf *out, const Live *live, const char *match);
 
 /* Append the page's events that match, and all its gaps, latest first. `limit` is the limit of the
  * query that returned the page. */
-int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const char *match);
+int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit,
+                         const Applications *applications, const char *match);
 
 /* Append the lines of `why`, each split into its label and its text. */
 int data_append_why(Buf *out, const Why *why);
@@ -36,4 +37,5 @@ enum { TIMELINE_EVENTS_MAX = 2000 }; /* read at a time; the page can ask for ear
 /* The server filters events by units or by machines, but not by an arbitrary word as the page does. If
  * `match` occurs only in unit names or only in machine names, add a filter to `units` or `machines`, so
  * that other events do not use up the query's limit. */
-void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines);
+void timeline_narrow(const Picture *picture, const Applications *applications, const char *match,
+                     StrList *units, StrList *machines);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Draws what fleetctl has judged and sorted (data.c).
 
-import { $, HEALTHS, ROWS_MAX, clock, element, fill, get, note, number, plural, time } from "./parts.js";
+import { $, HEALTHS, ROWS_MAX, clock, element, fill, get, note, number, plural, refocus, time } from "./parts.js";
 import { eventList, updateTimeline, withNews } from "./timeline.js";
 
 const NAMED_UNITS_MAX = 24; // on a machine; more are drawn as dots
@@ -15,6 +15,7 @@ const sum = counts => HEALTHS.reduce((n, health) => n + counts[health], 0);
 
 let shown = null; // the overview on the page, with its filter
 let opened = null; // the unit in the dialog: name, machine, and the edition that it shows
+let opener = null; // the element that had the focus before the dialog
 let answeredMs = 0; // when fleetctl last answered
 let nGroupRows = ROWS_MAX;
 const openGroups = new Set();
@@ -33,10 +34,17 @@ function figures({ use, restarts }) {
   return [figure(use.memoryMiB && memory(use.memoryMiB)), figure("cpuPermille" in use && cpu(use.cpuPermille)), figure(restarts && number(restarts))];
 }
 
+const dataNote = data => data && element("span", { class: `data ${data.health}` }, data.text);
+
+function stateCell(unit) {
+  return element("span", {}, element("span", { class: "word" }, unit.word), place(unit),
+    unit.version && element("span", { class: `version ${unit.version.split(" ")[0]}` }, unit.version), dataNote(unit.data));
+}
+
 function unitRow(unit, current) {
   return element("button", { class: `row ${unit.health}`, "aria-current": unit === current, ...opens(unit) },
     element("span", { class: "name mark" }, unit.name),
-    element("span", {}, element("span", { class: "word" }, unit.word), place(unit)),
+    stateCell(unit),
     element("span", { class: "why" }, unit.why),
     time(unit.sinceMs));
 }
@@ -63,10 +71,10 @@ function machineProblemRow({ name, word, why }) {
     element("span", { class: "why" }, why || `It has stopped renewing its lease; see: fleetctl why ${name}`));
 }
 
-function updateProblemRow({ set, update }) {
+function updateProblemRow({ set, word, update }) {
   return element("button", { class: "row failing", "data-match": set },
     element("span", { class: "name mark" }, set ? `set ${set}` : "no set"),
-    element("span", { class: "word" }, "update stopped"),
+    element("span", { class: "word" }, `update ${word}`),
     element("span", { class: "why", title: update }, update));
 }
 
@@ -81,13 +89,13 @@ function applicationRow({ set, release, domains, update, health }) {
 function memberRow(unit, isMember) {
   return element("button", { class: `row ${unit.health} ${isMember ? "member" : ""}`, title: unit.why, ...opens(unit) },
     element("span", { class: "name mark" }, unit.name),
-    element("span", {}, element("span", { class: "word" }, unit.word), place(unit)),
+    stateCell(unit),
     ...figures(unit),
     time(unit.sinceMs));
 }
 
 function groupRows(group) {
-  const { name, all, counts, outdated, members } = group;
+  const { name, all, counts, rollout, updated, members } = group;
   const isOpen = openGroups.has(name);
   const listed = isOpen ? members.slice(0, ROWS_MAX) : [];
   if (all === 1) return members.map(unit => memberRow(unit, false));
@@ -96,7 +104,8 @@ function groupRows(group) {
       element("span", { class: "name mark" }, group.label),
       element("span", { class: "tally" },
         ...HEALTHS.filter(health => counts[health]).map(health => element("span", { class: `word ${health}` }, `${number(counts[health])} ${health}`)),
-        outdated && element("span", { class: "rollout" }, element("progress", { max: all, value: all - outdated }), `${number(all - outdated)} of ${number(all)} updated`)),
+        rollout && element("span", { class: "rollout" }, element("progress", { max: all, value: updated }), `${rollout}: ${number(updated)} of ${number(all)} updated`),
+        !isOpen && dataNote(group.data)),
       ...figures(group)),
     ...listed.map(unit => memberRow(unit, true)),
     isOpen && group.matching > listed.length && note(`and ${number(group.matching - listed.length)} more; the filter finds them`)];
@@ -133,13 +142,15 @@ function machineCard(machine, units, isDense) {
 const stoppedUpdates = applications => applications.filter(application => application.health === "failing");
 
 function headline({ counts, lostMachines, applications = [], alarm, isCurrent }) {
-  const nStopped = stoppedUpdates(applications).length;
+  const updates = word => applications.filter(application => application.word === word).length;
+  const sayUpdates = word => updates(word) && `${plural(updates(word), "update")} ${word}`;
   const troubles = [counts.failing && `${plural(counts.failing, "unit")} failing`, lostMachines && `${plural(lostMachines, "machine")} lost`,
-    nStopped && `${plural(nStopped, "update")} stopped`];
+    sayUpdates("failing"), sayUpdates("stopped")];
+  const changes = [sayUpdates("running"), counts.unsettled && `${plural(counts.unsettled, "unit")} unsettled`];
   if (!isCurrent) return ["inactive", "Out of date"];
   if (troubles.some(Boolean)) return [counts.failing ? "failing" : "unsettled", troubles.filter(Boolean).join(", ")];
   if (alarm) return ["failing", "The cluster needs attention"];
-  return counts.unsettled ? ["unsettled", `${plural(counts.unsettled, "unit")} unsettled`] : ["active", "All is well"];
+  return changes.some(Boolean) ? ["unsettled", changes.filter(Boolean).join(", ")] : ["active", "All is well"];
 }
 
 function drawHead(overview) {
@@ -211,19 +222,38 @@ function versionItem(version, i) {
     element("pre", {}, version.text ?? "The store no longer has this content."));
 }
 
+const asOf = () => `as of ${clock(Date.now())}`;
+
+// Returns the error, if there was one.
 async function readVersions(unit) {
-  const { versions = [], message } = await get("unit", { name: unit.name }).then(JSON.parse, error => error);
-  if (unit !== opened) return;
+  const reply = await get("unit", { name: unit.name }).catch(error => error);
+  if (unit !== opened || reply === unit.versions) return; // drawing them again would close those that are open
+  const { versions = [], message } = reply instanceof Error ? reply : JSON.parse(reply);
+  unit.versions = reply;
   fill($("description"), [versions[0]?.description]);
   fill($("versions"), message ? [note(message)] : versions.map(versionItem));
+  return message && reply;
 }
 
-async function readJournal(unit) {
-  fill($("journal"), ["Reading…"]);
-  const text = await get("journal", unit.former ?? { name: unit.name, machine: unit.machine ?? "" }).catch(error => error.message);
-  if (unit !== opened) return;
-  fill($("journal"), [text || "No entries."]);
-  $("journal").scrollTop = $("journal").scrollHeight;
+// With isNew, the text that is shown is of another unit or machine, or somebody waits for it.
+async function readJournal(unit, isNew = true) {
+  const journal = $("journal");
+  unit.reading?.abort();
+  const { signal } = (unit.reading = new AbortController());
+  Object.assign(unit, { journalMs: Infinity, journaled: unit.state });
+  if (isNew) fill(journal, ["Reading…"]);
+  if (isNew) fill($("journal-time"), []);
+  const text = await get("journal", unit.former ?? { name: unit.name, machine: unit.machine ?? "" }, signal).catch(error => error.message);
+  if (signal.aborted) return;
+  const isAtEnd = journal.scrollTop + journal.clientHeight >= journal.scrollHeight - 1;
+  unit.journalMs = performance.now();
+  fill(journal, [text || "No entries."]);
+  fill($("journal-time"), [asOf()]);
+  if (isAtEnd) journal.scrollTop = journal.scrollHeight;
+}
+
+function readJournalIfDue(unit) {
+  if (shown.isCurrent && unit.journaled !== unit.state && performance.now() - unit.journalMs >= EXPLAIN_MS) readJournal(unit, false);
 }
 
 function drawEvents(unit) {
@@ -233,10 +263,13 @@ function drawEvents(unit) {
 async function explain(unit) {
   unit.explainedMs = Infinity; // one at a time
   unit.explained = unit.state;
+  const versionsError = await readVersions(unit);
   const why = await get("why", { name: unit.name, machine: unit.isGlobal ? unit.machine : "" }).then(JSON.parse, error => error);
   const timeline = await get("timeline", { name: unit.name }).then(JSON.parse, () => unit.timeline);
   Object.assign(unit, { timeline, explainedMs: performance.now() });
+  if ([versionsError, why].some(error => error instanceof Error && !error.isFinal)) unit.explained = null; // to try again
   if (unit !== opened) return;
+  fill($("why-time"), [asOf()]);
   fill($("why"), (why.lines ?? [{ text: why.message }]).flatMap((line, i) => [i > 0 && element("dt", {}, line.label), element("dd", {}, line.text)]));
   drawEvents(unit);
   if (unit.machine || unit.former || !why.journalMachine) return;
@@ -257,28 +290,35 @@ function explainIfDue(unit) {
 async function updateUnit(unit) {
   const text = await get("overview", { match: unit.name, seen: unit.edition });
   if (!text || unit !== opened) return;
-  const { units, news, edition } = JSON.parse(text);
+  const { units, news, edition, isCurrent } = JSON.parse(text);
   const copies = units.filter(copy => copy.name === unit.name);
   const current = copies.find(copy => copy.machine === unit.machine) ?? copies[0];
   const isElsewhere = !unit.edition || unit.machine !== current?.machine;
 
   Object.assign(unit, { edition, machine: current?.machine, isGlobal: copies.length > 1 && current.machine, news: news.filter(item => item.subject === unit.name) });
-  unit.state = JSON.stringify([unit.machine, current?.word, current?.why, current?.restarts, unit.news[0]?.revision]);
+  unit.state = JSON.stringify([unit.machine, current?.word, current?.why, current?.restarts, unit.news[0]?.revision, isCurrent]);
   fill($("copies"), current ? [...copies.slice(0, ROWS_MAX).map(copy => unitRow(copy, current)), more(copies.length - ROWS_MAX)] : [note("It is on no machine.")]);
   drawEvents(unit);
   if (!isElsewhere) return;
   unit.former = null;
   fill($("journal-title"), ["Journal", current && place(current)]);
-  explainIfDue(unit); // before the journal, which may take long
   readJournal(unit);
 }
 
 function openUnit(name, machine) {
-  if (name !== opened?.name) for (const id of ["description", "copies", "why", "journal", "unit-news", "versions"]) fill($(id), [$(id).matches(".card") && note("Reading…")]);
-  opened = { name, machine, edition: 0, explainedMs: -Infinity };
+  if (name !== opened?.name) for (const id of ["description", "copies", "why", "why-time", "journal", "journal-time", "unit-news", "versions"]) fill($(id), [$(id).matches(".card") && note("Reading…")]);
+  opened?.reading?.abort();
+  if (!opened) opener = document.activeElement;
+  opened = { name, machine, edition: 0, explainedMs: -Infinity, journalMs: Infinity };
   fill($("unit-name"), [name]);
   if (!$("unit").open) $("unit").showModal();
   readVersions(opened);
+}
+
+function closeUnit() {
+  opened?.reading?.abort();
+  opened = null;
+  if (!opener.isConnected) refocus(opener, $("groups"));
 }
 
 // Staying current
@@ -300,6 +340,7 @@ async function update() {
     updateTimeline(shown);
     if (opened) await updateUnit(opened);
     if (opened) explainIfDue(opened);
+    if (opened) readJournalIfDue(opened);
     pauseMs = shown.paceUs / 1000;
   } catch (error) {
     sayLost(error.message);
@@ -334,7 +375,7 @@ addEventListener("click", ({ target }) => {
   else if (reveal) revealGroup(reveal);
   else if (target.id === "more-groups") listMoreGroups();
   else if (match) $("match").value = $("match").value === match ? "" : match;
-  else if (target === $("refresh")) [explain, readVersions, readJournal].forEach(read => read(opened));
+  else if (target === $("refresh")) [explain, readJournal].forEach(read => read(opened));
   else if (target === $("close") || target === $("unit")) $("unit").close();
 });
 addEventListener("keydown", event => {
@@ -343,5 +384,5 @@ addEventListener("keydown", event => {
   $("match").focus();
 });
 addEventListener("hashchange", () => location.reload());
-$("unit").addEventListener("close", () => (opened = null));
+$("unit").addEventListener("close", closeUnit);
 update();

@@ -16,24 +16,43 @@ export function element(tag, attributes, ...children) {
 }
 
 // Leaves nodes alone that have not changed, so that focus, selection and a click under way survive.
-export function fill(parent, children) {
+function merge(parent, children) {
   const nodes = children.filter(Boolean).map(child => (child instanceof Node ? child : new Text(child)));
   nodes.forEach((node, i) => {
     const old = parent.childNodes[i];
     if (!old) parent.append(node);
-    else if (old.cloneNode().isEqualNode(node.cloneNode())) fill(old, [...node.childNodes]);
+    else if (old.cloneNode().isEqualNode(node.cloneNode())) merge(old, [...node.childNodes]);
     else old.replaceWith(node);
   });
   while (parent.childNodes.length > nodes.length) parent.lastChild.remove();
 }
 
-export async function get(path, parameters) {
+// What a button stands for, however it looks and wherever it is.
+const meaning = button => JSON.stringify([button.id, button.dataset]);
+
+// Gives the focus to the successor of a button that was replaced: the same one, or one for the same unit, preferably in `parent`.
+export function refocus(former, parent = document) {
+  const buttons = [...parent.querySelectorAll("button"), ...document.querySelectorAll("button")].filter(button => button.checkVisibility());
+  const isAlike = button => meaning(button) === meaning(former);
+  const isOfUnit = button => former.dataset.unit && button.dataset.unit === former.dataset.unit;
+  const near = buttons.filter(button => parent.contains(button));
+  const successor = near.find(isAlike) ?? near.find(isOfUnit) ?? buttons.find(isAlike) ?? buttons.find(isOfUnit) ?? near[0] ?? $("headline");
+  successor.focus({ preventScroll: true });
+}
+
+export function fill(parent, children) {
+  const focused = document.activeElement;
+  merge(parent, children);
+  if (!focused.isConnected && focused.matches("button")) refocus(focused, parent);
+}
+
+export async function get(path, parameters, signal) {
   const headers = { "Fleet-Token": location.hash.slice(1) };
-  const reply = await fetch(`${path}?${new URLSearchParams(parameters)}`, { headers }).catch(() => {
+  const reply = await fetch(`${path}?${new URLSearchParams(parameters)}`, { headers, signal }).catch(() => {
     throw new Error("fleetctl ui has ended. Start it again, and open the address that it prints.");
   });
   const text = await reply.text();
-  if (!reply.ok) throw new Error(text);
+  if (!reply.ok) throw Object.assign(new Error(text), { isFinal: reply.status === 404 });
   return text;
 }
 

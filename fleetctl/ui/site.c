@@ -18,6 +18,8 @@
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/ui/data.h"
 #include "lib/base/address.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/collections/list.h"
 #include "lib/http/server.h"
 #include "lib/pki/key.h"
 
@@ -45,17 +47,25 @@ static const char timeline_js[] = {
 #embed "timeline.js" suffix(, 0)
 };
 
+/* A request for a journal. A dead machine keeps it waiting for long, so others are served meanwhile. */
+typedef struct Reading {
+        ListNode node;
+        HttpExchange *exchange;
+        Tail *tail;
+} Reading;
+
 struct Site {
         Cli *cli;   /* borrowed */
         Live *live; /* borrowed */
         Loop *loop;
         HttpServer *server;
+        List readings;
         char token[33];
         char url[64];
 };
 
 /* The body stays empty if the parameter `seen` shows that the page is up to date. */
-static int get_overview(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+static int get_overview(Site *site, HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
         _cleanup_(freep) char *seen = http_exchange_parameter(exchange, "seen", 0);
         _cleanup_(freep) char *visibility = http_exchange_parameter(exchange, "visibility", 0);
@@ -68,7 +78,7 @@ static int get_overview(Site *site, const HttpExchange *exchange, Buf *body, Dia
         return data_append_overview(body, site->live, match ?: "");
 }
 
-static int get_unit(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+static int get_unit(Site *site, HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         int r;
@@ -94,7 +104,7 @@ static uint64_t number_of(const HttpExchange *exchange, const char *name) {
 }
 
 /* Returns the history of the unit in the parameter `name`, or else the events that match `match`. */
-static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+static int get_timeline(Site *site, HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
         _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
@@ -111,14 +121,16 @@ static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Dia
         if (name)
                 xstrlist_add(&units, name);
         else
-                timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
+                timeline_narrow(&site->live->picture, &site->live->applications, match ?: "",
+                                &units, &machines);
         r = client_history(site->cli->client, &query, &page, diag);
         if (r < 0)
                 return r;
-        return data_append_timeline(body, &page, query.limit, match ?: "");
+        return data_append_timeline(body, &page, query.limit, &site->live->applications,
+                                    match ?: "");
 }
 
-static int get_why(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+static int get_why(Site *site, HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
         _cleanup_(why_done) Why why = { 0 };
@@ -137,20 +149,36 @@ static bool may_have_journal(const Picture *picture, const char *unit, const cha
                 picture_has_machine(picture, machine));
 }
 
-static int get_journal(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+static void reading_free(Reading *reading) {
+        list_remove(&reading->node);
+        tail_free(reading->tail);
+        free(reading);
+}
+
+static void on_closed(HttpExchange *, void *reading) {
+        reading_free(reading);
+}
+
+static int get_journal(Site *site, HttpExchange *exchange, Buf *, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
-        _cleanup_(buf_done) Buf lines = xbuf_make();
+        Reading *reading;
+        Tail *tail = NULL;
         int r;
 
         if (!name || !machine || !may_have_journal(&site->live->picture, name, machine))
-                return diag_set(diag, -ENOENT,
-                                "No machine has this unit now, so there is no journal to read.");
-        r = tail_read(site->cli, name, machine, JOURNAL_LINES, &lines, diag);
+                return diag_set(
+                        diag, -ENOENT,
+                        "No machine in the cluster has this unit now, so there is no journal to read.");
+        r = check_current(site, diag)
+                    ?: tail_begin(&tail, site->cli, name, machine, JOURNAL_LINES, diag);
         if (r < 0)
                 return r;
-        text_append(body, lines.data, lines.n_bytes, "\t\n");
-        return 0;
+        reading = xcalloc(1, sizeof(*reading));
+        *reading = (Reading){ .exchange = exchange, .tail = tail };
+        list_append(&site->readings, &reading->node);
+        http_exchange_set_closed(exchange, on_closed, reading);
+        return -EINPROGRESS;
 }
 
 static const char text_type[] = "text/plain; charset=utf-8";
@@ -158,7 +186,8 @@ static const char text_type[] = "text/plain; charset=utf-8";
 typedef struct Route {
         const char *path, *type;
         const char *file; /* static content, or NULL if `get` produces the reply */
-        int (*get)(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag);
+        /* Returns -EINPROGRESS if the reply follows later. */
+        int (*get)(Site *site, HttpExchange *exchange, Buf *body, Diag *diag);
 } Route;
 
 static const Route routes[] = {
@@ -206,6 +235,13 @@ static void refuse(HttpExchange *exchange, int status, const char *why) {
         reply(exchange, status, text_type, &body);
 }
 
+static void conclude(HttpExchange *exchange, int r, const char *type, const Buf *body, Diag *diag) {
+        if (r < 0)
+                refuse(exchange, r == -ENOENT ? 404 : 502, diag_cause(diag, r));
+        else
+                reply(exchange, 200, type, body);
+}
+
 static void answer(Site *site, HttpExchange *exchange, const Route *route) {
         _cleanup_(buf_done) Buf body = xbuf_make();
         Diag diag = { 0 };
@@ -215,10 +251,21 @@ static void answer(Site *site, HttpExchange *exchange, const Route *route) {
                 xbuf_append_string(&body, route->file);
         else
                 r = route->get(site, exchange, &body, &diag);
-        if (r < 0)
-                refuse(exchange, r == -ENOENT ? 404 : 502, diag_cause(&diag, r));
-        else
-                reply(exchange, 200, route->type, &body);
+        if (r != -EINPROGRESS)
+                conclude(exchange, r, route->type, &body, &diag);
+}
+
+static void reading_poll(Reading *reading) {
+        _cleanup_(buf_done) Buf lines = xbuf_make(), body = xbuf_make();
+        HttpExchange *exchange = reading->exchange;
+        Diag diag = { 0 };
+        const int r = tail_poll(reading->tail, &lines, &diag);
+
+        if (r == -EINPROGRESS)
+                return;
+        reading_free(reading);
+        text_append(&body, lines.data, lines.n_bytes, "\t\n");
+        conclude(exchange, r, text_type, &body, &diag);
 }
 
 static void on_request(HttpExchange *exchange, void *userdata) {
@@ -306,8 +353,11 @@ const char *site_url(const Site *site) {
 }
 
 int site_serve(Site *site) {
-        int r = loop_turn(site->loop, 0);
+        int r;
 
+        FOREACH_IN_LIST_SAFE (Reading, reading, &site->readings, node)
+                reading_poll(reading);
+        r = loop_turn(site->loop, 0);
         for (int i = 1; r == 0 && i < SERVE_TURNS && http_server_connections(site->server) > 0; i++)
                 r = loop_turn(site->loop, 0);
         return r;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The timeline: the cluster's history as a chart with a row for each kind of event (timeline.c), and as a list.
 
-import { $, HEALTHS, ROWS_MAX, clock, element, fill, get, note, number, plural, time } from "./parts.js";
+import { $, HEALTHS, ROWS_MAX, clock, element, fill, get, note, number, plural, refocus, time } from "./parts.js";
 
 const MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS;
 const SPANS = [["1 hour", HOUR_MS], ["24 hours", 24 * HOUR_MS], ["7 days", 168 * HOUR_MS]];
-const STEPS_MS = [1 / 6, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 180, 360].map(minutes => minutes * MINUTE_MS);
-const CELLS_MAX = 74;
+const STEPS_MS = [1 / 6, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 180, 360, 480].map(minutes => minutes * MINUTE_MS);
+const CELLS_MAX = 74, NARROW_CELLS_MAX = 26; // a finger needs wider cells
 const CELLS_PER_LABEL = 12;
+const LIST_SEEN_PX = 120; // with less of the list in the window, a pick scrolls to it
 const SHORTEST_MS = 10 * MINUTE_MS;
 const MANY = 3; // events in a cell of full colour
 const RUN_MAX = 8, RUN_SHOWN = 3;
@@ -16,6 +17,8 @@ const PACE_MS = 2000; // the least time between two reads...
 const PACE_PER_EVENT_MS = 5; // ...which grows with their size
 const RECORDED_WITHIN_MS = 3000; // a change is in the history by then
 const QUIET_MS = 30 * 1000; // between two reads without news
+
+const isNarrow = matchMedia("(max-width: 640px)"); // as in page.css
 
 let overview = null;
 let spanMs = SPANS[1][1];
@@ -72,7 +75,7 @@ function shortened(events) {
 function axis() {
   const toMs = untilMs || Math.max(Date.now(), ...timeline.events.map(event => event.lastMs || event.atMs));
   const fromMs = Math.min(Math.max(toMs - spanMs, timeline.firstMs, timeline.readBackToMs), toMs - SHORTEST_MS);
-  const stepMs = STEPS_MS.find(ms => (toMs - fromMs) / ms < CELLS_MAX);
+  const stepMs = STEPS_MS.find(ms => (toMs - fromMs) / ms < (isNarrow.matches ? NARROW_CELLS_MAX : CELLS_MAX));
   const zoneMs = -new Date(toMs).getTimezoneOffset() * MINUTE_MS;
   const cells = [];
   for (let i = Math.floor((fromMs + zoneMs) / stepMs); i * stepMs - zoneMs <= toMs; i++)
@@ -91,6 +94,7 @@ function chartCell(row, events, gaps, { fromMs, toMs }) {
     title: `${clock(worst.atMs)} ${worst.subject}: ${worst.text}${others}`,
     "aria-pressed": Boolean(picked) && picked.row === row && picked.fromMs === fromMs,
     "data-pick": JSON.stringify({ row, fromMs, toMs }),
+    tabindex: -1, // Tab stops at the row's title, and the arrow keys lead on from there
   });
 }
 
@@ -100,7 +104,8 @@ function drawChart() {
   const gaps = inRow("gap");
   const rows = Object.entries(ROWS).flatMap(([row, title]) => {
     const events = inRow(row);
-    return [element("button", { class: "faint", "data-pick": JSON.stringify({ row, fromMs: 0, toMs: Number.MAX_SAFE_INTEGER }) }, title),
+    const whole = JSON.stringify({ row, fromMs: 0, toMs: Number.MAX_SAFE_INTEGER });
+    return [element("button", { class: "faint", "data-pick": whole, title: "List all of this row; the arrow keys lead to its cells" }, title),
       element("div", { class: "cells", "data-row": row }, ...cells.map(cell => chartCell(row, events, gaps, cell)))];
   });
   const label = (cell, i) => element("span", {}, cell.hasLabel && i < cells.length - CELLS_PER_LABEL / 3 && clock(cell.fromMs, false));
@@ -171,8 +176,15 @@ export function updateTimeline(latest) {
   if (isDue()) read();
 }
 
+// On a narrow screen, the list is below everything else.
+function revealList() {
+  const { top, bottom } = $("news").getBoundingClientRect();
+  if (top > innerHeight - LIST_SEEN_PX || bottom < 0) $("news-title").scrollIntoView();
+}
+
 addEventListener("click", ({ target }) => {
   const { pick, span, until } = target.dataset;
+  const former = picked;
   if (target.id === "more-events") nListed += ROWS_MAX;
   else if (pick || span || until || target.id === "unpick") {
     picked = pick && pick !== JSON.stringify(picked) ? JSON.parse(pick) : null;
@@ -182,4 +194,19 @@ addEventListener("click", ({ target }) => {
     $("news").scrollTop = 0;
   } else return;
   draw();
+  if (pick && picked) revealList();
+  if (target.id !== "unpick") return;
+  refocus(element("button", { "data-pick": JSON.stringify(former) }), $("chart"));
+  document.activeElement.scrollIntoView({ block: "nearest" });
 });
+
+$("chart").addEventListener("keydown", event => {
+  const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+  if (!step || event.altKey || !event.target.dataset.pick) return;
+  const cells = event.target.closest(".cells") ?? event.target.nextElementSibling;
+  const stops = [cells.previousElementSibling, ...cells.querySelectorAll("button")];
+  stops.at((stops.indexOf(event.target) + step) % stops.length).focus();
+  event.preventDefault();
+});
+
+isNarrow.addEventListener("change", () => overview && draw());

@@ -190,6 +190,10 @@ class Overviews(Watching):
         home.fleetctl("apply", "--var", "PROGRAM=/usr/bin/sleep", "shop").ok()
         browser.wait_text("#headline", "All is well")
         wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep +shop.test$")
+        home.fleetctl("restart", "other").ok()
+        self.assertNotIn("update", wait_match(lambda: home.fleetctl("events", "other").ok(), r"(?s).*asked to restart.*running.*")[0])
+        past = [json.loads(line) for line in home.fleetctl("events", "-o", "json", "other").ok().splitlines()]
+        self.assertEqual(len({event.get("hash") or event["content"] for event in past if event["event"] in ("requested", "state")}), 1, past)
         for command in "status", "journal", "why", "events", "list-services", "list-units", "cat":
             self.assertIn("web@", home.fleetctl(command, "web@*").ok(), command)
         self.assertEqual(home.fleetctl("history", "web@*").ok(), home.fleetctl("history", "web@.service").ok())
@@ -203,6 +207,7 @@ class Overviews(Watching):
         wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep \(other versions in web@.service\) +shop.test\n\+ web@\* 2/2 +mixed ")
         home.fleetctl("apply", "--canary=1", "--var", "PROGRAM=/bin/../bin/sleep", "shop").ok()
         wait_match(lambda: browser.text("#problems"), r"\Aset shop\s+update stopped\s+update \d+ .* after its canaries")
+        browser.wait_text("#groups", "mixed: 1 of 2 updated")
 
         # A domain is a filter, and goes with the last instance that has it.
         home.exec("tmux", "-L", "sets", "send-keys", "/shop.test", "Enter").ok()

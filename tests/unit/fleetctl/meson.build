@@ -21,6 +21,10 @@ foreach name : ['apply', 'commands', 'endpoint', 'events', 'export', 'facts', 'f
     suite: name in ['commands', 'endpoint', 'hints', 'login', 'plans', 'reach', 'remote', 'requests', 'scripts', 'trouble', 'why'] ? ['unit', 'slow'] : 'unit', timeout: 120, priority: 1)
 endforeach
 
+# The page of ui, in Chromium.
+test('fleetctl page in use', python3, args: [files('test_page.py'), fleetctl], depends: fleetctl,
+  env: {'PYTHONPATH': meson.project_source_root() / 'tests/functional'}, suite: ['unit', 'slow'], timeout: 180, priority: 1)
+
 # Plans and rollouts, with folders and clusters in memory.
 foreach name : ['changes', 'rollout', 'show']
   test('fleetctl ' + name,

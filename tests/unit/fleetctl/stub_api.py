@@ -45,6 +45,7 @@ class Cluster:
 
     def __init__(self):
         self.endpoints = []
+        self.events = []  # for GET events; see announce()
         self.history = lambda query: []  # a function from the query to the events
         self.lock = threading.Lock()
         self.units = {}
@@ -75,6 +76,10 @@ class Cluster:
         self.units[name] = {"name": name, "options": parse(text), "desiredState": desired}
         self.remember(self.units[name])
         self.settle(self.units[name])
+
+    def announce(self, kind, **members):
+        revision = self.events[-1]["revision"] + 1 if self.events else 1
+        self.events.append({"event": kind, "revision": revision, "atMs": int(time.time() * 1000), **members})
 
     def option(self, unit, section, name):
         for o in unit.get("options", []):
@@ -262,6 +267,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.reply(204) if status == 204 else self.fail(status, message)
         if path == "/fleet/v1/endpoints":
             return self.reply(200, {"endpoints": cluster.endpoints})
+        if path == "/fleet/v1/events" and cluster.events:
+            return self.follow(cluster.events)
         if path == "/fleet/v1/history":
             return self.reply(200, {"events": cluster.history(query)})
         if path.startswith(("/fleet/v1/secrets", "/fleet/v1/new-secrets/")):
@@ -377,11 +384,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.line(name=name, outcome="reached", state="inactive" if state == "gone" else state,
                   machineID=machine if with_machine else None, primaryIP=address if with_machine else None)
 
-    def wait(self, cluster, body, trouble):
+    def begin_lines(self):
         self.send_response(200)
         self.send_header("Content-Type", "application/x-ndjson")
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
+
+    def follow(self, events):
+        """Sends all events, and then each new one, until the client leaves."""
+        self.begin_lines()
+        self.close_connection = True
+        n_sent = 0
+        while not self.server.stopping.wait(0.1):
+            for event in events[n_sent:]:
+                self.line(**event)
+                n_sent += 1
+            self.line(event="present", revision=events[n_sent - 1]["revision"])
+
+    def wait(self, cluster, body, trouble):
+        self.begin_lines()
         self.chunk("\n")
         begin = time.monotonic()
         if trouble == "late":

@@ -14,6 +14,13 @@ static void happen(Picture *picture, const char *json) {
         picture_apply(picture, &event);
 }
 
+/* The set hash-d has the unit b. */
+static const Applications applications = {
+        .items = &(Application){ .set = (char *)"hash-d" },
+        .n_items = 1,
+        .services = { &(ServiceEntry){ .name = "b", .set = "hash-d" }, 1 },
+};
+
 #define MACHINE(id, name) \
         "{\"event\":\"member\",\"revision\":1,\"machineID\":\"" id "\",\"hostname\":\"" name "\"}"
 #define UNIT(name) \
@@ -23,9 +30,11 @@ START_TEST(test_the_filter_narrows_the_query_if_it_names_units_or_machines) {
         static const struct {
                 const char *match, *unit, *machine;
         } rows[] = {
-                { "", "", "" },       { "WEB", "*web*", "" }, { "elm", "", "2" },
-                { "ash", "", "" },    { "anna", "", "" },     { "db", "", "" },
+                { "", "", "" },       { "WEB", "*web*", "" },
+                { "elm", "", "2" },   { "ash", "", "" },
+                { "anna", "", "" },   { "db", "", "" },
                 { "active", "", "" }, { "\\x2d", "", "" },
+                { "hash", "", "" },   { "hash-db", "*hash-db*", "" },
         };
         _cleanup_(picture_done) Picture picture = { 0 };
 
@@ -37,7 +46,7 @@ START_TEST(test_the_filter_narrows_the_query_if_it_names_units_or_machines) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
 
-                timeline_narrow(&picture, rows[i].match, &units, &machines);
+                timeline_narrow(&picture, &applications, rows[i].match, &units, &machines);
                 ck_assert_str_eq(units.n_items > 0 ? units.items[0] : "", rows[i].unit);
                 ck_assert_str_eq(machines.n_items > 0 ? machines.items[0] : "", rows[i].machine);
         }
@@ -75,13 +84,15 @@ START_TEST(test_the_timeline_has_what_matches_and_all_gaps) {
                 { "anna", "gap requests " },
                 { "ash", "gap moves machines " },
                 { "failing", "gap machines failures " },
+                { "hash", "gap moves " },
         };
         const HistoryPage page = { night, ELEMENTSOF(night) };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(buf_done) Buf reply = buf_make(4096);
 
-                ck_assert_int_eq(data_append_timeline(&reply, &page, 100, rows[i][0]), 0);
+                ck_assert_int_eq(
+                        data_append_timeline(&reply, &page, 100, &applications, rows[i][0]), 0);
                 check_members(&reply, "events", "row", rows[i][1]);
                 ck_assert(strstr(reply.data, "\"readBackToMs\":0,\"recorded\":9"));
                 ck_assert(!strstr(reply.data, "u001"));
@@ -94,7 +105,7 @@ START_TEST(test_a_timeline_at_its_limit_says_how_far_back_it_is_complete) {
         const HistoryPage page = { night, ELEMENTSOF(night) };
         _cleanup_(buf_done) Buf reply = buf_make(4096);
 
-        ck_assert_int_eq(data_append_timeline(&reply, &page, page.n_events, ""), 0);
+        ck_assert_int_eq(data_append_timeline(&reply, &page, page.n_events, &applications, ""), 0);
         ck_assert(strstr(reply.data, "\"readBackToMs\":100,"));
 }
 END_TEST

@@ -26,15 +26,25 @@ static void happen(Event event) {
         event_done(&event);
 }
 
-static void request(const char *unit, const char *hash, uint64_t generation) {
+static void change(const char *unit, const char *hash, uint64_t generation, const char *word) {
         happen((Event){ EVENT_REQUESTED, .generation = generation, .unit = unit,
-                        .desired = "launched", .hash = hash });
+                        .desired = "launched", .hash = hash, .change = word });
+}
+
+static void request(const char *unit, const char *hash, uint64_t generation) {
+        change(unit, hash, generation, NULL);
 }
 
 static void report(const char *unit, const char *machine, bool is_up, uint64_t generation) {
         happen((Event){ EVENT_STATE, .generation = generation, .unit = unit, .machine = machine,
                         .active = is_up ? "active" : "failed", .sub = is_up ? "running" : "failed",
-                        .facts.n_restarts = is_up ? 0 : 14 });
+                        .facts.n_restarts = is_up ? 0 : 14, .content = "old" });
+}
+
+static void report_content(const char *unit, const char *machine, const char *content,
+                           uint64_t generation) {
+        happen((Event){ EVENT_STATE, .generation = generation, .unit = unit, .machine = machine,
+                        .active = "active", .sub = "running", .content = content });
 }
 
 static void launch(const char *unit, const char *machine) {
@@ -226,16 +236,27 @@ START_TEST(test_top_shows_the_progress_of_rollouts) {
         assert_hidden("updated");
         request("web@1.service", "new", 2);
         assert_shown("0/3 updated");
-        report("web@1.service", "1", true, 2);
+        report_content("web@1.service", "1", "new", 2);
         assert_shown("web@* 3/3 updating - - 0 1/3 updated [##....]");
-        request("web@1.service", "old", 3);
+        change("web@1.service", "old", 3, "reverted");
+        assert_shown("web@* 3/3 reverting - - 0 1/3 updated");
+        press("/web@*\n");
+        assert_shown("web@1.service ash running - - 0 new version\n"
+                     " web@2.service elm running - - 0 old version");
+        press("\033");
         report("web@1.service", "1", true, 3);
         assert_hidden("updated");
 
         request("log.service", "new", 4);
-        report("log.service", "1", true, 4);
+        report_content("log.service", "1", "new", 4);
         assert_shown("1/2 updated");
-        report("log.service", "2", true, 4);
+        report_content("log.service", "2", "new", 4);
+        assert_hidden("updated");
+
+        /* A restart and a move make states lag behind their requests, too. */
+        request("log.service", "new", 5);
+        happen((Event){ EVENT_PLACED, .unit = "web@1.service", .machine = "2" });
+        report("web@1.service", "2", true, 0);
         assert_hidden("updated");
         tear_down();
 }
@@ -301,7 +322,7 @@ START_TEST(test_a_silent_daemon_makes_the_screen_stale) {
 }
 END_TEST
 
-static const char *failing_route, *updates;
+static const char *failing_route, *updates, *data;
 static unsigned n_requests;
 
 static int give_container(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
@@ -316,7 +337,7 @@ static int give_container(Client *client, const StrList *names, Unit *ret_units,
 /* The set shop has web, and a release that was interrupted. */
 static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
         const char *const bodies[][2] = {
-                { "data", "{}" },
+                { "data", data ?: "{}" },
                 { "services", "{'services':[{'name':'a.service'},{'name':'b.service'},"
                               "{'name':'data.volume','set':'shop'},{'name':'log.service'},"
                               "{'name':'spare.volume','set':'shop'},"
@@ -399,7 +420,32 @@ START_TEST(test_top_shows_a_paused_update_of_units_without_a_set) {
         applications_refresh(&live.applications, &(Client){ &shop_vtable });
         updates = NULL;
         assert_shown("no set update stopped update 4 (c, by anna) is paused");
-        ck_assert_int_eq(applications_find(&live.applications, "a.service")->health, GROUP_FAILING);
+        ck_assert_int_eq(applications_find(&live.applications, "a.service")->stage, STAGE_STOPPED);
+        tear_down();
+}
+END_TEST
+
+START_TEST(test_top_shows_where_data_is_and_its_backup) {
+        char text[1024];
+
+#define ON_ELM "'machine':'2','hostname':'elm','id':1,'hasUnit':true"
+        (void)snprintf(text, sizeof(text),
+                       "{'data':[{'unit':'a.service'," ON_ELM ",'forgotten':true},"
+                       "{'unit':'b.service'," ON_ELM "},"
+                       "{'unit':'web@1.service'," ON_ELM ",'backupMade':%ld},"
+                       "{'unit':'web@2.service'," ON_ELM ",'backupMade':%ld}]}",
+                       (long)(env_wall_us(env_system()) / US_PER_S) - 2 * 3600,
+                       (long)(env_wall_us(env_system()) / US_PER_S) - 5 * 3600);
+        set_up();
+        view.n_columns = 109;
+        data = text;
+        live_read_details(&live, &(Client){ &shop_vtable });
+        data = NULL;
+        assert_shown("a.service ash running - - 0\n");
+        assert_shown("b.service elm running - - 0 data on elm, no backup\n");
+        assert_shown("web@* 3/3 running - - 0 data of web@2.service on elm, backup: 5 h ago\n");
+        press("/web@.service\n");
+        assert_shown("web@1.service ash running - - 0 data on elm, backup: 2 h ago\n");
         tear_down();
 }
 END_TEST
@@ -444,6 +490,7 @@ int main(void) {
                 test_top_groups_units_by_set_and_puts_a_stopped_update_first,
                 test_applications_are_read_whole_or_not_at_all_and_then_only_checked,
                 test_top_shows_a_paused_update_of_units_without_a_set,
+                test_top_shows_where_data_is_and_its_backup,
                 test_top_tells_machines_with_one_host_name_apart,
                 test_top_fits_every_terminal
         };
