@@ -41,11 +41,22 @@ void agent_excluded_watch_stop(AgentOp *op);
 /* Is the unit's start part of the batch that order/together.c is gathering or sending? */
 bool agent_is_gathered(const AgentUnit *unit);
 
-/* The same, if systemd also gets it no later than any start that passes the filters now. */
-bool agent_starts_with_others(const AgentUnit *unit);
+/* Will systemd get the start of `unit` in the same batch as that of `other`, if `other` passes the
+ * filters now? With a NULL `other`, any batch counts. */
+bool agent_starts_with(const AgentUnit *unit, const AgentUnit *other);
 
-/* Resume the units that are After= this one, unless its start is still pending (order/after.c). */
-void agent_after_check(AgentUnit *unit);
+/* What order/conflicts.c knows about a start. */
+typedef enum AgentConflict {
+        AGENT_CONFLICT_NONE,
+        AGENT_CONFLICT_UNKNOWN, /* systemd has yet to say whether it would end a run */
+        AGENT_CONFLICT_FOUND,   /* it waits for a run */
+} AgentConflict;
+
+/* Returns what is known of the unit's start. One that has begun has no conflict. */
+AgentConflict agent_conflict_of_start(const AgentUnit *unit);
+
+/* The same, and asks systemd if that is unknown. The unit is marked when the answer comes. */
+AgentConflict agent_check_start(AgentUnit *unit);
 
 /* Is the unit down, and does its own WaitFor= delay its start, or is it about to? Then returns the
  * reason, which may be empty, and is borrowed until the next decision; else NULL (order/wait-for.c). */

@@ -78,6 +78,7 @@ static void note_run(Check *check, const char *run) {
         free(check->text);
         check->text = strdup(text);
         set_stage(check, STAGE_WAITING);
+        agent_mark_work(check->unit);
 }
 
 /* Returns 0 or a negative errno. */
@@ -188,6 +189,21 @@ static AgentStep conflicts_filter(AgentUnit *unit, AgentStep step) {
                 (void)ask(check);
         }
         return check->stage == STAGE_CLEAR ? step : AGENT_STEP_DEFER;
+}
+
+AgentConflict agent_conflict_of_start(const AgentUnit *unit) {
+        const Check *check = check_of(unit);
+
+        if (unit->op || !must_check(unit, AGENT_STEP_START))
+                return AGENT_CONFLICT_NONE;
+        if (!check || check->stage < STAGE_WAITING || is_outdated(check, false))
+                return AGENT_CONFLICT_UNKNOWN;
+        return check->stage == STAGE_CLEAR ? AGENT_CONFLICT_NONE : AGENT_CONFLICT_FOUND;
+}
+
+AgentConflict agent_check_start(AgentUnit *unit) {
+        (void)conflicts_filter(unit, AGENT_STEP_START);
+        return agent_conflict_of_start(unit);
 }
 
 static void conflicts_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {

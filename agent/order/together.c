@@ -3,7 +3,10 @@
 /* The agent: requests that arrive together reach systemd together. systemd orders only the jobs
  * that it has, and knows only the files that are loaded. So a start, a restart and the stop for an
  * update wait a moment for the units whose content is still being fetched or loaded. Then the host
- * gets all these requests in one turn, and hands them to systemd as one batch. */
+ * gets all these requests in one turn, and hands them to systemd as one batch.
+ *
+ * The units that start later rely on a start that is gathered (after.c), so nothing may defer it any
+ * more. That is why it is checked for conflicts before it is gathered. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
@@ -13,8 +16,8 @@ enum { TOGETHER_US = 2 * US_PER_S /* longest wait after the latest load has begu
 
 typedef enum Gathering {
         GATHERING_NONE,
-        GATHERING_LOADS,
-        GATHERING_LATE, /* it still loads, but nothing waits for it any more */
+        GATHERING_LOADS, /* or systemd is asked about its conflicts */
+        GATHERING_LATE,  /* it still loads, but nothing waits for it any more */
         GATHERING_WAITS,
         GATHERING_STARTS, /* its step is released in this turn */
         _GATHERING_MAX,
@@ -44,10 +47,19 @@ bool agent_is_gathered(const AgentUnit *unit) {
         return *gathering_of(unit) >= GATHERING_WAITS;
 }
 
-/* False for jobs, sockets and timers: later features may defer their start again. */
-bool agent_starts_with_others(const AgentUnit *unit) {
-        return agent_is_gathered(unit) && unit->job_kind == AGENT_JOB_NONE &&
-               !agent_unit_has_type(unit, ".socket") && !agent_unit_has_type(unit, ".timer");
+/* Later features replace the steps of jobs, sockets and timers, so their starts are not certain yet. */
+static bool is_plain(const AgentUnit *unit) {
+        return unit->job_kind == AGENT_JOB_NONE && !agent_unit_has_type(unit, ".socket") &&
+               !agent_unit_has_type(unit, ".timer");
+}
+
+/* A unit that is not released in this turn goes into the next batch. */
+bool agent_starts_with(const AgentUnit *unit, const AgentUnit *other) {
+        if (!agent_is_gathered(unit) || !is_plain(unit) ||
+            agent_conflict_of_start(unit) != AGENT_CONFLICT_NONE)
+                return false;
+        return !other || (*gathering_of(unit) == GATHERING_STARTS) ==
+                                 (*gathering_of(other) == GATHERING_STARTS);
 }
 
 static void change_all(Agent *agent, Gathering from, Gathering to) {
@@ -110,10 +122,25 @@ static void together_planned(AgentUnit *unit, AgentStep step) {
                 set_gathering(unit, GATHERING_NONE);
 }
 
+/* The batch waits for systemd's answer, but not for the end of a run. */
+static bool awaits_conflicts(AgentUnit *unit) {
+        const AgentConflict conflict = agent_check_start(unit);
+
+        if (conflict == AGENT_CONFLICT_UNKNOWN)
+                await_load(unit);
+        else if (conflict == AGENT_CONFLICT_FOUND)
+                set_gathering(unit, GATHERING_NONE);
+        return conflict != AGENT_CONFLICT_NONE;
+}
+
 static AgentStep together_filter(AgentUnit *unit, AgentStep step) {
         Together *together = together_of(unit->agent);
 
-        if (!goes_with_others(unit, step) || *gathering_of(unit) == GATHERING_STARTS)
+        if (!goes_with_others(unit, step))
+                return step;
+        if (step == AGENT_STEP_START && is_plain(unit) && awaits_conflicts(unit))
+                return AGENT_STEP_DEFER;
+        if (*gathering_of(unit) == GATHERING_STARTS)
                 return step;
 
         if (together->n_units[GATHERING_WAITS] == 0)
@@ -121,7 +148,6 @@ static AgentStep together_filter(AgentUnit *unit, AgentStep step) {
         set_gathering(unit, GATHERING_WAITS);
         together->timer.fn = agent_wake;
         timer_set_at(unit->agent->loop, &together->timer, 0);
-        agent_after_check(unit);
         return AGENT_STEP_DEFER;
 }
 

@@ -428,6 +428,15 @@ class FirstStarts(DependencyTest):
         self.apply().ok()
         self.assert_started_in_turn("store", "cache")
 
+    def test_before_holds_while_the_earlier_unit_waits(self):
+        self.put(zone=server("Before=app.service", fleet=["WaitFor=slow.service"]), app=server(), slow=server())
+        self.log.write_text("")
+        self.home.fleetctl("start", "--no-block", f"{FOLDER}/zone.service", f"{FOLDER}/app.service").ok()
+        wait_for(lambda: "waits for zone.service, which starts before it" in self.home.fleetctl("list-units", "--fields=why", "--full").ok())
+        self.home.fleetctl("start", f"{FOLDER}/slow.service").ok()
+        wait_for(lambda: self.home.is_active("app"))
+        self.assert_started_in_turn("slow", "zone", "app")
+
     def test_a_target_waits_for_such_a_check(self):
         self.put(target="Wants=store.service", store=active_early(), cache=server("After=app.target"))
         self.apply().ok()
@@ -460,6 +469,30 @@ class Moves(DependencyTest):
 
     def put_target(self):
         (self.folder / "app.target").write_text(unit_file(["Wants=web.service"], fleet=["MachineOf=web.service"]))
+
+    def test_the_order_holds_after_a_reboot_and_in_a_drain(self):
+        """The units that apply has started are checked for conflicts, which takes a moment. Those that were restarted since are not."""
+        other, beside = self.machines[0], ["MachineOf=store.service"]
+        (self.folder / "store.env").write_text("A=1\n")
+        self.put(store=active_early("Before=cache.service") + "File=store.env\n", cache=server(fleet=beside),
+                 back=server("After=cache.service", "BindsTo=store.service", fleet=beside), edge=server("After=store.service back.service", fleet=beside))
+        self.home.fleetctl("drain", other.name).ok()
+        self.addCleanup(self.home.fleetctl, "undrain", other.name, self.home.name)
+        self.apply().ok()
+        self.run_to_end("restart", "--healthy-for=0", "cache", "edge").ok()
+
+        def assert_in_turn(machine):
+            wait_for(lambda: all(machine.is_active(name) for name in ("store", "cache", "back", "edge")), 30, "all have started")
+            self.log = machine.root / LOG[1:]
+            self.assert_started_in_turn("store", "cache", "back", "edge")
+
+        self.home.power_off()
+        self.home.power_on()
+        assert_in_turn(self.home)
+        (other.root / LOG[1:]).write_text("")
+        self.home.fleetctl("undrain", other.name).ok()
+        self.home.fleetctl("drain", "--wait", self.home.name).ok()
+        assert_in_turn(other)
 
     def test_a_drain_stops_a_sidecar_last(self):
         self.put(proxy=server(), main=server("Wants=proxy.service", start_s=0.5, fleet=["MachineOf=proxy.service"]))
