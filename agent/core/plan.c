@@ -66,8 +66,9 @@ static AgentStep plan_unwanted(const AgentSituation *situation, bool is_there) {
         /* Even if its file was removed by hand, the unit may run, or systemd may know it. */
         if (!is_there && *situation->active == '\0')
                 return AGENT_STEP_FORGET;
+        /* A unit that is stopping counts: a stop during ExecStopPost= would cancel a finished run. */
         if (!situation->is_let_go &&
-            (situation->may_restart || agent_progress(situation->active) > 0))
+            (situation->may_restart || agent_is_running(situation->active)))
                 return AGENT_STEP_KEEP;
         return must_stop(situation) ? AGENT_STEP_STOP : AGENT_STEP_UNLOAD;
 }

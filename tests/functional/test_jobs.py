@@ -68,7 +68,7 @@ class Jobs(ClusterTest):
         self.assertEqual(sum(len(self.runs(m)) for m in self.machines), 4, "another request is another run")
 
     def test_a_job_may_finish_on_a_machine_that_leaves(self):
-        leaver = self.begin_slowly()
+        leaver = self.begin_slowly(JOB + "[Service]\nExecStopPost=/bin/sleep 0.5\n")  # which a stop would cancel
         others = [m for m in self.machines if m is not leaver]
         leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
         text = f"waits for machine {leaver.name}, which may still run it"

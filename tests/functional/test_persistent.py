@@ -60,7 +60,7 @@ class PersistentTimers(ClusterTest):
         wait_for(lambda: self.facts(second, "done", "lastRun"), 30, "the run on the first machine is still the last")
 
     def test_a_run_ends_on_the_machine_that_hands_its_timer_over(self):
-        first, second = self.start("long")
+        first, second = self.start("long", lines=["ExecStopPost=/bin/sleep 0.5"])  # which a stop would cancel
         (first.root / "run/slow-long").touch()
         self.addCleanup((first.root / "run/slow-long").unlink, missing_ok=True)  # else a failure keeps the machine from leaving
         self.make_due(1, "long")

@@ -62,7 +62,7 @@ START_TEST(test_unwanted) {
                 { "active", NO_ROW, wanted, "active", 7, false, AGENT_STEP_KEEP, false },
                 { "coming up", NO_ROW, wanted, "activating", 0, false, AGENT_STEP_KEEP, false },
                 { "reloading", NO_ROW, wanted, "reloading", 7, false, AGENT_STEP_KEEP, false },
-                { "going down", NO_ROW, wanted, "deactivating", 7, false, AGENT_STEP_STOP, false },
+                { "going down", NO_ROW, wanted, "deactivating", 7, false, AGENT_STEP_KEEP, false },
                 { "active, let go", NO_ROW, wanted, "active", 7, false, AGENT_STEP_STOP, true },
                 { "coming up, let go", NO_ROW, wanted, "activating", 0, false, AGENT_STEP_STOP,
                   true },
