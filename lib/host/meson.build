@@ -37,6 +37,7 @@ host = static_library('host', [
     'systemd/job.c',
     'systemd/operations/load.c',
     'systemd/names.c',
+    'systemd/next-files.c',
     'systemd/outcome.c',
     'systemd/probe.c',
     'systemd/proof.c',

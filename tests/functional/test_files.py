@@ -64,6 +64,37 @@ class Files(ClusterTest):
         self.assertIn("may still run on the lost machine", self.cluster.fleetctl("destroy", "shop.service", machine=other).err)
         wait_for(lambda: not (other.root / "run/fleet/files/shop.service").exists(), what="its files are gone")
 
+    def test_a_run_keeps_the_files_with_which_it_began(self):
+        desk = self.machines[0]
+        folder, log = desk.root / "root/jobs", desk.root / "root/export.log"
+        folder.mkdir()
+        note = "cat /run/fleet/files/%n/text >>/root/export.log"
+        (folder / "export.service").write_text(
+            "[Service]\nType=oneshot\nEnvironmentFile=/run/fleet/files/%n/env\n"
+            f"ExecStart=/bin/sh -c 'echo $$V >>/root/export.log; until rm /run/go; do sleep 0.1; done 2>/dev/null; {note}'\n"
+            f"[X-Fleet]\nFile=env\nFile=text\nMachineID={desk.id}\n")
+        (folder / "export.timer").write_text("[Timer]\nOnActiveSec=0\nOnUnitInactiveSec=1us\nAccuracySec=1us\n")  # one run follows the other at once
+
+        def apply(version):
+            (folder / "env").write_text(f"V={version}\n")
+            (folder / "text").write_text(f"{version}\n")
+            desk.fleetctl("apply", "/root/jobs").ok()
+
+        def await_log(text):
+            wait_for(lambda: log.exists() and len(log.read_text().split()) == len(text))
+            self.assertEqual("".join(log.read_text().split()), text)
+
+        apply(1)
+        await_log("1")
+        apply(2)
+        (desk.root / "run/go").touch()
+        await_log("112")
+        apply(3)
+        desk.exec("systemctl", "restart", "fleet.service").ok()
+        (desk.root / "run/go").touch()
+        await_log("11223")
+        self.assertEqual(desk.exec("systemctl", "list-units", "--no-legend", "fleet-barrier-*").ok(), "")
+
     def test_a_missing_file_is_named(self):
         self.cluster.put_unit("lost.service", "[Service]\nExecStart=/bin/true\n[X-Fleet]\nFile=gone.env\n")
         rc, _, err = self.cluster.fleetctl("start", "lost.service")

@@ -226,6 +226,30 @@ int attached_files_set(const char *directory, const char *unit, const UnitFile *
         return r;
 }
 
+static bool lacks_name(int folder, const AttachedFile *file) {
+        char name[ATTACHED_NAME_MAX_BYTES + 1];
+        struct stat status;
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)file->n_name_bytes, file->name);
+        return fstatat(folder, name, &status, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT;
+}
+
+int attached_files_add(const char *directory, const char *unit, const UnitFile *file) {
+        _cleanup_(fd_closep) const int folder = folder_open(directory, unit, false);
+        int r = 0;
+
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
+                AttachedFile attached;
+
+                if (folder < 0)
+                        return folder;
+                if (r == 0 && attached_read(option, &attached, NULL) == 0 &&
+                    lacks_name(folder, &attached))
+                        r = name_content(folder, &attached);
+        }
+        return r;
+}
+
 void attached_files_tidy(const char *directory, const char *unit) {
         _cleanup_(fd_closep) const int folder = folder_open(directory, unit, false);
 

@@ -20,5 +20,8 @@ int attached_files_put(const char *directory, const char *unit, const char *hash
  * a content is missing. */
 int attached_files_set(const char *directory, const char *unit, const UnitFile *file);
 
+/* As attached_files_set(), but only link the names that the folder lacks. */
+int attached_files_add(const char *directory, const char *unit, const UnitFile *file);
+
 /* Remove the stored contents that no name links to, which only earlier versions of the unit used. */
 void attached_files_tidy(const char *directory, const char *unit);

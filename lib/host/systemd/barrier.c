@@ -11,6 +11,8 @@
  * Nobody waits for the answers to these calls. systemd handles them in order, and if it has refused a
  * barrier, the unit merely starts early; the agent notices that (agent/order/hold.c).
  *
+ * The same kind of barrier delays the run after one that keeps its attached files (next-files.c).
+ *
  * A barrier costs systemd about as much as the update of a unit. So once a few barriers exist, the
  * hold of a running unit gets one only if systemd says, before the stop, that the unit depends on
  * other units, or they on it.
@@ -38,6 +40,7 @@
 #define PREFIX "fleet-barrier-"
 
 static const char hold_description[] = "fleet: delays the start of ";
+static const char files_description[] = "fleet: has new files for the next run of ";
 
 /* The barriers of a batch end by themselves after this many seconds, in case this daemon dies. */
 #define BATCH_SECONDS "10"
@@ -327,11 +330,44 @@ uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
         return systemd_read_job(properties);
 }
 
+bool systemd_awaits_files(const HostSystemd *host, const char *name) {
+        return hash_map_get(&host->file_holds, name);
+}
+
+int systemd_await_files(HostSystemd *host, const char *name) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        char description[sizeof(files_description) + UNIT_NAME_MAX_BYTES];
+        Hold *hold;
+        int r;
+
+        if (systemd_awaits_files(host, name))
+                return 0;
+        hold = hash_map_put_new(&host->file_holds, name, sizeof(*hold));
+        if (!hold)
+                return -ENOMEM;
+        (void)snprintf(description, sizeof(description), "%s%s", files_description, name);
+        r = barrier_open(host, &for_hold, description, &hold->barrier, &call);
+        if (r >= 0)
+                r = sd_bus_message_append_basic(call, 's', name);
+        send_or_disconnect(host, call, barrier_close(call, r));
+        return 0;
+}
+
+void systemd_release_files(HostSystemd *host, const char *name) {
+        Hold *hold = container_of_optional(hash_map_get(&host->file_holds, name), Hold, node);
+
+        if (!hold)
+                return;
+        barrier_end(host, &hold->barrier);
+        hash_map_remove(&host->file_holds, &hold->node);
+        free(hold);
+}
+
 /* Recreates the hold of a barrier found in systemd, or ends the barrier if its unit is not ours. */
 static void adopt(HostSystemd *host, const char *barrier, const char *description) {
-        const char *name = begins_with(description, hold_description)
-                                   ? description + strlen(hold_description)
-                                   : "";
+        const bool is_for_files = begins_with(description, files_description);
+        const char *prefix = is_for_files ? files_description : hold_description;
+        const char *name = begins_with(description, prefix) ? description + strlen(prefix) : "";
         Hold *hold = NULL;
         BarrierName copy;
 
@@ -339,7 +375,8 @@ static void adopt(HostSystemd *host, const char *barrier, const char *descriptio
                 return;
         memcpy(copy.text, barrier, sizeof(copy.text));
         if (host_entry_find(&host->base, name))
-                hold = hash_map_put_new(&host->holds, name, sizeof(*hold));
+                hold = hash_map_put_new(is_for_files ? &host->file_holds : &host->holds, name,
+                                        sizeof(*hold));
         if (hold)
                 hold->barrier = copy;
         else
@@ -374,6 +411,7 @@ int systemd_holds_adopt(HostSystemd *host) {
 void systemd_holds_clear(HostSystemd *host) {
         systemd_call_drop(&host->holds_call);
         hash_map_free_all(&host->holds);
+        hash_map_free_all(&host->file_holds);
 }
 
 /* Batches */

@@ -258,6 +258,8 @@ void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, c
         host_entry_set_states(&host->base, entry, load ? intern_word(&host->intern, load) : NULL,
                               active ? intern_word(&host->intern, active) : NULL,
                               sub ? intern_word(&host->intern, sub) : NULL);
+        if (host->file_holds.n_nodes > 0)
+                loop_defer(host->base.loop, &host->flush); /* for next-files.c */
         /* The marker also tells of a run that nobody has seen. */
         if (has_ended && drop_in_exists(host->link_directory, name, drop_in_name))
                 entry->unit.has_finished = !drop_in_exists(host->link_directory, name, marker_name);

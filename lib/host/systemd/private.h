@@ -240,6 +240,7 @@ struct HostSystemd {
         uint64_t waiting_stops; /* manager.c: digest of the stop jobs that were last seen blocked */
 
         HashMap holds;          /* Hold.node (barrier.c), by the name of the unit */
+        HashMap file_holds;     /* the same, for units that await their files (next-files.c) */
         SystemdCall holds_call; /* lists the barriers after connecting */
         List to_batch;          /* SystemdOp.node; starts and stops that begin in the next flush */
         List batches;           /* SystemdBatch.node; those that wait for a barrier to start */

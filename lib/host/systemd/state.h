@@ -245,6 +245,14 @@ int systemd_checks_set_domain(Host *base, const char *name, bool is_on);
 /* Stop keeping the resolver running. */
 void systemd_names_clear(HostSystemd *host);
 
+/* next-files.c */
+
+/* As attached_files_set(), but a run in progress keeps its files. Call it before `file` is written. */
+int systemd_next_files_bind(HostSystemd *host, const char *name, const UnitFile *file);
+
+/* Give the units whose runs have ended the files that they await. */
+void systemd_next_files_flush(HostSystemd *host);
+
 /* barrier.c */
 
 /* See HostVtable. */
@@ -264,6 +272,15 @@ bool systemd_hold_has_job(const HostSystemd *host, const char *name);
  * ended, or if the unit now pulls in other units, and so needs a new transaction. */
 uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
                                sd_bus_message *properties);
+
+/* Delay the unit's next start until systemd_release_files(). Returns 0 or -ENOMEM. */
+int systemd_await_files(HostSystemd *host, const char *name);
+
+/* Is the unit's next start delayed in that way? */
+bool systemd_awaits_files(const HostSystemd *host, const char *name);
+
+/* End that delay, if there is one. */
+void systemd_release_files(HostSystemd *host, const char *name);
 
 /* Have systemd stop a unit as a dependency, which RefuseManualStop= allows. Nothing awaits the answer:
  * a later call finds the stop job, or that there is none. */

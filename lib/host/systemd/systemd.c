@@ -337,6 +337,7 @@ static void on_flush(LoopDeferred *deferred) {
             connection_reload(host) < 0)
                 systemd_disconnect(host);
         links_stamp(host->link_directory, &host->link_stamp_us);
+        systemd_next_files_flush(host);
         systemd_batch_flush(host);
         systemd_calls_flush(host);
         systemd_stages_flush(host);

@@ -92,7 +92,8 @@ static void load_done(SystemdOp *op) {
         if (unit && streq(unit->base.unit.active, "active"))
                 systemd_data_note(systemd_of_op(op), unit->base.unit.name);
         systemd_reload_unit_close(op);
-        attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
+        if (!systemd_awaits_files(systemd_of_op(op), host_op_name(&op->base)))
+                attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
         secret_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base),
                           op->base.text);
         host_op_end(&op->base, 0, NULL);
@@ -154,7 +155,7 @@ static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
         if (r >= 0)
                 r = systemd_names_bind(host, name, text, file);
         if (r >= 0)
-                r = attached_files_set(host->files_directory, name, file);
+                r = systemd_next_files_bind(host, name, file);
         if (r >= 0)
                 r = secret_files_bind(host->files_directory, directory, name, file);
         if (r < 0)
