@@ -148,6 +148,12 @@ static inline int client_waits(const Client *client, Diag *diag) {
         return client->on_wait ? client->on_wait(client->on_wait_userdata, diag) : 0;
 }
 
+/* Call on_tick(), as a request does while it waits. For loops that compute for long. */
+static inline void client_tick(const Client *client) {
+        if (client->on_tick)
+                (void)client->on_tick(client->on_tick_userdata);
+}
+
 /* Have the audit log name this user for all further changes. Only root on the socket may. */
 void client_act_for(Client *client, const char *user);
 

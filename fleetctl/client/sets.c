@@ -34,8 +34,12 @@ int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecor
         _cleanup_(freep) char *query = number > 0 ? xformat("?contents=%" PRIu64, number) : NULL;
         ClientCall call = { "GET", "releases", set, query,
                             .reads = { &releases_record_schema, ret_record } };
+        const int r = call_run(client, &call, diag);
 
-        return call_run(client, &call, diag);
+        /* For variables_uses_of(); other clients may store them in any order. */
+        for (size_t i = 0; r == 0 && i < ret_record->n_releases; i++)
+                strlist_sort(&ret_record->releases[i].variables.uses);
+        return r;
 }
 
 int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag) {

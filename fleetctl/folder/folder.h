@@ -98,8 +98,12 @@ const char *variables_next_use(const char *text);
 char *variables_expand(const char *text, const StrList *values, const StrList *except);
 
 /* Substitute all but the deployable variables in a file that has just been parsed. Fails if a
- * deployable variable is used where it is not allowed. */
+ * deployable variable is used where it is not allowed, or if the file would become too large. */
 int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
+
+/* The uses of the unit's service, as a view that is not to be freed. Variables.uses must be sorted,
+ * as it is everywhere in fleetctl. */
+StrList variables_uses_of(const Variables *variables, const char *unit);
 
 /* Check and substitute the deployable variables, and note their uses. */
 void variables_finish(Folder *folder, StrList *ret_faults);

@@ -3,6 +3,8 @@
 /* Variables are substituted in two passes. The first runs on each file as it is read, and skips the
  * deployable variables. The second substitutes those, once their values in the cluster are known. */
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/env-file.h"
 #include "fleetctl/folder/folder.h"
@@ -12,7 +14,10 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/oneshot.h"
 
-enum { FILE_MAX_BYTES = 64 * 1024 };
+enum {
+        FILE_MAX_BYTES = 64 * 1024,
+        DEPLOYED_MAX_BYTES = 200, /* a tag with a digest: variable_check_deployable() */
+};
 
 /* --- declarations and values --- */
 
@@ -189,6 +194,40 @@ char *variables_expand(const char *text, const StrList *values, const StrList *e
         return xbuf_take_string(&out);
 }
 
+/* The index of the first use that does not sort before `text`. */
+static size_t find_use(const StrList *uses, const char *text) {
+        size_t low = 0, high = uses->n_items;
+
+        while (low < high) {
+                const size_t middle = low + (high - low) / 2;
+
+                if (strcmp(uses->items[middle], text) < 0)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low;
+}
+
+StrList variables_uses_of(const Variables *variables, const char *unit) {
+        _cleanup_(freep) char *prefix = xformat("%s ", service_name(unit).text);
+        const StrList *uses = &variables->uses;
+        const size_t first = find_use(uses, prefix);
+        size_t n = 0;
+
+        while (first + n < uses->n_items && begins_with(uses->items[first + n], prefix))
+                n++;
+        return (StrList){ n > 0 ? uses->items + first : NULL, n };
+}
+
+static void add_use(StrList *uses, const char *unit, const char *option, const char *text) {
+        _cleanup_(freep) char *use = xformat("%s %s=%s", service_name(unit).text, option, text);
+        const size_t i = find_use(uses, use);
+
+        if (i == uses->n_items || !streq(uses->items[i], use))
+                *XARRAY_INSERT(uses->items, uses->n_items, i) = TAKE(use);
+}
+
 /* May a deployable variable be used at `place`? It may only be in the tag or digest of Image=, or in
  * the value of a variable in Environment=. */
 static bool is_safe(const UnitOption *option, const char *place) {
@@ -207,15 +246,10 @@ static bool is_safe(const UnitOption *option, const char *place) {
         return is_in_value && streq(option->name, "Environment");
 }
 
-/* In Environment=, a value is escaped so that it reaches the process as it is. Quadlet copies
- * such a value into a command line, where systemd also expands '$'. */
-static char *expand_option(const Variables *variables, const UnitOption *option) {
-        const char *doubled = streq(option->section, "Container") ? "%$" : "%";
-        _cleanup_(strlist_done) StrList escaped = { 0 };
-
-        if (!streq(option->name, "Environment"))
-                return variables_expand(option->value, &variables->values, &variables->deployable);
-        FOREACH_IN_ARRAY (char *, value, variables->values.items, variables->values.n_items) {
+/* In Environment=, a value is escaped so that it reaches the process as it is. Quadlet copies such a
+ * value into a command line, where systemd also expands '$'. */
+static void escape_values(const StrList *values, const char *doubled, StrList *ret_values) {
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items) {
                 _cleanup_(buf_done) Buf text = xbuf_make();
 
                 for (const char *c = *value; *c; c++)
@@ -225,15 +259,45 @@ static char *expand_option(const Variables *variables, const UnitOption *option)
                                 xbuf_printf(&text, "%c%c", *c, *c);
                         else
                                 xbuf_printf(&text, "%c", *c);
-                xstrlist_add(&escaped, text.data);
+                xstrlist_add(ret_values, text.data);
         }
-        return variables_expand(option->value, &escaped, &variables->deployable);
+}
+
+/* Adds the bytes that values bring into `text` to `n_bytes`, until that exceeds the size of a file. A
+ * deployable variable counts with the longest value that a deployment can give it. */
+static size_t count_values(const char *text, const StrList *values, const StrList *deployable,
+                           size_t n_bytes) {
+        while (n_bytes <= UNIT_FILE_MAX_BYTES && (text = variables_next_use(text))) {
+                char **entry = variables_find(values, text);
+                const char *value = entry ? strchr(*entry, '=') : NULL;
+                const size_t n_value = value ? strlen(value + 1) : 0;
+
+                n_bytes += variables_find(deployable, text)
+                                   ? MAX(n_value, (size_t)DEPLOYED_MAX_BYTES)
+                                   : n_value;
+        }
+        return n_bytes;
 }
 
 int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag) {
-        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
-                char *value = expand_option(variables, option);
+        _cleanup_(strlist_done) StrList for_systemd = { 0 }, for_quadlet = { 0 };
+        size_t n_bytes = 0;
 
+        escape_values(&variables->values, "%", &for_systemd);
+        escape_values(&variables->values, "%$", &for_quadlet);
+        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
+                const StrList *values = &variables->values;
+                char *value;
+
+                if (streq(option->name, "Environment"))
+                        values = streq(option->section, "Container") ? &for_quadlet : &for_systemd;
+                n_bytes = count_values(option->value, values, &variables->deployable, n_bytes);
+                if (n_bytes > UNIT_FILE_MAX_BYTES)
+                        return diag_set(
+                                diag, -EFBIG,
+                                "line %u: with the values of its variables, the file is larger than %d bytes",
+                                option->line, UNIT_FILE_MAX_BYTES);
+                value = variables_expand(option->value, values, &variables->deployable);
                 free(option->value);
                 option->value = value;
                 for (const char *name = value; (name = variables_next_use(name));) {
@@ -257,28 +321,25 @@ int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag)
 
 void variables_finish_unit(Variables *variables, const StrList *own, FolderUnit *unit) {
         FOREACH_IN_ARRAY (UnitOption, option, unit->file->options, unit->file->n_options) {
-                _cleanup_(freep) char *text = option->value;
-                _cleanup_(freep) char *with_own = variables_expand(text, own, &(StrList){ 0 });
-                _cleanup_(freep) char *use = xformat("%s %s=%s", service_name(unit->name).text,
-                                                     option->name, text);
+                _cleanup_(freep) char *text = NULL, *with_own = NULL;
 
+                if (!variables_next_use(option->value))
+                        continue;
+                text = option->value;
+                with_own = variables_expand(text, own, &(StrList){ 0 });
                 option->value = variables_expand(with_own, &variables->values, &(StrList){ 0 });
                 if (!streq(option->value, text))
-                        xstrlist_add_once(&variables->uses, use);
+                        add_use(&variables->uses, unit->name, option->name, text);
         }
 }
 
 /* Only a warning: such a unit may also install a version, and must then run on the way back. */
 static void warn_of_remaining_oneshots(Folder *folder) {
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
-                _cleanup_(freep) char *prefix = NULL;
-                bool is_deployed = false;
+                const bool is_deployed = unit_is_oneshot_service(unit->file) &&
+                                         variables_uses_of(&folder->variables, unit->name).n_items >
+                                                 0;
 
-                if (!unit_is_oneshot_service(unit->file))
-                        continue;
-                prefix = xformat("%s ", service_name(unit->name).text);
-                for (size_t i = 0; i < folder->variables.uses.n_items; i++)
-                        is_deployed |= begins_with(folder->variables.uses.items[i], prefix);
                 if (is_deployed && unit_is_remaining_oneshot(unit->file))
                         faults_add(
                                 &folder->warnings, unit->path,

@@ -303,6 +303,13 @@ static int check_data(Client *client, const Intent *intent) {
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
+/* A saved plan has shown its values. */
+static int check_restored(Client *client, const Intent *intent, bool is_saved, Diag *diag) {
+        const int r = is_saved ? 0 : values_check_restored(intent, &intent->folder.given, diag);
+
+        return r ?: newer_check(client, &intent->changes, &intent->cluster, diag);
+}
+
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         struct stat status;
         Diag diag = { 0 };
@@ -333,8 +340,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r < 0)
                 return r;
         r = compare(cli, ret_intent);
-        if (r == 0 &&
-            newer_check(cli->client, &ret_intent->changes, &ret_intent->cluster, &diag) < 0) {
+        if (r == 0 && check_restored(cli->client, ret_intent, is_saved, &diag) < 0) {
                 (void)cli_fail_because("Nothing was changed", -ESTALE, &diag);
                 return -ESTALE;
         }

@@ -163,6 +163,7 @@ int plan_file_read(Intent *intent, Diag *diag) {
         if (saved->units->why)
                 r = variables_decode(saved->units->why, strlen(saved->units->why),
                                      &intent->folder.variables, diag);
+        strlist_sort(&intent->folder.variables.uses);
 
         ARRAY_SORT(saved->units, saved->n_units, sort_units);
         for (size_t i = 0; r == 0 && i < saved->n_units; i++)

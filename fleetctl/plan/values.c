@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/checks/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 
@@ -58,28 +59,27 @@ bool values_fit(const char *use, const char *text) {
         return match(use, text, NULL, &values);
 }
 
-static void match_release(const Release *release, const StrList *lines, const StrList *known,
-                          StrList *ret_values) {
-        const StrList *uses = &release->variables.uses;
+static void match_release(const Release *release, const char *unit, const UnitFile *file,
+                          const StrList *known, StrList *ret_values) {
+        const StrList uses = variables_uses_of(&release->variables, unit);
 
-        FOREACH_IN_ARRAY (char *, use, uses->items, uses->n_items)
-                FOREACH_IN_ARRAY (char *, line, lines->items, lines->n_items)
-                        (void)match(*use, *line, known, ret_values);
+        FOREACH_IN_ARRAY (char *, use, uses.items, uses.n_items) {
+                const char *line = strchr(*use, ' ') + 1;
+
+                FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
+                        if (begins_with(line, option->name) && line[strlen(option->name)] == '=')
+                                (void)match(line + strlen(option->name) + 1, option->value, known,
+                                            ret_values);
+        }
 }
 
 void values_of_content(const ReleasesRecord *releases, const char *unit, const UnitFile *file,
                        StrList *ret_values) {
-        _cleanup_(strlist_done) StrList lines = { 0 };
-
-        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
-                if (STREQ_ANY(option->name, "Image", "Environment"))
-                        xstrlist_addf(&lines, "%s %s=%s", service_name(unit).text, option->name,
-                                      option->value);
         FOREACH_IN_ARRAY (const Release, release, releases->releases, releases->n_releases)
-                match_release(release, &lines, &release->variables.values, ret_values);
+                match_release(release, unit, file, &release->variables.values, ret_values);
         /* A unit can keep its value for longer than the cluster keeps the release that had it. */
         FOREACH_IN_ARRAY (const Release, release, releases->releases, releases->n_releases)
-                match_release(release, &lines, NULL, ret_values);
+                match_release(release, unit, file, NULL, ret_values);
 }
 
 /* --- the values of single units --- */
@@ -142,13 +142,15 @@ static void keep_own_values(Intent *intent, const ReleasesRecord *releases, Fold
 }
 
 /* Undoes the substitution of the deployable variables. */
-static void restore_uses(const StrList *uses, FolderUnit *unit) {
+static void restore_uses(const Variables *variables, FolderUnit *unit) {
+        const StrList uses = variables_uses_of(variables, unit->name);
+
         FOREACH_IN_ARRAY (UnitOption, option, unit->file->options, unit->file->n_options) {
                 _cleanup_(strlist_done) StrList values = { 0 };
                 _cleanup_(freep) char *line = xformat("%s %s=%s", service_name(unit->name).text,
                                                       option->name, option->value);
 
-                FOREACH_IN_ARRAY (char *, use, uses->items, uses->n_items)
+                FOREACH_IN_ARRAY (char *, use, uses.items, uses.n_items)
                         if (match(*use, line, NULL, &values)) {
                                 free(option->value);
                                 option->value = xstrdup(strchr(*use, '=') + 1);
@@ -166,9 +168,52 @@ void values_finish_scaled(Intent *intent, const ReleasesRecord *releases) {
                 if (!unit->is_scaled || !instance->options || !template || !template->options ||
                     unit_file_equals(instance->options, template->options))
                         continue;
-                restore_uses(&intent->folder.variables.uses, unit);
+                restore_uses(&intent->folder.variables, unit);
                 keep_own_values(intent, releases, unit);
         }
+}
+
+/* --- after a restore --- */
+
+static bool replaces_newer(const Snapshot *cluster, const Change *change) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(&cluster->states, change->name, &n_states);
+
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (change->differs && change->file && change_needs_request(change) &&
+                    unit_state_is_newer(state) && !newer_only_in_secrets(state, change->file))
+                        return true;
+        return false;
+}
+
+/* Returns "NAME=VALUE" of a deployable variable that the unit uses, and that is not given; or NULL. */
+static const char *find_not_given(const Variables *variables, const char *unit,
+                                  const StrList *given) {
+        const StrList uses = variables_uses_of(variables, unit);
+
+        FOREACH_IN_ARRAY (char *, use, uses.items, uses.n_items)
+                for (const char *name = *use; (name = variables_next_use(name));)
+                        if (variables_find(&variables->deployable, name) &&
+                            !variables_find(given, name))
+                                return *variables_find(&variables->values, name);
+        return NULL;
+}
+
+int values_check_restored(const Intent *intent, const StrList *given, Diag *diag) {
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
+                const char *value = replaces_newer(&intent->cluster, change)
+                                            ? find_not_given(&intent->folder.variables,
+                                                             change->name, given)
+                                            : NULL;
+
+                if (value)
+                        return diag_set(
+                                diag, -ESTALE,
+                                "%s runs a version that the restored store lacks, so %s may be older than its value. Name the value that it is to have: %s%.*s=VALUE",
+                                change->name, value, intent->is_partial ? "" : "--var ",
+                                (int)variable_name_bytes(value), value);
+        }
+        return 0;
 }
 
 /* --- defaults --- */

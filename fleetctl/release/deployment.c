@@ -11,6 +11,7 @@
 #include "fleetctl/rollout/checks/newer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/options/secret.h"
@@ -18,6 +19,7 @@
 void deployment_done(Deployment *deployment) {
         intent_done(&deployment->intent);
         folder_done(&deployment->contents);
+        strlist_done(&deployment->timed);
         releases_record_done(&deployment->releases);
 }
 
@@ -62,13 +64,50 @@ static uint64_t find_pinned(const char *name, void *userdata) {
         return secret_pinned(userdata, name);
 }
 
-/* Adds the unit to the folder. A stop has ended only one run of a job, so the job is launched again. */
+static void list_timed(Deployment *deployment) {
+        const Page *units = &deployment->intent.cluster.units;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
+                _cleanup_(freep) char *service = NULL;
+
+                if (unit->options && streq(strrchr(unit->name, '.'), ".timer"))
+                        must(unit_activates(unit->options, unit->name, &service));
+                if (service)
+                        xstrlist_add(&deployment->timed, service);
+        }
+}
+
+static bool is_up(const Deployment *deployment, const Unit *unit) {
+        const UnitState *state = states_find(&deployment->intent.cluster.states, unit->name, NULL);
+
+        return state && health_is_up(unit_state_health(state, EXPECT_START).health);
+}
+
+/* A start or stop by hand has asked for, or ended, only one run. So the release says which jobs are
+ * part of a deployment, and a timer's job never is. */
+static JobState desired_of(const Deployment *deployment, const Unit *unit) {
+        const FolderUnit *stored = folder_find(&deployment->contents, unit->name);
+        const bool is_timed = unit_is_among(&deployment->timed, unit->name);
+
+        if (!is_timed && contents_get_job(&deployment->contents, unit->name))
+                return JOB_STATE_LAUNCHED;
+        if (unit_desired(unit) != JOB_STATE_LAUNCHED)
+                return unit_desired(unit);
+        if (unit_runs_once(unit->options))
+                return is_timed || (stored && stored->is_state_given) ? JOB_STATE_LOADED
+                                                                      : JOB_STATE_LAUNCHED;
+        return is_timed && stored && stored->desired == JOB_STATE_LOADED && !is_up(deployment, unit)
+                       ? JOB_STATE_LOADED
+                       : JOB_STATE_LAUNCHED;
+}
+
+/* Adds the unit to the folder. */
 static void want(Deployment *deployment, const Unit *unit, const UnitFile *file) {
         Folder *folder = &deployment->intent.folder;
-        const bool is_job = contents_get_job(&deployment->contents, unit->name);
 
-        folder_add(folder, unit->name, unit->name, file,
-                   is_job ? JOB_STATE_LAUNCHED : unit_desired(unit));
+        /* The leader takes the update from an owner that is silent, however busy it is. */
+        client_tick(deployment->client);
+        folder_add(folder, unit->name, unit->name, file, desired_of(deployment, unit));
         folder->units[folder->n_units - 1].keeps_set = !has_set(unit);
         must(secret_pin(folder->units[folder->n_units - 1].file, find_pinned, unit->options));
 }
@@ -147,6 +186,7 @@ int deployment_read(Deployment *deployment, Diag *diag) {
         if (r < 0)
                 return r;
 
+        list_timed(deployment);
         if (progress->base == 0 && is_at_rest(releases))
                 note_formers(deployment);
         progress->base = deployment->base->number;
@@ -548,6 +588,8 @@ int deployment_find_goal(Deployment *deployment, Diag *diag) {
                     ?: intent_find_changes(
                                intent, (ChangesOptions){ .has_gates = !update->is_rollback }, diag);
         r = r ?: decide_jobs(deployment, diag);
+        if (r == 0 && update->values.n_items > 0)
+                r = values_check_restored(intent, &update->values, diag);
         if (r < 0)
                 return r;
 

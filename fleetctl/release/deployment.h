@@ -17,6 +17,7 @@ typedef struct Deployment {
         ReleasesRecord releases; /* of the set */
         const Release *base;     /* one of `releases` */
         Folder contents;         /* of the base */
+        StrList timed;           /* the units that timers of the cluster start */
         Intent intent;
 } Deployment;
 

@@ -12,21 +12,15 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-/* Returns "OPTION=TEXT" if the use is one of the unit's service, or else NULL. */
-static const char *use_line(const char *use, const char *unit) {
-        const ServiceName service = service_name(unit);
-        const size_t n_bytes = strlen(service.text);
+/* Returns the "OPTION=TEXT" of a use, or NULL if it is damaged. */
+static const char *use_line(const char *use) {
+        const char *line = strchr(use, ' ') + 1;
 
-        return begins_with(use, service.text) && use[n_bytes] == ' ' && strchr(use + n_bytes, '=')
-                       ? use + n_bytes + 1
-                       : NULL;
+        return strchr(line, '=') ? line : NULL;
 }
 
 bool revalue_concerns(const Release *release, const char *unit) {
-        for (size_t i = 0; i < release->variables.uses.n_items; i++)
-                if (use_line(release->variables.uses.items[i], unit))
-                        return true;
-        return false;
+        return variables_uses_of(&release->variables, unit).n_items > 0;
 }
 
 static bool is_same(const char *line, const char *text) {
@@ -76,20 +70,20 @@ UnitFile *revalue_pattern(const ReleasesRecord *record, const Release *release,
                           const Folder *contents, const char *unit) {
         const UnitFile *stored = contents_get(contents, unit);
         const UnitFile *template = contents_get(contents, service_name(unit).text);
-        const StrList *uses = &release->variables.uses;
+        const StrList uses = variables_uses_of(&release->variables, unit);
         UnitFile *file = NULL;
 
         if (!stored)
                 return NULL;
         must(unit_file_copy(stored, &file));
-        for (size_t i = 0; i < uses->n_items; i++) {
-                const char *line = use_line(uses->items[i], unit);
+        for (size_t i = 0; i < uses.n_items; i++) {
+                const char *line = use_line(uses.items[i]);
 
                 for (UnitOption *option; line && (option = find_expanded(file, line, release));)
                         restore(option, line);
         }
-        for (size_t i = 0; i < uses->n_items; i++) {
-                const char *line = use_line(uses->items[i], unit);
+        for (size_t i = 0; i < uses.n_items; i++) {
+                const char *line = use_line(uses.items[i]);
 
                 if (line && !find_option(file, line, is_same))
                         restore_older(record, file, line,
@@ -103,7 +97,8 @@ UnitFile *revalue_expand(const UnitFile *pattern, const Release *release, const 
         _cleanup_(variables_done) Variables variables = { 0 };
         UnitFile *file = NULL;
 
-        must(variables_copy(&release->variables, &variables));
+        must(strlist_copy(&release->variables.values, &variables.values));
+        must(strlist_copy(&release->variables.deployable, &variables.deployable));
         variables_take(&variables, values, &(StrList){ 0 });
         must(unit_file_copy(pattern, &file));
         FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
@@ -132,8 +127,10 @@ bool revalue_matches(const UnitFile *pattern, const UnitFile *file) {
 }
 
 bool revalue_is_used(const Release *release, const char *unit, const UnitFile *file) {
-        for (size_t i = 0; i < release->variables.uses.n_items; i++) {
-                const char *line = use_line(release->variables.uses.items[i], unit);
+        const StrList uses = variables_uses_of(&release->variables, unit);
+
+        for (size_t i = 0; i < uses.n_items; i++) {
+                const char *line = use_line(uses.items[i]);
 
                 if (line && find_option(file, line, values_fit))
                         return true;

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""plan, apply and doctor in a large cluster; for `hollow`."""
+"""plan, apply and doctor in a large cluster; for `hollow`. And plan for a large set; for `run`."""
 
 import statistics
 
-from harness import service, wait_for
-from measure import Row, timed
+from harness import Cluster, service, wait_for
+from measure import Row, processor_times, timed
 
 N_RUNS = 3
 NAMES = ("shop", "blog", "wiki")
@@ -47,3 +47,30 @@ def doctor_row(machine, time_reading, n_runs=N_RUNS):
     print(machine.exec("grep", "^[a-z]", "/root/doctor.out").out)
     reference = time_reading("unit/", "versions/", "placement/", "schedule/", "state/")
     return Row("doctor", took, "s", reference, "etcdctl")
+
+
+def release_set(machine, n_services):
+    """Ten releases of services with two instances and 26 settings. They are only stored, which is the same to a plan. Return the folder."""
+    folder = machine.root / f"root/set{n_services}"
+    folder.mkdir()
+    names = [f"s{n_services}-{i}@" for i in range(n_services)]
+    settings = ["Environment=TAG={{TAG}}", *(f"Environment=SETTING_{i}=value" for i in range(25))]
+    (folder / "fleet.set").write_text(f"{folder.name}\nTAG=1\nDeploy=TAG\n")
+    (folder / "fleet.states").write_text("".join(f"{name}{i}.service inactive\n" for name in names for i in (1, 2)))
+    for name in names:
+        (folder / f"{name}.service").write_text(service(f"/bin/{name[:-1]}", service_lines=settings, fleet_lines=["Instances=2"]))
+    for release in range(10):
+        (folder / f"one{n_services}.service").write_text(service(description=f"release {release}"))
+        machine.fleetctl("apply", "--healthy-for=0", f"/root/{folder.name}", timeout_s=300).ok()
+    return f"/root/{folder.name}"
+
+
+def bench_plan(root):
+    """The small set is measured while it is alone in the cluster."""
+    cluster = Cluster(root, 1, store="served")
+    try:
+        machine = cluster.machines[0]
+        small, large = (1000 * statistics.median(processor_times(machine, [["fleetctl", "plan", release_set(machine, n)]] * 7)) for n in (30, 300))
+        return [Row("plan of 300 services with ten releases, processor time", large, "ms", small, "30 services", goal=15)]
+    finally:
+        cluster.down()

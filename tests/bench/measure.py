@@ -3,16 +3,18 @@
 
 import json
 
-# Runs on a machine: reads commands as JSON from standard input, and writes the seconds that each took as JSON to standard output.
+# Runs on a machine: reads commands as JSON from standard input, and writes the seconds that each took, by the clock and on a processor, as JSON to standard output.
 STOPWATCH = """
-import json, subprocess, sys, time
+import json, resource, subprocess, sys, time
+def now():
+    return time.perf_counter(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 times = []
 pause_s, commands = json.load(sys.stdin)
 for command in commands:
     time.sleep(pause_s)
-    started = time.perf_counter()
+    started = now()
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-    times.append(time.perf_counter() - started)
+    times.append([end - start for start, end in zip(started, now())])
 json.dump(times, sys.stdout)
 """
 
@@ -48,9 +50,18 @@ class Row:
         return [self.what, f"{self.value:.4g} {self.unit}", reference, f"{self.ratio:.2f} x" if self.reference else "-", goal, met]
 
 
+def _measure(machine, commands, pause_s):
+    return json.loads(machine.exec("python3", "-c", STOPWATCH, stdin=json.dumps([pause_s, commands]), timeout_s=300).ok())
+
+
 def timed(machine, commands, pause_s=0.3):
     """Return the seconds that each command takes on the machine. A pause before each lets the system settle: agents collect reports for 100 ms."""
-    return json.loads(machine.exec("python3", "-c", STOPWATCH, stdin=json.dumps([pause_s, commands]), timeout_s=300).ok())
+    return [by_clock for by_clock, _ in _measure(machine, commands, pause_s)]
+
+
+def processor_times(machine, commands):
+    """Return the seconds of processor time that each command uses."""
+    return [on_processor for _, on_processor in _measure(machine, commands, 0)]
 
 
 def print_table(rows):

@@ -59,6 +59,7 @@ class NewerThanTheBackup(JoinedTest):
         self.cluster.start({"left.service": service(fleet_lines=["Data=local"])}).ok()
         self.release("app", app(1))
         self.release("app", app(2))
+        self.release("shop", {"fleet.set": "shop\nTAG=1\nPACK=1\nDeploy=TAG PACK\n", "shop.service": service(service_lines=["Environment=TAG={{TAG}}"])})
         self.admin.exec("fleetd", "backup", timeout_s=180).ok()
 
         self.write("data", db(second))
@@ -66,6 +67,7 @@ class NewerThanTheBackup(JoinedTest):
         for arguments in ["--set=data"], ["db"], ["--to=1", "db"]:
             self.assert_refuses("db.service does not fit the machine that has its local data", "rollback", *arguments)
         self.release("app", app(3))
+        self.apply("shop", "--var=TAG=2").ok()
         self.admin.fleetctl("destroy", "left.service").ok()
         for name in "pw", "key":
             self.set_secret(name, "new").ok()
@@ -95,6 +97,12 @@ class NewerThanTheBackup(JoinedTest):
         self.assert_refuses("an older value of the secret key", "restart", "app@1")
         self.await_finding("the last secret set has not reached all units")
         self.assertEqual((self.variable("app@1.service", "V"), self.variable("app@1.service", "KEY")), ("3", "new"))
+
+        shop_pid = max(machine.main_pid("shop.service") for machine in self.machines)
+        for command in ["apply", "/root/shop"], ["deploy", "--set=shop", "PACK=2"]:
+            self.assert_refuses("shop.service runs a version that the restored store lacks, so TAG=1 may be older", *command)
+        self.apply("shop", "--var=TAG=2").ok()
+        self.assertEqual((self.variable("shop.service", "TAG"), max(machine.main_pid("shop.service") for machine in self.machines)), ("2", shop_pid))
 
         self.apply("app").ok()
         self.assertIn("a revert would move it to the backup's machine", self.apply("data").err)
