@@ -19,6 +19,7 @@
 #include "fleetctl/units/lost.h"
 #include "fleetctl/units/pulled.h"
 #include "fleetctl/units/wait.h"
+#include "fleetctl/update/update.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
@@ -445,6 +446,10 @@ static int run_destroy(Cli *cli) {
         _cleanup_(lost_watch_done) LostWatch watch = { 0 };
         int code;
 
+        if (cli->options.set)
+                return set_remove(cli);
+        if (cli->args.n_items == 0)
+                return cli_fail_arguments(&cmd_destroy);
         if (look_up(cli, &found) < 0)
                 return EXIT_FAILED;
         if (found.n_units == 0)
@@ -459,7 +464,7 @@ static int run_destroy(Cli *cli) {
 
 const Command cmd_destroy = {
         .name = "destroy",
-        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...|--set=NAME",
         .summary = "Stop units, and remove them from the cluster",
         .description = "Stops the units, then removes their files from the machines and\n"
                        "their content from the cluster. Waits until they have ended and\n"
@@ -467,8 +472,9 @@ const Command cmd_destroy = {
                        "'fleetctl cat UNIT' shows what would be lost.\n"
                        "\n"
                        "The exit code is 1 while a copy may still run on a lost machine.\n",
-        .examples = { { "Stop and delete web.service", "web.service" } },
-        .flags = &down_flags,
-        TAKES_UNITS(COMMAND_ARGS_UNITS),
+        .examples = { { "Stop and delete web.service", "web.service" },
+                      { "Remove a preview, with its releases", "--set=preview-42" } },
+        .flags = &destroy_flags,
+        TAKES(COMMAND_ARGS_UNITS, 0, COMMAND_ARGS_ANY, "No units given", EXIT_OK),
         .run = run_destroy,
 };

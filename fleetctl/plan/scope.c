@@ -247,8 +247,10 @@ static int read_part(Scope *scope, const StrList *gone) {
                 want_instances(scope, unit->name);
                 follow(scope, unit->name, unit->file, true);
         }
-        for (size_t i = 0; i < gone->n_items; i++)
-                want_name(scope, gone->items[i]);
+        FOREACH_IN_ARRAY (char *, name, gone->items, gone->n_items) {
+                want_name(scope, *name);
+                want_instances(scope, *name);
+        }
         r = read_wanted(scope, scope->set);
         if (r == 0)
                 r = read_global_states(scope, gone);

@@ -73,10 +73,15 @@ static const Flag down_rows[] = {
         { .name = "strict",
           .help = "Fail, and change nothing, if a name or a pattern matches no unit",
           FLAG_SETS(strict) },
+        { .name = "set",
+          .metavar = "NAME",
+          .help = "Destroy all units of this set, and delete its releases; local data stays",
+          FLAG_SETS(set) },
 };
 
-const FlagTable down_flags = { down_rows, ELEMENTSOF(down_rows) };
-const FlagTable wait_flags = { down_rows, ELEMENTSOF(down_rows) - 1 }; /* without --strict */
+const FlagTable destroy_flags = { down_rows, ELEMENTSOF(down_rows) };
+const FlagTable down_flags = { down_rows, ELEMENTSOF(down_rows) - 1 }; /* without --set */
+const FlagTable wait_flags = { down_rows, ELEMENTSOF(down_rows) - 2 }; /* and without --strict */
 
 /* --- printing --- */
 

@@ -96,6 +96,9 @@ extern const FlagTable wait_flags;
 /* The same two flags and --strict, for commands that stop, unload or destroy units. */
 extern const FlagTable down_flags;
 
+/* Those and --set. */
+extern const FlagTable destroy_flags;
+
 /* Wait for `units` and print each outcome as it arrives: successes on stdout, everything else on
  * stderr, where a terminal also shows progress. Each unit needs its name, and for "gone" or a copy of a
  * global unit also its machine ID; copies of one unit must be adjacent. Returns 0 if all reached the

@@ -108,6 +108,14 @@ void update_name_rollback(Update *update, uint64_t release, const Found *found) 
         name(update, options->set, &command, &request);
 }
 
+void update_name_removal(Update *update, const char *set) {
+        _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
+
+        append_word(&command, "fleetctl destroy --set=", set);
+        xbuf_printf(&request, "%s\n", command.data);
+        name(update, set, &command, &request);
+}
+
 void update_name_secret(Update *update, const char *secret) {
         _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
 
@@ -327,6 +335,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
         intent->name = description->source;
         intent->commit = xstrdup_optional(description->commit);
         must(variables_copy(&description->variables, &intent->folder.variables));
+        strlist_sort(&intent->folder.variables.uses);
         intent->release = is_apply ? 0 : update->record.progress.release;
         r = intent_find_changes(intent,
                                 (ChangesOptions){ .set = intent->set,

@@ -122,6 +122,7 @@ void update_note_all(Client *client, const char *set, const StrList *services);
  * the units in `found` if that is not NULL; for a secret. */
 void update_name_apply(Update *update, const Intent *intent);
 void update_name_rollback(Update *update, uint64_t release, const Found *found);
+void update_name_removal(Update *update, const char *set);
 void update_name_secret(Update *update, const char *secret);
 
 /* Upload the description of the intent or, if that is NULL, of the secret, and the attached files. Sets
@@ -165,6 +166,9 @@ int secret_take_back(Update *update, Diag *diag);
 
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
 int secret_update(Cli *cli, const char *name, const Buf *value);
+
+/* The whole `destroy --set` command: destroy the set's units, and delete its releases. */
+int set_remove(Cli *cli);
 
 /* --- take-back.c: the second rollout of an update that has failed. */
 

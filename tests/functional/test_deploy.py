@@ -4,6 +4,7 @@
 import base64
 import hashlib
 import json
+import re
 import shutil
 import signal
 
@@ -82,6 +83,10 @@ class Variables(UpdateTest):
             for command in "verify", "apply":
                 self.assertIn(said, self.fleetctl(command, *flags, FOLDER, code=1))
         self.assertEqual(self.cluster.units(), {})
+
+    def test_a_file_is_refused_before_its_values_fill_the_memory(self):
+        self.put_folder({"fleet.set": f"site\nBIG={'x' * 60000}\n", "web.service": server(1, service=[f"Environment=A={'{{BIG}}' * 100000}"])})
+        self.assertIn("line 4: with the values of its variables, the file is larger than 1048576 bytes", self.fleetctl("plan", FOLDER, code=1))
 
     def test_verify_judges_the_substituted_units(self):
         unit = "[Service]\nExecStart=/run/fleet/files/%n/app {{OTHER}} ${TAG:-1}\nEnvironment=V={{V}}\nRestart={{WHEN}}\n"
@@ -499,6 +504,41 @@ class Deployments(UpdateTest):
         self.assert_alive(replicas(3, 3))
         self.fleetctl("stop", "web@*", "migrate")
         self.assertIn("nothing tries the new version", self.fleetctl("deploy", "--set=site", "V=2"))
+
+    def test_jobs_that_were_run_by_hand_only_get_the_new_value(self):
+        timer = "[Timer]\nOnActiveSec=1d\n"
+        jobs = {"invoices": job(0), "report": job(0, service=()), "repair": job(0)}
+        self.start(shop(**{f"{name}.service": versioned(text) for name, text in jobs.items()},
+                        **{"invoices.timer": timer, "report.timer": timer, "fleet.states": "repair.service loaded\n"}))
+        self.fleetctl("start", *jobs)
+        wait_for(lambda: "report.service" not in [state["name"] for state in self.cluster.states() if state["systemdActiveState"] != "inactive"])
+        self.fleetctl("deploy", "--set=site", "V=2")
+        self.assertEqual([self.runs_of(name) for name in ("migrate", *jobs)], [[1, 2], [1], [1], [1]])
+        self.desk.exec("systemctl", "start", *jobs).ok()
+        wait_for(lambda: [self.runs_of(name) for name in jobs] == [[1, 2]] * 3, what="the next runs have the new value")
+
+    def test_a_set_is_removed_during_its_deployment_and_its_data_stays(self):
+        db = server(7, "echo row >>$$STATE_DIRECTORY/rows", service=["StateDirectory=site-db"], fleet=["Data=local"])
+        self.start(shop(**{"db.service": db}))
+        self.fleetctl("scale", "--healthy-for=0", "web@.service=3")
+        self.cluster.start({"other.service": server(8)}).ok()
+        self.mark("slow")
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: self.runs_of("migrate") == [1, 2])
+        self.fleetctl("destroy", "--set=site", "other", code=1)
+        self.fleetctl("destroy", "--set=site")
+        self.assertEqual(deployment.wait(), 1)
+        self.assert_alive([("other", 8)])
+        self.assertEqual(list(self.cluster.units()), ["other.service"])
+        self.assertEqual([key for key in self.cluster.records() if re.search(r"(^|/)(set|releases?)/site", key)], [])
+        self.fleetctl("doctor")
+        self.assertIn("The set site does not exist", self.fleetctl("destroy", "--set=site"))
+        self.fleetctl("destroy", "--strict", "--set=site", code=1)
+
+        self.unmark("slow")
+        self.start(shop(**{"db.service": db}))
+        self.assertEqual([release["number"] for release in self.desk.api("GET", "/fleet/v1/releases/site").body["releases"]], [1])
+        wait_for(lambda: (self.desk.root / "var/lib/site-db/rows").read_text() == "row\nrow\n")
 
     def test_a_required_migration_runs_once_and_on_no_way_back(self):
         needs = {"unit": ["After=migrate.service", "Requires=migrate.service"], "fleet": ["MachineOf=migrate.service", "HealthyFor=1s"]}
