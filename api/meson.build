@@ -6,6 +6,7 @@ api = static_library('api', [
     'data.c',
     'domains.c',
     'endpoints.c',
+    'exec.c',
     'fetch.c',
     'gate.c',
     'level-check.c',

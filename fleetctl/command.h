@@ -100,7 +100,7 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
         cmd_destroy, cmd_cat, cmd_list_units, cmd_list_unit_files, cmd_list_services,
         cmd_list_timers, cmd_list_endpoints, cmd_list_machines, cmd_status, cmd_journal, cmd_backup,
         cmd_doctor, cmd_evict, cmd_ssh, cmd_fd_forward, cmd_version, cmd_verify, cmd_plan,
-        cmd_apply, cmd_deploy, cmd_exec, cmd_export, cmd_history, cmd_diff, cmd_rollback,
+        cmd_apply, cmd_deploy, cmd_exec, cmd_run, cmd_export, cmd_history, cmd_diff, cmd_rollback,
         cmd_events, cmd_top, cmd_ui, cmd_why, cmd_help, cmd_resume_update;
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
         cmd_secrets_key, cmd_data;

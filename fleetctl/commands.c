@@ -46,6 +46,7 @@ const Command *const commands[] = {
         &cmd_list_machines,
         &cmd_ssh,
         &cmd_exec,
+        &cmd_run,
         &cmd_drain,
         &cmd_undrain,
         &cmd_reboot,

@@ -48,7 +48,9 @@ install_data('fleet-host-names.service', install_dir: unitdir)
 foreach name : ['fleet-transfers.service', 'fleet-transfer@.service']
   configure_file(input: name + '.in', output: name, configuration: { 'transfer': guard_dir / 'fleet-transfer' }, install: true, install_dir: unitdir)
 endforeach
-install_data('fleet-transfers.path', install_dir: unitdir)
+install_data('fleet-transfers.path', 'fleet-exec.socket', install_dir: unitdir)
+configure_file(input: 'fleet-exec@.service.in', output: 'fleet-exec@.service', configuration: { 'exec': guard_dir / 'fleet-exec' },
+  install: true, install_dir: unitdir)
 configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service',
   configuration: { 'admin': guard_dir / 'fleet-admin', 'architecture': etcd_architecture },
   install: true, install_dir: unitdir)

@@ -11,6 +11,7 @@
 #include "lib/model/entity/endpoint.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/entity/event.h"
+#include "lib/model/entity/exec.h"
 #include "lib/model/entity/history.h"
 #include "lib/model/entity/logs.h"
 #include "lib/model/entity/secret.h"
@@ -200,6 +201,9 @@ static json_t *describe_content(const OpenApiBody *body) {
 }
 
 static const char *describe_status(const char *status) {
+        if (streq(status, "101"))
+                return "With Upgrade: " EXEC_PROTOCOL
+                       ", the connection now carries the command's streams";
         if (streq(status, "201"))
                 return "Created";
         if (streq(status, "202"))

@@ -109,6 +109,7 @@ typedef struct Options {
         bool follow;        /* keep printing new lines */
         bool local;         /* ask only the API's own machine, not the store; also for list-units */
         bool previous;      /* read the journal on machines that a unit has left */
+        bool share_data;    /* run: also while the unit may use its local data */
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
 

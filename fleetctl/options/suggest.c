@@ -91,7 +91,7 @@ static const Habit habits[] = {
         { NULL, "is-active is-failed", "'fleetctl status UNIT' exits with 3 unless it is active." },
         { NULL, "log logs tail", "Use 'fleetctl journal UNIT'." },
         { NULL, "stats", "Use 'fleetctl top'." },
-        { NULL, "run up create enable",
+        { NULL, "up create enable",
           "Use 'fleetctl start FILE' or 'fleetctl apply FOLDER'. Started units survive a reboot." },
         { NULL, "edit patch set update daemon-reload",
           "Change the unit file, and run 'fleetctl apply FOLDER'. 'fleetctl cat UNIT' shows the present one." },

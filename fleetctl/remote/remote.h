@@ -35,6 +35,9 @@ int remote_run_all(Cli *cli, const LogsRequest *logs);
 
 enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (tests/compatibility.md 2.3) */
 
+/* The endpoint of the machine's own API, borrowed; NULL if this client cannot use that. */
+const char *way_endpoint(const Options *options, const Place *place);
+
 /* Is the machine's API the first transport to try? */
 bool way_is_api(const Cli *cli, const Place *place);
 

@@ -83,17 +83,21 @@ static int run_at(Cli *cli, const Place *place, const StrList *words) {
         return EXIT_NO_SSH;
 }
 
-/* The endpoint at which to ask this machine, or NULL. A user who needs a tunnel cannot connect to
- * machines directly, and root needs no help to read the local journal. */
-static const char *choose_endpoint(const Options *options, const Place *place) {
-        bool is_here = machine_is_local(place->id);
-
-        if (options->sudo || (options->tunnel && *options->tunnel) || (is_here && geteuid() == 0))
+/* A user who needs a tunnel cannot connect to machines directly. */
+const char *way_endpoint(const Options *options, const Place *place) {
+        if (options->tunnel && *options->tunnel)
                 return NULL;
         if (place->api && begins_with(place->api, "https://") && options->cert_file &&
             *options->cert_file)
                 return place->api;
-        return is_here ? options->endpoint : NULL;
+        return machine_is_local(place->id) ? options->endpoint : NULL;
+}
+
+/* Root needs no help to read the local journal. */
+static const char *choose_endpoint(const Options *options, const Place *place) {
+        if (options->sudo || (machine_is_local(place->id) && geteuid() == 0))
+                return NULL;
+        return way_endpoint(options, place);
 }
 
 bool way_is_api(const Cli *cli, const Place *place) {

@@ -287,3 +287,15 @@ void http_reply_end(HttpExchange *exchange) {
         bufferevent_disable(connection->bev, EV_READ);
         evhttp_send_reply_end(request);
 }
+
+int http_exchange_lend(HttpExchange *exchange) {
+        struct bufferevent *bev = exchange->connection->bev;
+
+        exchange->has_begun = true;
+        (void)bufferevent_disable(bev, EV_READ | EV_WRITE);
+        return bufferevent_getfd(bev);
+}
+
+void http_exchange_disconnect(HttpExchange *exchange) {
+        evhttp_connection_free(exchange->connection->evcon);
+}

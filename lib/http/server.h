@@ -150,6 +150,15 @@ void http_reply_end(HttpExchange *exchange);
  * keep to the client's pace. `taken` is borrowed while the exchange lives. */
 void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken);
 
+/* Stop reading and writing, and return the descriptor that leads to the client, without TLS. Whoever
+ * gets a copy of it writes the reply, and may then speak another protocol. The exchange stays, without
+ * any deadline, until http_exchange_disconnect() or http_server_expel(). */
+int http_exchange_lend(HttpExchange *exchange);
+
+/* Close the connection. The exchange ends, within this call, as if the client had disconnected. Do not
+ * call this from a handler. */
+void http_exchange_disconnect(HttpExchange *exchange);
+
 /* Set the callback that runs once, from the loop, if the client disconnects before the end of the
  * reply; the exchange is gone then, and must not be touched. Every handler that does not reply at once
  * sets it. Over a unix socket, a client that has only closed its sending side (shutdown(2)) before the

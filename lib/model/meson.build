@@ -18,6 +18,7 @@ model = static_library('model', [
     'entity/endpoint.c',
     'entity/entity.c',
     'entity/event.c',
+    'entity/exec.c',
     'entity/history.c',
     'entity/journal-entry.c',
     'entity/logs.c',

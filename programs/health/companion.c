@@ -9,7 +9,6 @@
 
 #include "lib/base/text.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
 
 /* Prefixes of the options that are not copied: what the service runs, how it is supervised, where its
@@ -71,9 +70,7 @@ static size_t specifier_bytes(char specifier, const char *name, const UnitNamePa
         return specifier == 'p' ? parts->prefix_bytes : 0;
 }
 
-/* Appends a value, expanding the specifiers that would differ in the companion. With `has_escapes`,
- * systemd unescapes the value, so backslashes in the name are doubled. */
-static int print_value(const char *name, const char *value, bool has_escapes, Buf *out) {
+int companion_print_value(const char *name, const char *value, bool has_escapes, Buf *out) {
         UnitNameParts parts;
         int r = unit_name_split(name, &parts);
 
@@ -91,11 +88,12 @@ static int print_value(const char *name, const char *value, bool has_escapes, Bu
         return r;
 }
 
-static int print_option(const char *name, const char *key, const char *value, Buf *out) {
-        int r = buf_printf(out, "%s=", key);
+int companion_print_option(const char *name, const UnitOption *option, Buf *out) {
+        int r = buf_printf(out, "%s=", option->name);
 
         if (r == 0)
-                r = print_value(name, value, streq(key, "Environment"), out);
+                r = companion_print_value(name, option->value, streq(option->name, "Environment"),
+                                          out);
         /* The empty line ends a value that ends in a backslash. */
         return r < 0 ? r : buf_append_string(out, "\n\n");
 }
@@ -140,12 +138,22 @@ static int print_mount(const UnitFile *file, const SandboxDirectory *kind, const
                           key, c, n, word);
 }
 
+int companion_print_variable(const SandboxDirectory *kind, const StrList *words, Buf *out) {
+        int r = words->n_items > 0 ? buf_printf(out, "Environment=%s=", kind->variable) : 0;
+
+        for (size_t i = 0; r == 0 && i < words->n_items; i++)
+                r = buf_printf(out, "%%%c/%.*s%c", kind->specifier,
+                               (int)strcspn(words->items[i], ":"), words->items[i],
+                               i + 1 < words->n_items ? ':' : '\n');
+        return r;
+}
+
 /* If the check's service had a setting such as RuntimeDirectory= itself, systemd would reset owner
  * and mode for each run, and remove a runtime directory afterwards. So the service gets only the
  * setting's effects: the variable and the mounts. The exception is a directory whose owner is
  * mapped, which only systemd can mount. */
-static int print_directories(const Companion *companion, const SandboxDirectory *kind, Buf *out,
-                             bool *has_modes) {
+int companion_print_directories(const Companion *companion, const SandboxDirectory *kind, Buf *out,
+                                bool *has_modes) {
         const UnitFile *file = companion->settings;
         _cleanup_(strlist_done) StrList words = { 0 };
         int r = unit_read_words(file, "Service", kind->setting, companion->name, &words);
@@ -164,13 +172,7 @@ static int print_directories(const Companion *companion, const SandboxDirectory 
                                            words.items[i], kind->setting, (unsigned)mode)
                               : print_mount(file, kind, words.items[i], out);
         }
-        if (r == 0 && words.n_items > 0)
-                r = buf_printf(out, "Environment=%s=", kind->variable);
-        for (size_t i = 0; r == 0 && i < words.n_items; i++)
-                r = buf_printf(out, "%%%c/%.*s%c", kind->specifier,
-                               (int)strcspn(words.items[i], ":"), words.items[i],
-                               i + 1 < words.n_items ? ':' : '\n');
-        return r;
+        return r ?: companion_print_variable(kind, &words, out);
 }
 
 /* Appends the companion's own settings. Its timeout matters only if fleet-health is gone. LogLevelMax=
@@ -190,16 +192,24 @@ static int print_own(const Companion *companion, Buf *out) {
         if (r == 0)
                 r = buf_append_string(out, "ExecStart=");
         if (r == 0 && spec->container)
-                r = print_value(companion->name, spec->container, true, out);
+                r = companion_print_value(companion->name, spec->container, true, out);
         if (r == 0 && spec->container)
                 r = buf_append_string(out, " ");
         if (r == 0)
-                r = print_value(companion->name, spec->check.argument, true, out);
+                r = companion_print_value(companion->name, spec->check.argument, true, out);
         return r < 0 ? r : buf_append_string(out, "\n");
 }
 
+int companion_print_copied(const Companion *companion, Buf *out) {
+        int r = 0;
+
+        FOREACH_OPTION (option, companion->settings, NULL, NULL)
+                if (r == 0 && is_copied(option))
+                        r = companion_print_option(companion->name, option, out);
+        return r;
+}
+
 int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes) {
-        const UnitFile *settings = companion->settings;
         int r = buf_printf(out,
                            "# Written by fleet: runs the command of HealthCheck= (fleet.unit(5)).\n"
                            "[Unit]\nDescription=fleet: health check of %s\nDefaultDependencies=no\n"
@@ -207,12 +217,10 @@ int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes) {
                            "StartLimitIntervalSec=0\n[Service]\n",
                            companion->name, companion->name);
 
-        for (size_t i = 0; r == 0 && i < settings->n_options; i++)
-                if (is_copied(&settings->options[i]))
-                        r = print_option(companion->name, settings->options[i].name,
-                                         settings->options[i].value, out);
+        r = r ?: companion_print_copied(companion, out);
         *ret_has_modes = false;
         for (size_t i = 0; r == 0 && i < SANDBOX_DIRECTORIES; i++)
-                r = print_directories(companion, &sandbox_directories[i], out, ret_has_modes);
+                r = companion_print_directories(companion, &sandbox_directories[i], out,
+                                                ret_has_modes);
         return r < 0 ? r : print_own(companion, out);
 }

@@ -39,7 +39,7 @@ int checks_print_service(const char *unit, const char *command, const char *fifo
         if (r != 0)
                 return r;
         if (quadlet_kind(unit) == QUADLET_CONTAINER)
-                need(check_print_container(settings, &container));
+                need(check_print_container(settings, "", &container));
         spec.container = container.data;
         need(companion_print(&(Companion){ service, &spec, settings, user, "system.slice", fifo,
                                            .mapped_mode = companion_mapped_mode },

@@ -84,6 +84,8 @@ class OpenApi(JoinedTest):
                        "journal?units=web.service&lines=3", "status?units=web.service", "local/units", "local/memory", "memory", "doctor", "backup"):
             self.ask("GET", "/" + target)
         self.ask("GET", "/units/none.service", status=404)
+        for verb in ("exec", "run"):  # test_exec.py switches the protocol
+            self.ask("POST", f"/{verb}/web.service", {"command": ["true"], "terminal": "xterm", "rows": 24, "columns": 80}, status=400)
         self.ask("DELETE", "/sets/site")
         self.ask("DELETE", "/units/bad.service")
 
@@ -171,4 +173,4 @@ class OpenApi(JoinedTest):
         self.ask("DELETE", "/units/web.service")
         described = [operation["operationId"] for path in self.document["paths"].values() for operation in path.values()]
         self.assertEqual(len(described), len(set(described)))
-        self.assertEqual(set(described) - self.succeeded, {"evict", "replaceCluster"})
+        self.assertEqual(set(described) - self.succeeded, {"evict", "exec", "replaceCluster", "run"})

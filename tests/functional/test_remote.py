@@ -11,7 +11,6 @@ import time
 from pathlib import Path
 
 import harness
-import tiers
 from harness import BUSY, TTL_S, ClusterTest, service, wait_for
 
 # On a busy host, ssh alone may take longer than fleetctl waits for an answer by default (3 s).
@@ -92,34 +91,18 @@ class Remote(ClusterTest):
     def run_on(self, machine, name="one.service", text=None):
         self.cluster.start({name: (text or service()) + f"\n[X-Fleet]\nMachineID={machine.id}\n"}).ok()
 
-    def test_exec_is_the_service(self):
-        self.far.exec("groupadd", "--force", "--gid=4711", "extra").ok()
-        sandbox = ["DynamicUser=yes", "SupplementaryGroups=extra", "WorkingDirectory=/usr", "UMask=0077", "SetCredential=pw:swordfish",
-                   "Environment=\"ODD=it's\\na $word\""]
-        self.run_on(self.far, "web@1.service", service(service_lines=sandbox))
+    def test_exec_without_a_login_goes_by_ssh(self):
+        self.run_on(self.far, "web@1.service", service(service_lines=["User=daemon"]))
         self.know(self.far)
-        uid = (self.far.root / f"proc/{self.far.main_pid('web@1.service')}").stat().st_uid
-        script = 'id -u; id -G; pwd; umask; cat "$CREDENTIALS_DIRECTORY/pw"; echo " $ODD"; touch /etc/written || cat; exit 7'
-        done = self.fleetctl("exec", "web", "--", "sh", "-c", script, answer="input")
-        self.assertEqual((done.rc, done.out), (7, f"{uid}\n{uid} 4711\n/usr\n0077\nswordfish it's\na $word\ninput"), str(done))
-        self.assertIn("Read-only file system", done.err)
-        self.assertEqual(self.fleetctl("exec", "web@1", answer="echo shell").ok(), "shell\n")
-        self.assertIn("No service or container we is running", self.fleetctl("exec", "we").err)
+        for flags in (), (f"--tunnel={self.far.address}",):
+            done = self.fleetctl(*flags, "exec", "web", "--", "sh", "-c", 'id -un; hostname; echo "$0"; cat; exit 7', "it's $x", answer="input")
+            self.assertEqual((done.rc, done.out), (7, f"daemon\n{self.far.name}\nit's $x\ninput"), str(done))
+        self.assertIn("exec web@1.service -- sh -c id -un", self.far.journal())
 
-    @tiers.trixie
-    def test_exec_in_a_program_that_sets_its_title(self):
-        (self.far.root / "run/titled.env").write_text('PW="sword\nfish"\nSTAGE=production\n')
-        lines = ["User=daemon", "SetCredential=pw:x", "RuntimeDirectory=a b", "EnvironmentFile=/run/titled.env", "EnvironmentFile=-/run/none",
-                 r'Environment=STAGE=test "ODD=\x27 \" \\$a `b` 5%% \n ü"', "AmbientCapabilities=CAP_NET_RAW"]
-        self.run_on(self.far, text=service("/usr/bin/perl -e '$$0 = \"worker\"; sleep'", service_lines=lines))
-        self.know(self.far)
-        wait_for(lambda: b"STAGE" not in (self.far.root / f"proc/{self.far.main_pid('one.service')}/environ").read_bytes())
-        variables = self.fleetctl("exec", "one", "--", "env", "-0").ok().split("\0")
-        for variable in ["STAGE=production", "PW=sword\nfish", "ODD=' \" \\$a `b` 5% \n ü", "USER=daemon", "RUNTIME_DIRECTORY=/run/a:/run/b",
-                         "CREDENTIALS_DIRECTORY=/run/credentials/one.service"]:
-            self.assertIn(variable, variables)
-        self.assertRegex(self.fleetctl("exec", "one", "--", "cat", "/proc/self/status").ok(), r"CapEff:\s+0+\n")
-        self.assertEqual(self.far.exec("systemctl", "list-units", "--all", "--no-legend", "fleet-exec-*").ok(), "")
+        self.admin.exec("systemd-run", "--unit=client", "env", *ENVIRONMENT, "fleetctl", "run", "web", "--", "sleep", "4711").ok()
+        wait_for(lambda: self.far.exec("pgrep", "-fx", "sleep 4711").ok())
+        self.admin.exec("systemctl", "stop", "client").ok()
+        wait_for(lambda: self.far.exec("pgrep", "-f", "sleep 471[1]").rc == 1, 20, "the command has ended with its client")
 
     def test_status_of_another_machine(self):
         self.run_on(self.far)

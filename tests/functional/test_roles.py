@@ -34,6 +34,8 @@ ROUTES = [
     ("view", "GET", "/journal?units=web.service&local=true", None, 200),
     ("view", "GET", "/journal?units=fleet.service&local=true", None, 404),
     ("view", "GET", "/local/units", None, 200),
+    ("admin", "POST", "/exec/web.service", {"command": ["true"]}, 400),
+    ("admin", "POST", "/run/web.service", {"command": ["true"]}, 400),
     ("view", "GET", "/machines", None, 200),
     ("view", "GET", "/memory", None, 200),
     ("view", "GET", "/units", None, 200),
@@ -159,6 +161,7 @@ COMMANDS = [
 FRUITLESS = [
     ("admin", "deploy --set=none TAG=1", "is not deployable"),
     ("view", "exec none", "No service or container none is running"),
+    ("view", "run none -- true", "No service or container none is loaded"),
     ("view", "resume-update 99999 1", "the leader has not taken it over"),
     ("none", "fd-forward /run/nothing", "/run/nothing"),
     ("none", "import /run/nothing imported", "/run/nothing"),

@@ -72,6 +72,7 @@ struct Http {
         Crls crls;
         CURLM *multi;               /* owned: the connections that the slots share */
         struct curl_slist *headers; /* owned */
+        bool only_connects;         /* see http_connect(), which uses the first slot */
         Slot slots[HTTP_PARALLEL_MAX];
 };
 
@@ -208,6 +209,7 @@ static void slot_set_options(Slot *slot, const char *url) {
         (void)curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
         (void)curl_easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
         (void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, (long)http->only_connects);
         (void)curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
         (void)curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
                                (long)(http->timeout_us / US_PER_MS));
@@ -470,6 +472,11 @@ static void slot_finish(Slot *slot, CURLcode code) {
         Login *login = http_login(slot->http);
         curl_off_t retry_after_s = 0;
 
+        /* The connection lasts only while the transfer is not ended. */
+        if (slot->http->only_connects && code == CURLE_OK) {
+                slot_settle(slot, 0);
+                return;
+        }
         (void)curl_easy_getinfo(slot->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
         slot_end_transfer(slot);
         request->status = slot_status(slot);
@@ -617,4 +624,31 @@ int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
         }
         http_abandon(http, &batch);
         return r ?: batch.result;
+}
+
+int http_connect(Http *http, Diag *diag) {
+        HttpRequest request = { .method = "GET", .path = "/" };
+        curl_socket_t fd = CURL_SOCKET_BAD;
+        int r;
+
+        http->only_connects = true;
+        r = http_run(http, &request, 1, diag);
+        if (r < 0)
+                return r;
+        (void)curl_easy_getinfo(http->slots->easy, CURLINFO_ACTIVESOCKET, &fd);
+        return fd == CURL_SOCKET_BAD ? -ENOTCONN : fd;
+}
+
+int http_send(Http *http, const void *bytes, size_t n_bytes) {
+        size_t n = 0;
+        const CURLcode code = curl_easy_send(http->slots->easy, bytes, n_bytes, &n);
+
+        return code == CURLE_OK || code == CURLE_AGAIN ? (int)n : -ECONNRESET;
+}
+
+int http_receive(Http *http, void *bytes, size_t max_bytes) {
+        size_t n = 0;
+        const CURLcode code = curl_easy_recv(http->slots->easy, bytes, max_bytes, &n);
+
+        return n > 0 || code == CURLE_AGAIN ? (int)n : -ECONNRESET;
 }

@@ -101,3 +101,12 @@ bool http_next_endpoint(Http *http);
  * or the reply broke off. So does -ETIME, for a server that took the request and did not answer.
  * If on_bytes() or on_tick() returns non-zero, the request ends and this returns that value. */
 int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag);
+
+/* Only connect, for another protocol than HTTP; `http` serves no requests afterwards. Returns the
+ * descriptor for poll(2), which stays with `http`, or an error as http_run(). */
+int http_connect(Http *http, Diag *diag);
+
+/* Use that connection, without blocking. Return how many bytes were moved, which may be 0, or
+ * -ECONNRESET once it has ended. Bytes that were not sent must be passed again at the same address. */
+int http_send(Http *http, const void *bytes, size_t n_bytes);
+int http_receive(Http *http, void *bytes, size_t max_bytes);

@@ -111,8 +111,8 @@ static int print_container_name(const UnitFile *service, Buf *out) {
         return r ?: buf_printf(out, " %s", container ?: "systemd-%N");
 }
 
-int check_print_container(const UnitFile *service, Buf *out) {
-        int r = print_podman(service, out) ?: buf_append_string(out, " exec");
+int check_print_container(const UnitFile *service, const char *flags, Buf *out) {
+        int r = print_podman(service, out) ?: buf_printf(out, " exec%s", flags);
 
         if (r == 0)
                 r = print_container_name(service, out);
@@ -172,7 +172,7 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                 r = buf_printf(out, "Obstacle=%s\n", obstacle.message);
         if (r < 0 || source == service)
                 return r;
-        return buf_append_string(out, "Container=") ?: check_print_container(service, out) ?: buf_append_string(out, "\n");
+        return buf_append_string(out, "Container=") ?: check_print_container(service, "", out) ?: buf_append_string(out, "\n");
 }
 
 /* Finds the container's file in the text of its service. Both outputs stay NULL for a plain service. */

@@ -115,5 +115,6 @@ void check_clean_text(const char *bytes, size_t n_bytes, char ret_text[CHECK_TEX
 void check_excuse(const char *directory, const char *name, uint64_t until_us);
 uint64_t check_excused_until_us(const char *directory, const char *name);
 
-/* Append CheckSpec.container for the generated service of a container. Errors as buf_append(). */
-int check_print_container(const UnitFile *service, Buf *out);
+/* Append CheckSpec.container for the generated service of a container. `flags` are for `podman exec`,
+ * each after a blank. Errors as buf_append(). */
+int check_print_container(const UnitFile *service, const char *flags, Buf *out);

@@ -119,7 +119,7 @@ static bool is_suggested(const char *word, const char *name) {
  * lists it, so a new command must be judged. */
 START_TEST(test_suggestions_do_no_harm) {
         static const char harmless[] = " submit start cat plan export history diff secret "
-                                       "secrets-key verify why status journal ssh exec "
+                                       "secrets-key verify why status journal ssh exec run "
                                        "events top ui doctor backup undrain invite set-role "
                                        "create-token login whoami use-cluster "
                                        "data import lock fd-forward version help ";
@@ -154,7 +154,7 @@ END_TEST
 
 /* Every row is complete: the command can be found, has help, and reports too few arguments. */
 START_TEST(test_rows_are_complete) {
-        ck_assert_uint_eq(n_commands, 60);
+        ck_assert_uint_eq(n_commands, 61);
         for (size_t i = 0; i < n_commands; i++) {
                 const Command *command = commands[i];
 

@@ -42,6 +42,10 @@ test('fleetd health',
   executable('test-health', 'test-health.c', dependencies: unit_test, link_with: [health_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 
+test('fleetd exec',
+  executable('test-exec', 'test-exec.c', dependencies: [unit_test, jansson], link_with: [exec_parts, health_parts, host, model, unit, base]),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd output',
   executable('test-fleetd-output', 'test-output.c', dependencies: unit_test, link_with: [fleetd_parts, virtual_env, model, loop, base]),
   suite: ['unit', 'slow'], env: ['CK_FORK=no'])
