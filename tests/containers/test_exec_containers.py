@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """exec and run for containers."""
 
+import json
 import random
+import socket
 
 from commands import await_no_traces, client, on_terminal, sleepers
 from harness import wait_for
@@ -24,8 +26,30 @@ Exec=-c "trap exit TERM; sleep infinity & wait"
 STRAYS = "setsid sleep 4711 & env -i sleep 4711 & exec env -i sleep 4711"
 
 
+def verdict(machine, unit, is_copy):
+    """What fleet-exec answers when fleetd asks for a client that is no admin."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as helper:
+        helper.settimeout(120)
+        helper.connect(str(machine.root / "run/fleet-exec.sock"))
+        helper.send(json.dumps({"unit": unit, "command": ["true"], "copy": is_copy, "shareData": True}).encode())
+        error = json.loads(helper.recv(65536))["error"]
+    return error["code"], error.get("message", "").rpartition("root on its machine: ")[2]
+
+
 class Commands(PodmanTest):
     n_machines = 1
+
+    def check_who_is_root(self, machine, image):
+        self.assertEqual([verdict(machine, "web.container", is_copy) for is_copy in (False, True)], [(101, "")] * 2)
+        podman(machine, "volume", "create", "plain")
+        podman(machine, "volume", "create", "--opt=type=none", "--opt=o=bind", "--opt=device=/etc", "bound")
+        machine.put_unit("tool@.container", f"[Container]\nImage={image}\nVolume=%i:/data\nStopTimeout=0\n[X-Fleet]\nData=disposable\n")
+        machine.fleetctl("submit", "tool@.container").ok()
+        machine.fleetctl("start", "tool@plain.container", "tool@bound.container", timeout_s=180).ok()
+        for is_copy in False, True:
+            self.assertEqual(verdict(machine, "tool@plain.container", is_copy), (101, ""))
+            self.assertEqual(verdict(machine, "tool@bound.container", is_copy), (403, "podman does not show bound as a plain volume"))
+        machine.fleetctl("destroy", "tool@plain.container", "tool@bound.container", timeout_s=180).ok()
 
     def test_commands_in_a_container_and_in_its_copy(self):
         def containers():
@@ -36,12 +60,14 @@ class Commands(PodmanTest):
         machine.exec("fleetctl", "secret", "set", "pw", stdin="swordfish").ok()
         self.addCleanup(wait_for, lambda: machine.fleetctl("secret", "remove", "pw").rc == 0, 60)
         self.addCleanup(machine.fleetctl, "destroy", "web.container")
+        image = self.registry.push("web:1")
         machine.put_unit("app.network", "[Network]\n")
-        machine.put_unit("web.container", CONTAINER.format(image=self.registry.push("web:1")))
+        machine.put_unit("web.container", CONTAINER.format(image=image))
         machine.fleetctl("submit", "app.network").ok()
         machine.fleetctl("load", "web.container", timeout_s=180).ok()
         self.assertEqual(machine.fleetctl("run", "web", "--", "sh", "-c", "echo $PW", timeout_s=120).ok(), "swordfish\n")
         machine.fleetctl("start", "web.container", timeout_s=180).ok()
+        self.check_who_is_root(machine, image)
 
         data = b"\x10\x11" + random.Random(1).randbytes(3_000_000)  # podman's keys to detach
         for verb in "exec", "run":
