@@ -273,10 +273,31 @@ static int on_event(Event *event, void *userdata) {
         return 0;
 }
 
+/* `evict` and `remove` give a machine up, which ends its alert also in a cluster without keys. */
+static int on_eviction(Event *event, void *userdata) {
+        DoctorView *view = userdata;
+
+        for (size_t i = 0; event->kind == EVENT_EVICTED && i < view->n_losses; i++)
+                if (streq_optional(event->machine, view->losses[i].machine) &&
+                    view->losses[i].revision < event->revision) {
+                        event_done(&view->losses[i]);
+                        ARRAY_REMOVE(view->losses, view->n_losses, i);
+                        break;
+                }
+        return 0;
+}
+
 static int take_batch(ApiCall *call, const Record *record) {
-        return record->is_bad ? 0
-                              : history_batch_read(record->text, record->n_text_bytes, "lost",
-                                                   on_event, doctor_of(call));
+        DoctorCall *doctor = doctor_of(call);
+        int r;
+
+        if (record->is_bad)
+                return 0;
+        r = history_batch_read(record->text, record->n_text_bytes, "lost", on_event, doctor);
+        if (r != 0 || !doctor->view.lists_alerts)
+                return r;
+        return history_batch_read(record->text, record->n_text_bytes,
+                                  event_kind_to_string(EVENT_EVICTED), on_eviction, &doctor->view);
 }
 
 static int on_batches(ApiCall *call) {

@@ -48,12 +48,12 @@ class AlertsTest(JoinedTest):
     def apply_monitor(self, *flags):
         return self.machines[0].fleetctl("apply", f"--var=DELAY={self.delay_s}", "--var=PING=ping-url", *flags, FOLDER, timeout_s=120)
 
-    def apply_shop(self, units, timeout_s=120):
-        folder = self.machines[0].root / "root/units/shop"
+    def apply_set(self, units, set_name="shop"):
+        folder = self.machines[0].root / "root/units" / set_name
         folder.mkdir(parents=True, exist_ok=True)
-        for name, text in {"fleet.set": "shop\n", **units}.items():
+        for name, text in {"fleet.set": set_name + "\n", **units}.items():
             (folder / name).write_text(text)
-        return self.machines[0].fleetctl("apply", "shop", timeout_s=timeout_s)
+        return self.machines[0].fleetctl("apply", set_name, timeout_s=120)
 
     def requests(self, path="/" + TOKEN, status=200):
         lines = map(json.loads, (self.receiver.root / "run/received").read_text().splitlines())

@@ -26,7 +26,7 @@ class Alerts(AlertsTest):
         m1.exec("sh", "-c", f"echo metrics_listen={m1.address}:9680 >>/etc/fleet/fleet.conf; systemctl restart fleet").ok()
         m2 = self.cluster.add_machine("m2", "10.77.1.12")
         wait_for(lambda: len({machine.name for machine in self.monitors()}) == 2, 60, "the monitors have parted")
-        self.apply_shop({"db.service": service(fleet_lines=[f"MachineID={m2.id}"])}).ok()
+        self.apply_set({"db.service": service(fleet_lines=[f"MachineID={m2.id}"])}).ok()
         wait_for(lambda: self.copies() == [1, 1])
         if not m1.daemon_is_sanitized():
             self.assertLess(self.anonymous_kb(), 1500)

@@ -23,7 +23,7 @@ class EveryAlert(AlertsTest):
     def test_every_problem_and_no_planned_change(self):
         self.begin()
         self.m1, self.m2, self.m3 = self.machines
-        self.apply_shop({"web@.service": web(1), "db.service": self.database(1)}).ok()
+        self.apply_set({"web@.service": web(1), "db.service": self.database(1)}).ok()
         for check in (self.check_planned, self.check_deployment, self.check_backup, self.check_certificate, self.check_hundred, self.check_machines,
                       self.check_store, self.check_formats):
             check()
@@ -35,7 +35,7 @@ class EveryAlert(AlertsTest):
         return service(service_lines=[f"Environment=VERSION={version}", "ExecStartPre=sleep 8", "StateDirectory=db"], fleet_lines=[f"MachineID={self.m3.id}"])
 
     def check_planned(self):
-        self.apply_shop({"web@.service": web(2), "db.service": self.database(2)}).ok()
+        self.apply_set({"web@.service": web(2), "db.service": self.database(2)}).ok()
         self.m1.fleetctl("drain", "--wait", "m2", timeout_s=120).ok()
         self.m1.fleetctl("undrain", "m2").ok()
         self.m1.fleetctl("reboot", "m3", timeout_s=300).ok()
@@ -43,16 +43,23 @@ class EveryAlert(AlertsTest):
         self.expect_silence()
 
     def check_deployment(self):
-        self.assertEqual(self.apply_shop({"web@.service": web(3, "/bin/false")}).rc, 1)
+        self.assertEqual(self.apply_set({"web@.service": web(3, "/bin/false")}).rc, 1)
         self.assertEqual(self.expect("firing", "update/shop")["update/shop"]["set"], "shop")
-        self.apply_shop({"web@.service": web(4)}).ok()
+        self.apply_set({"web@.service": web(4)}).ok()
         self.expect("resolved", "update/shop")
+
+        command = "/bin/sh -c 'test $$TAG != bad && exec sleep infinity'"
+        self.apply_set({"fleet.set": "blog\nTAG=1\nDeploy=TAG\n", "blog.service": service(command, service_lines=["Environment=TAG={{TAG}}"])}, "blog").ok()
+        self.assertEqual(self.m1.fleetctl("deploy", "--set=blog", "TAG=bad", timeout_s=120).rc, 1)
+        self.expect("firing", "update/blog")
+        self.m1.fleetctl("deploy", "--set=blog", "TAG=2", timeout_s=120).ok()
+        self.expect("resolved", "update/blog")
 
     def check_backup(self):
         for machine in self.machines:
             transfers.install_tools(machine)
         transfers.set_repository(self.cluster)
-        self.apply_shop({"db.service": self.database(2) + "Backup=yearly\n"}).ok()
+        self.apply_set({"db.service": self.database(2) + "Backup=yearly\n"}).ok()
         transfers.back_up(self.cluster, "db")
         transfers.wrap(self.m3, "restic", "echo no room >&2; exit 1")
         self.assertEqual(transfers.data(self.cluster, "backup", "db").rc, 1)
@@ -88,22 +95,25 @@ class EveryAlert(AlertsTest):
         self.assertLessEqual(len(self.requests()) - before, 4)
 
     def check_machines(self):
-        """m3 has the database. The other one is that of the monitor on duty, unless that has the store."""
+        """m3 has the database, and m2 the monitor on duty."""
+        m2, m3 = (f"machine/{machine.id}" for machine in (self.m2, self.m3))
         self.m3.power_off()
-        self.expect("firing", f"machine/{self.m3.id}", "service/db.service")
+        self.expect("firing", m3, "service/db.service")
         self.m3.power_on()
-        self.expect("resolved", f"machine/{self.m3.id}", "service/db.service")
+        self.expect("resolved", m3, "service/db.service")
 
-        number = next(number for number, machine in enumerate(self.monitors(), 1) if machine is self.m2)
+        self.m1.fleetctl("drain", "--wait", "m3")  # the database stays
+        number = wait_for(lambda: self.monitors().index(self.m2) + 1, 60)
+        self.m1.fleetctl("undrain", "m3").ok()
         other = f"monitor@{3 - number}.service"
         serial = self.m1.api("GET", "/fleet/v1/monitor").body["serial"]
         self.m1.fleetctl("stop", other).ok()
         wait_for(lambda: self.m1.api("GET", "/fleet/v1/monitor").body["serial"] > serial + 3, 60, "the monitor of m2 is on duty")
         self.m1.fleetctl("start", other).ok()
         self.m2.power_off()
-        self.expect("firing", f"machine/{self.m2.id}")
+        self.expect("firing", m2)
         self.m2.power_on()
-        self.expect("resolved", f"machine/{self.m2.id}")
+        self.expect("resolved", m2)
 
     def check_store(self):
         self.m1.power_off()

@@ -529,11 +529,16 @@ START_TEST(test_clock_of_a_late_answer) {
 END_TEST
 
 /* Writes a batch of the history with one event of a machine. */
+/* Without a `change`, the event is an eviction. */
 static void put_event(Fixture *f, unsigned number, const char *machine, const char *change,
                       uint64_t ago_s) {
         const unsigned long long at_ms = env_wall_us(&f->env.env) / 1000 - ago_s * 1000;
-        const Event event = { EVENT_GONE,          number,          at_ms, .machine = machine,
-                              .hostname = machine, .change = change };
+        const Event event = { change ? EVENT_GONE : EVENT_EVICTED,
+                              number,
+                              at_ms,
+                              .machine = machine,
+                              .hostname = machine,
+                              .change = change };
         _cleanup_(buf_done) Buf text = buf_make(1024);
         char key[64], index[128];
 
@@ -621,6 +626,10 @@ START_TEST(test_findings_for_a_monitor) {
         expect_alerts(f, "", "");
         put_key(f, 1, "removed", 9);
         expect_alerts(f, "&lost=old&lost=m1&lost=removed", "machine/old ");
+        put_event(f, 1, "given-up", "lost", 300);
+        expect_alerts(f, "", "machine/given-up ");
+        put_event(f, 2, "given-up", NULL, 200);
+        expect_alerts(f, "&lost=given-up", "");
 
         /* One healthy instance is enough. */
         put(f, "/fleet/unit/b@1.service", UNIT);
