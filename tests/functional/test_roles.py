@@ -229,7 +229,7 @@ class Roles(LockedTest):
         table = (TOP / "api/route-list.h").read_text()
         routes = {(method, path) for path, method in re.findall(r'"(/\w+/?)", "[^"]*", HTTP_(\w+)', table)}
         self.assertIn(("DELETE", "/units/"), routes)
-        self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), *(("POST", path) for path in FOR_ROOT)})
+        self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), ("GET", "/monitor"), ("PUT", "/monitor"), *(("POST", path) for path in FOR_ROOT)})
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
         self.assertEqual(set(commands), {row[1].split()[0] for row in COMMANDS + FRUITLESS})
 
