@@ -14,7 +14,7 @@
  */
 /* clang-format off */
 ROUTE("/backup", "", HTTP_GET, ROLE_ADMIN, api_backup, API_CLASS_OPERATIONS, 0, "getBackup",
-      "Fetch a page of the entries of a backup", "200", "nextPageToken", .reply = BYTES)
+      "Fetch a page of the entries of a backup", "200", "nextPageToken changed", .reply = BYTES)
 ROUTE("/backup-secret", "", HTTP_GET, ROLE_ADMIN, api_backup_secret, API_CLASS_SECRETS, ROUTE_FOR_ROOT, "getBackupSecret",
       "Fetch the encrypted secret of the repository for data", "200", .reply = { &transfer_secret_schema })
 ROUTE("/backup-times/", "{name}", HTTP_PUT, ROLE_ADMIN, api_backup_times, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "putBackupTimes",

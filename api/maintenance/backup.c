@@ -3,7 +3,9 @@
 /* GET backup: the entries of a backup (lib/backup/entry.h), a page at a time. The token of the next
  * page is the revision and, in hexadecimal, the key after which it begins. So all pages show the
  * store at one moment, and the daemon keeps nothing between them. Values are passed on as they are
- * stored, even if they are damaged. */
+ * stored, even if they are damaged.
+ *
+ * With changed=true it only tells which revision a backup needs to have all releases and secrets. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,6 +26,8 @@ typedef struct BackupCall {
         RecordKind kind;                       /* the kind of record being read */
         char after[BACKUP_NAME_MAX_BYTES + 1]; /* the last key read, or the kind's prefix */
         Buf page;
+        uint64_t origin;
+        uint64_t changed; /* for changed=true: the latest revision so far, with `origin` */
 } BackupCall;
 
 static BackupCall *backup_of(ApiCall *call) {
@@ -123,10 +127,14 @@ static int read_next(BackupCall *backup) {
                 on_records);
 }
 
+static uint64_t origin_of(const ApiCall *call, const RegistryPage *page) {
+        return page->n_records > 0 && !page->records->is_bad
+                       ? page->records->origin.revision
+                       : (uint64_t)registry_base(call->api->registry);
+}
+
 static int on_origin(ApiCall *call, const RegistryPage *page) {
-        const uint64_t origin = page->n_records > 0 && !page->records->is_bad
-                                        ? page->records->origin.revision
-                                        : (uint64_t)registry_base(call->api->registry);
+        const uint64_t origin = origin_of(call, page);
         BackupCall *backup = backup_of(call);
         char revision[24], at[24];
         int r;
@@ -147,6 +155,53 @@ static int on_origin(ApiCall *call, const RegistryPage *page) {
         return read_next(backup);
 }
 
+/* ---- changed=true. Each release writes its set's list, and each secret its current version. */
+
+static int read_changes(BackupCall *backup, const char *after);
+
+static int on_changes(ApiCall *call, const RegistryPage *page) {
+        BackupCall *backup = backup_of(call);
+        char revision[24];
+
+        for (size_t i = 0; i < page->n_records; i++) {
+                const Record *record = &page->records[i];
+                const int r = registry_key_name(call->api->registry, &record->key, backup->after,
+                                                sizeof(backup->after));
+
+                if (r < 0)
+                        return r;
+                if (backup->origin + (uint64_t)record->mod_revision > backup->changed)
+                        backup->changed = backup->origin + (uint64_t)record->mod_revision;
+        }
+        if (page->more)
+                return read_changes(backup,
+                                    backup->after + strlen(record_format(backup->kind)->word));
+        if (backup->kind == RECORD_CURRENT) {
+                backup->kind = RECORD_RELEASES;
+                return read_changes(backup, NULL);
+        }
+        (void)snprintf(revision, sizeof(revision), "%" PRIu64, backup->changed);
+        return add_fact(backup, "revision", revision)
+                       ?: api_call_reply_as(call, 200, "application/octet-stream", &backup->page);
+}
+
+static int read_changes(BackupCall *backup, const char *after) {
+        return api_call_read(&backup->call,
+                             &(RegistryRange){ .key.kind = backup->kind,
+                                               .after = after,
+                                               .limit = READ_RECORDS,
+                                               .keys_only = true },
+                             on_changes);
+}
+
+static int on_origin_of_changes(ApiCall *call, const RegistryPage *page) {
+        BackupCall *backup = backup_of(call);
+
+        backup->origin = origin_of(call, page);
+        backup->kind = RECORD_CURRENT;
+        return read_changes(backup, NULL);
+}
+
 static int backup_start(ApiCall *call) {
         _cleanup_(freep) char *token = http_exchange_parameter(call->exchange, "nextPageToken", 0);
         BackupCall *backup = backup_of(call);
@@ -155,10 +210,13 @@ static int backup_start(ApiCall *call) {
         if (!token && !http_exchange_query(call->exchange))
                 return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_ORIGIN },
                                      on_origin);
+        if (streq_optional(http_exchange_query(call->exchange), "changed=true"))
+                return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_ORIGIN },
+                                     on_origin_of_changes);
         if (token && read_token(backup, token))
                 return read_next(backup);
         return api_call_error(call, 400,
-                              "the only parameter is nextPageToken, as the last page has it");
+                              "give either changed=true, or nextPageToken as the last page has it");
 }
 
 const ApiHandler api_backup = { backup_start, sizeof(BackupCall), .done = backup_done,

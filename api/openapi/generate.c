@@ -96,6 +96,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "awaited", "boolean", "Add the machines that are not back since a restore" },
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
+        { "changed", "boolean", "Only tell the revision of the last release or secret" },
         { "contents", "integer", "Add the contents of the release with this number" },
         { "current", "boolean",
           "With order=machine: add currentState. For cluster: fail if the store may have refused reports" },

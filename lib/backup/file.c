@@ -79,6 +79,7 @@ bool backup_head_take(BackupHead *head, const BackupEntry *entry) {
         head->n_units += entry->type == BACKUP_RECORD && entry->n_name_bytes > strlen(unit) &&
                          memcmp(entry->name, unit, strlen(unit)) == 0;
         head->n_encrypted += entry->type == BACKUP_ENCRYPTED;
+        head->is_interim |= backup_entry_is(entry, BACKUP_HEAD, "interim");
         if (backup_entry_is(entry, BACKUP_HEAD, "at"))
                 return take_number(entry, &head->at_s);
         if (backup_entry_is(entry, BACKUP_HEAD, "revision"))
@@ -281,6 +282,8 @@ int backup_write_head(BackupWriter *writer, const BackupHead *head, Diag *diag) 
         (void)snprintf(revision, sizeof(revision), "%" PRIu64, head->revision);
         r = r ?: write_text(writer, BACKUP_HEAD, "at", at, diag);
         r = r ?: write_text(writer, BACKUP_HEAD, "revision", revision, diag);
+        if (r == 0 && head->is_interim)
+                r = write_text(writer, BACKUP_HEAD, "interim", "true", diag);
         return r ?: write_text(writer, BACKUP_HEAD, "prefix", head->prefix, diag);
 }
 

@@ -17,6 +17,7 @@ typedef struct BackupHead {
          * generation. */
         uint64_t revision;
         char prefix[257]; /* the prefix of the keys, including its slash */
+        bool is_interim;  /* made for a release or a secret, between two daily backups */
         size_t n_records; /* these three are not stored, but counted from the entries */
         size_t n_units;
         size_t n_encrypted;
@@ -80,6 +81,7 @@ typedef struct BackupSource {
         /* Optional: write further entries after the records. */
         int (*add)(BackupWriter *writer, void *userdata, Diag *diag);
         void *userdata;
+        bool is_interim; /* for the head */
 } BackupSource;
 
 /* Fetch all pages, and write the file as backup_commit() does. If the store compacts the revision

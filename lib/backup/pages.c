@@ -70,7 +70,8 @@ static int take_page(Pages *pages, const BackupSource *source, Diag *diag) {
 
 static int attempt(const BackupSource *source, const char *path, bool replaces,
                    BackupHead *ret_head, Diag *diag) {
-        _cleanup_(pages_done) Pages pages = { .page = buf_make(PAGE_MAX_BYTES) };
+        _cleanup_(pages_done) Pages pages = { .head.is_interim = source->is_interim,
+                                              .page = buf_make(PAGE_MAX_BYTES) };
         int r = backup_writer_new(&pages.writer, path, diag);
 
         for (bool more = true; r == 0 && more; more = pages.query)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Automatic backups and their copies, in a cluster that init and join have set up."""
 
+import hashlib
 import json
+import re
 import secrets
 import time
 
@@ -16,6 +18,14 @@ def generations(machine):
     """Return the checksum of each, by its name."""
     lines = machine.exec("sh", "-c", f"cd {FOLDER} && sha256sum *.backup").out.splitlines()
     return {line.split()[1]: line.split()[0] for line in lines}
+
+
+def age_newest(machine, seconds):
+    """Make the newest generation seem older, in place of a wait."""
+    path = max((machine.root / FOLDER[1:]).glob("*.backup"))
+    body = re.sub(rb"(?<=\nat\n)\d+", lambda at: b"%d" % (int(at[0]) - seconds), path.read_bytes().rpartition(b"end 6 64\n")[0], count=1)
+    path.with_suffix(".aged").write_bytes(b"%send 6 64\nsha256\n%s\n" % (body, hashlib.sha256(body).hexdigest().encode()))
+    path.with_suffix(".aged").rename(path)
 
 
 @tiers.twice
@@ -63,7 +73,32 @@ class Backups(JoinedTest):
         wait_for(lambda: not generations(spare), 90, "the removed machine has deleted its copies")
         self.assertEqual(self.back_up(), [chosen[1]])
         self.assertEqual(len(generations(store)), 2)
+        self.assert_backups_follow_changes(store, chosen[1])
         self.assert_backups_differ_in_time(store)
+
+    def assert_backups_follow_changes(self, store, keeper):
+        def look_again():
+            age_newest(store, 180)
+            store.exec("systemctl", "reload", "fleet").ok()
+
+        def newest_has(record):
+            return record in max((keeper.root / FOLDER[1:]).glob("*.backup")).read_bytes()
+
+        dailies = set(generations(store))
+        keeper.exec("sh", "-ec", "mkdir /root/shop; cd /root/shop; echo shop >fleet.set; cat >shop.service; fleetctl apply --healthy-for=0 .",
+                    stdin=service()).ok()
+        look_again()
+        wait_for(lambda: newest_has(b"\nreleases/shop\n"), 60, "the copy has the release")
+        keeper.exec("fleetctl", "secret", "set", "later", "-", stdin="value").ok()
+        look_again()
+        wait_for(lambda: newest_has(b"\ncurrent/later\n"), 60, "the copy has the secret")
+        names = set(generations(store))
+        self.assertEqual((len(dailies), len(names - dailies)), (2, 2))
+        self.assertLessEqual(dailies, names & set(generations(keeper)))
+
+        look_again()
+        let_pass(3)
+        self.assertEqual(set(generations(store)), names)
 
     def assert_backups_differ_in_time(self, store):
         """Others recognise a new one by its time. The name of the last is earlier than that if a second has ended while it was made."""

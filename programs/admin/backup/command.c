@@ -7,6 +7,9 @@
  *   the record names it for copies          fetches the backups that it lacks
  *   the record no longer names it           deletes its backups
  *
+ * A backup is due once a day. An interim one is due if the newest lacks a release or a secret. These
+ * are made on any machine, so the maker asks for them every few minutes, which writes nothing.
+ *
  * A cluster without units gets no automatic backup, so that empty backups of a store that has lost its
  * records do not displace the good ones. */
 
@@ -31,7 +34,7 @@
 enum {
         AGAIN_S = 60,      /* delay of the next run while there is no unit, or no store */
         MACHINES_S = 300,  /* interval of the check for lost machines */
-        CHECK_S = 60 * 60, /* interval of the check for damaged backups and new keys */
+        CHECK_S = 60 * 60, /* interval of the check for damaged copies */
 };
 
 typedef struct Run {
@@ -116,7 +119,7 @@ static bool is_newest_of_this_second(void) {
 /* Makes a new generation. It includes the authorities' files if this machine has both them and a
  * secrets key. The caller holds the folder's lock. Even if a clock is wrong, the generation's name
  * sorts after all names here, and after the last backup of any other machine. */
-static int write_generation(Run *run, Diag *diag) {
+static int write_generation(Run *run, bool is_interim, Diag *diag) {
         const uint64_t after_s = run->cluster.backup.at_s;
         _cleanup_(strlist_done) StrList names = { 0 };
         char name[BACKUP_FILE_NAME_BYTES], by_clock[BACKUP_FILE_NAME_BYTES];
@@ -132,8 +135,9 @@ static int write_generation(Run *run, Diag *diag) {
                 (void)poll(NULL, 0, 1000);
         backup_name_next(&names, env_system_wall_s() > after_s ? env_system_wall_s() : after_s + 1,
                          name);
-        return backup_from_pages(&(BackupSource){ get_page, add_authority },
-                                 backup_folder_path(name, run->path), false, &run->head, diag);
+        return backup_from_pages(
+                &(BackupSource){ get_page, add_authority, .is_interim = is_interim },
+                backup_folder_path(name, run->path), false, &run->head, diag);
 }
 
 /* ---- making */
@@ -154,32 +158,86 @@ static bool have_keys_changed(const Run *run) {
         return false;
 }
 
-/* A backup that is made because the store or its keys were replaced causes no older backup to be
- * removed, since the admin may have restored the wrong state, even several times. */
-static int make_if_due(Run *run, Diag *diag) {
-        _cleanup_(page_done) Page page = { 0 };
-        const uint64_t due_s = backup_due_in_s(run->head.at_s, env_system_wall_s());
-        const bool is_replaced = state_has(STATE_BACKUP_DUE) ||
-                                 (run->head.at_s > 0 && have_keys_changed(run));
-        int r = 0;
+/* Why a backup is made. */
+typedef enum Occasion {
+        OCCASION_NONE,
+        OCCASION_DAILY,    /* or by hand */
+        OCCASION_INTERIM,  /* a release or a secret */
+        OCCASION_REPLACED, /* the store or its keys */
+} Occasion;
 
-        if (!run->is_forced && !is_replaced && due_s > 0) {
-                run->delay_s = due_s < run->delay_s ? due_s : run->delay_s;
-                return 0;
+/* Returns 1 if the store has a release or a secret that the newest backup lacks, 0, or an error. */
+static int has_news(const Run *run, Diag *diag) {
+        _cleanup_(buf_done) Buf page = buf_make(LOCAL_BODY_MAX_BYTES);
+        BackupHead changed = { 0 };
+        BackupEntry entry;
+        size_t n_bytes;
+        const int r = local_send("GET", "backup?changed=true", NULL, 0, &page, diag);
+
+        if (r < 0)
+                return r;
+        if (backup_entry_decode(page.data, page.n_bytes, &entry, &n_bytes) < 0 ||
+            !backup_head_take(&changed, &entry))
+                return diag_set(diag, -EBADMSG, "the answer of fleetd names no revision");
+        return changed.revision > run->head.revision;
+}
+
+/* Brings the next run forward to the end of the interval, if that is still to come. */
+static bool has_passed(Run *run, uint64_t at_s, uint64_t interval_s) {
+        const uint64_t due_s = backup_due_in_s(at_s, interval_s, env_system_wall_s());
+
+        if (due_s > 0 && due_s < run->delay_s)
+                run->delay_s = due_s;
+        return due_s == 0;
+}
+
+/* Returns an Occasion, or an error. */
+static int find_occasion(Run *run, Diag *diag) {
+        const uint64_t daily_s = run->head.is_interim ? backup_folder_daily_s() : run->head.at_s;
+        _cleanup_(page_done) Page page = { 0 };
+        Occasion occasion = OCCASION_DAILY;
+        int r;
+
+        if (state_has(STATE_BACKUP_DUE) || (run->head.at_s > 0 && have_keys_changed(run)))
+                return OCCASION_REPLACED;
+        if (run->is_forced)
+                return OCCASION_DAILY;
+        if (!has_passed(run, daily_s, BACKUP_INTERVAL_S)) {
+                /* A backup from the future must not hold up the next. */
+                const uint64_t last_s = run->head.at_s <= env_system_wall_s() ? run->head.at_s : 0;
+
+                r = has_passed(run, last_s, BACKUP_INTERIM_S) ? has_news(run, diag) : 0;
+                if (r <= 0)
+                        return r ?: OCCASION_NONE;
+                occasion = OCCASION_INTERIM;
         }
-        if (!run->is_forced && !is_replaced) {
-                r = local_get("units", &page_schema, &page, 0, diag);
-                if (r == 0 && page.n_units == 0) {
-                        run->delay_s = AGAIN_S;
-                        return 0;
-                }
-        }
-        r = r ?: state_check_authority(run->machine, diag);
+        r = local_get("units", &page_schema, &page, 0, diag);
+        if (r < 0 || page.n_units > 0)
+                return r ?: (int)occasion;
+        if (occasion == OCCASION_DAILY)
+                run->delay_s = AGAIN_S;
+        return OCCASION_NONE;
+}
+
+/* A backup that is made because the store or its keys were replaced causes no older backup to be
+ * removed, since the admin may have restored the wrong state, even several times. An interim one
+ * displaces only its like. */
+static int make_if_due(Run *run, Diag *diag) {
+        const int occasion = find_occasion(run, diag);
+        int r;
+
+        if (occasion < 0 || occasion == OCCASION_NONE)
+                return occasion < 0 ? occasion : 0;
+        r = state_check_authority(run->machine, diag);
         r = r ?: lock(run, diag);
-        r = r ?: write_generation(run, diag);
-        if (r == 0 && is_replaced)
+        r = r ?: write_generation(run, occasion == OCCASION_INTERIM, diag);
+        if (r < 0)
+                return r;
+        if (occasion == OCCASION_REPLACED)
                 return state_remove(STATE_BACKUP_DUE, diag);
-        return r == 0 && run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : r;
+        if (occasion == OCCASION_INTERIM)
+                return backup_folder_prune(SIZE_MAX, diag);
+        return run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : 0;
 }
 
 /* What announce() writes. Borrowed. */
@@ -233,7 +291,7 @@ static int make(Run *run, Diag *diag) {
         int r;
 
         run->role = shares ? BACKUP_ROLE_SHARES : BACKUP_ROLE_MAKES;
-        run->delay_s = shares ? MACHINES_S : CHECK_S;
+        run->delay_s = BACKUP_INTERIM_S;
         r = make_if_due(run, diag);
         if (!shares || run->head.at_s == 0)
                 return r;

@@ -3,6 +3,7 @@
 #include "programs/admin/backup/copies.h"
 
 #include <fcntl.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
@@ -99,7 +100,8 @@ static int ask(const StrList *authorities, const char *name, uint64_t offset, Pk
         return r;
 }
 
-static int fetch_file(const StrList *authorities, const char *name, Diag *diag) {
+static int fetch_file(const StrList *authorities, const char *name, BackupHead *ret_head,
+                      Diag *diag) {
         _cleanup_(backup_writer_freep) BackupWriter *writer = NULL;
         _cleanup_(freep) uint8_t *bytes = malloc(PIECE_BYTES);
         size_t n = PIECE_BYTES;
@@ -119,12 +121,13 @@ static int fetch_file(const StrList *authorities, const char *name, Diag *diag) 
                         return not_understood(diag);
                 r = backup_folder_check_room(n, diag) ?: backup_write_bytes(writer, bytes, n, diag);
         }
-        return r ?: backup_commit(writer, true, NULL, diag);
+        return r ?: backup_commit(writer, true, ret_head, diag);
 }
 
 int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag) {
         _cleanup_(pki_grant_done) PkiGrant list = { 0 };
         _cleanup_(strlist_done) StrList names = { 0 }, authorities = { 0 };
+        size_t n_dailies = 0;
         int r = read_authorities(cluster, &authorities, diag);
 
         r = r ?: ask(&authorities, LIST, 0, &list, diag);
@@ -136,15 +139,18 @@ int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag)
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 const char *name = names.items[i];
                 char path[PATH_MAX];
+                BackupHead head = { 0 };
 
                 if (!backup_name_is_valid(name))
                         return not_understood(diag);
-                if (backup_read(backup_folder_path(name, path), NULL, NULL, NULL, NULL) < 0)
-                        r = fetch_file(&list.authorities, name, diag);
+                if (backup_read(backup_folder_path(name, path), &head, NULL, NULL, NULL) < 0)
+                        r = fetch_file(&list.authorities, name, &head, diag);
+                n_dailies += !head.is_interim;
                 if (i > 0 && (r == -EBADMSG || r == -ENOEXEC))
                         r = 0;
         }
         if (r != 0)
                 return r;
-        return backup_folder_prune(names.n_items > n_kept ? names.n_items : n_kept, diag);
+        /* With 0, the interim ones would go, too. */
+        return backup_folder_prune(MAX(n_dailies, n_kept) ?: 1, diag);
 }

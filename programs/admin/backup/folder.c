@@ -93,6 +93,22 @@ int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, D
                         names.n_items > 0 ? " that is not damaged" : "");
 }
 
+uint64_t backup_folder_daily_s(void) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        (void)backup_folder_list(&names, NULL);
+        for (size_t i = names.n_items; i > 0; i--) {
+                char path[PATH_MAX];
+                BackupHead head;
+
+                if (backup_read(backup_folder_path(names.items[i - 1], path), &head, NULL, NULL,
+                                NULL) == 0 &&
+                    !head.is_interim)
+                        return head.at_s;
+        }
+        return 0;
+}
+
 static int remove_file(const char *name, Diag *diag) {
         char path[PATH_MAX];
 
@@ -134,17 +150,21 @@ int backup_folder_check_room(size_t n_bytes, Diag *diag) {
 
 int backup_folder_prune(size_t n_kept, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
+        size_t n_interims = BACKUP_INTERIMS_KEPT;
         int r = backup_folder_list(&names, diag);
 
         for (size_t i = names.n_items; r == 0 && i > 0; i--) {
                 char path[PATH_MAX];
+                BackupHead head = { 0 };
                 const char *file = backup_folder_path(names.items[i - 1], path);
-                const int state = n_kept > 0 ? backup_read(file, NULL, NULL, NULL, NULL) : -EBADMSG;
+                const int state = n_kept > 0 ? backup_read(file, &head, NULL, NULL, NULL)
+                                             : -EBADMSG;
+                size_t *n_left = head.is_interim ? &n_interims : &n_kept;
 
                 /* A file that cannot be read, but may be sound, stays and is not counted. */
-                if (state == 0)
-                        n_kept--;
-                else if (state == -EBADMSG || state == -ENOEXEC)
+                if (state == 0 && *n_left > 0)
+                        --*n_left;
+                else if (state == 0 || state == -EBADMSG || state == -ENOEXEC)
                         r = remove_file(names.items[i - 1], diag);
         }
         return r;

@@ -11,7 +11,10 @@
 #include "lib/backup/file.h"
 #include "lib/base/collections/strlist.h"
 
-enum { BACKUP_FILE_NAME_BYTES = 24 }; /* with its NUL */
+enum {
+        BACKUP_FILE_NAME_BYTES = 24, /* with its NUL */
+        BACKUP_INTERIMS_KEPT = 3,
+};
 
 /* The path of a file in the folder, or with "" that of the folder, in `room`. */
 const char *backup_folder_path(const char *name, char room[static PATH_MAX]);
@@ -29,6 +32,9 @@ int backup_folder_list(StrList *names, Diag *diag);
 /* Find the newest generation that is not damaged. -ENOENT if there is none. `ret_head` may be NULL. */
 int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, Diag *diag);
 
+/* The time of the newest undamaged generation that is not interim; 0 if there is none. */
+uint64_t backup_folder_daily_s(void);
+
 /* Create the folder, wait for its lock, and remove what an interrupted process has left there.
  * Closing the descriptor releases the lock. */
 int backup_folder_lock(int *ret_fd, Diag *diag);
@@ -36,7 +42,8 @@ int backup_folder_lock(int *ret_fd, Diag *diag);
 /* Returns -ENOSPC unless 8 MiB stay free after `n_bytes` more: the store may be on the same disk. */
 int backup_folder_check_room(size_t n_bytes, Diag *diag);
 
-/* Remove all generations except the newest `n_kept` undamaged ones. With 0, remove all. */
+/* Keep the newest `n_kept` undamaged generations that are not interim, and the newest
+ * BACKUP_INTERIMS_KEPT interim ones among or after them. Remove the rest; with 0, all. */
 int backup_folder_prune(size_t n_kept, Diag *diag);
 
 /* The files of the folder "authority" in a generation (authority.c): the authorities' keys, and the

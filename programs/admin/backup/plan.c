@@ -54,8 +54,8 @@ bool backup_is_relieved(const ClusterBackup *backup, const char *machine, uint64
                !streq_optional(backup->machine, machine) && backup->at_s >= at_s;
 }
 
-uint64_t backup_due_in_s(uint64_t at_s, uint64_t now_s) {
-        if (at_s == 0 || at_s > now_s + BACKUP_SKEW_S || now_s >= at_s + BACKUP_INTERVAL_S)
+uint64_t backup_due_in_s(uint64_t at_s, uint64_t interval_s, uint64_t now_s) {
+        if (at_s == 0 || at_s > now_s + BACKUP_SKEW_S || now_s >= at_s + interval_s)
                 return 0;
-        return at_s + BACKUP_INTERVAL_S - now_s;
+        return at_s + interval_s - now_s;
 }

@@ -9,7 +9,8 @@
 enum {
         BACKUP_COPIES = 2,
         BACKUP_INTERVAL_S = 24 * 60 * 60,
-        BACKUP_SKEW_S = 60 * 60, /* a backup dated further ahead than this counts as overdue */
+        BACKUP_INTERIM_S = 3 * 60, /* the least time from any backup to an interim one */
+        BACKUP_SKEW_S = 60 * 60,   /* a backup dated further ahead than this counts as overdue */
 };
 
 /* The machines that have joined by token, by ID. */
@@ -36,5 +37,5 @@ int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
  * restored store may be older. */
 bool backup_is_relieved(const ClusterBackup *backup, const char *machine, uint64_t at_s);
 
-/* Seconds until the next backup is due; 0 = now. `at_s` is the newest one's time, or 0 if none. */
-uint64_t backup_due_in_s(uint64_t at_s, uint64_t now_s);
+/* Seconds until the interval after a backup has passed; 0 = now. `at_s` is its time, or 0 if none. */
+uint64_t backup_due_in_s(uint64_t at_s, uint64_t interval_s, uint64_t now_s);

@@ -77,6 +77,39 @@ START_TEST(test_tokens_of_a_backup) {
 }
 END_TEST
 
+static uint64_t ask_changed(Fixture *f) {
+        Reply reply = request(f, "GET", BACKUP "?changed=true", NULL, NULL);
+        uint64_t revision;
+
+        ck_assert(reply.status == 200 && strstr(reply.body, "\nrevision\n"));
+        revision = strtoull(strstr(reply.body, "\nrevision\n") + 10, NULL, 10);
+        reply_free(&reply);
+        return revision;
+}
+
+START_TEST(test_only_releases_and_secrets_count_as_changes) {
+        Fixture *f = fixture_new(100);
+        uint64_t before;
+        char key[64];
+
+        put(f, "/fleet/origin", "{\"revision\":1000000}");
+        ck_assert_uint_eq(ask_changed(f), 0);
+        for (int i = 100; i < 400; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/current/s%d", i);
+                put(f, key, "{}");
+        }
+        before = ask_changed(f);
+        ck_assert_uint_gt(before, 1000300);
+        put(f, "/fleet/state/m1/a.service", "{}");
+        ck_assert_uint_eq(ask_changed(f), before);
+        put(f, "/fleet/releases/shop", "{}");
+        ck_assert_uint_eq(ask_changed(f), before + 2);
+        put(f, "/fleet/current/s100", "{}");
+        ck_assert_uint_eq(ask_changed(f), before + 3);
+        fixture_free(f);
+}
+END_TEST
+
 static const struct {
         uint64_t age_s;
         size_t n_machines, n_copies;
@@ -137,6 +170,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_pages_are_of_one_moment, test_tokens_of_a_backup,
+                                       test_only_releases_and_secrets_count_as_changes,
                                        test_doctor_judges_backups };
 
         return tests_run("api backup", tests, ELEMENTSOF(tests));

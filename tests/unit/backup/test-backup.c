@@ -155,6 +155,43 @@ START_TEST(test_any_damage_to_a_backup_is_found) {
 }
 END_TEST
 
+/* Makes a generation for each letter: d(aily) or i(nterim). Returns those that a prune leaves. */
+static const char *prune_letters(const char *kinds, size_t n_kept) {
+        static char left[16];
+        char name[BACKUP_FILE_NAME_BYTES];
+        BackupHead head;
+
+        begin();
+        ck_assert_int_eq(mkdir(backup_folder_path("", path), 0700), 0);
+        for (size_t i = 0; kinds[i]; i++) {
+                const char *const *pages = (const char *[]){ HEAD UNIT };
+
+                backup_name_next(&(StrList){ 0 }, i + 1, name);
+                ck_assert_int_eq(backup_from_pages(
+                                         &(BackupSource){ get_page, NULL, &pages, kinds[i] == 'i' },
+                                         backup_folder_path(name, path), false, &head, NULL),
+                                 0);
+        }
+        ck_assert_int_eq(backup_folder_daily_s() > 0, strchr(kinds, 'd') != NULL);
+        ck_assert_int_eq(backup_folder_prune(n_kept, NULL), 0);
+        (void)snprintf(left, sizeof(left), "%s", kinds);
+        for (size_t i = 0; kinds[i]; i++) {
+                backup_name_next(&(StrList){ 0 }, i + 1, name);
+                if (access(backup_folder_path(name, path), F_OK) < 0)
+                        left[i] = '-';
+        }
+        end();
+        return left;
+}
+
+START_TEST(test_interim_backups_displace_no_daily_one) {
+        ck_assert_str_eq(prune_letters("ddiiiii", 2), "dd--iii");
+        ck_assert_str_eq(prune_letters("dididi", 2), "--didi");
+        ck_assert_str_eq(prune_letters("dididii", SIZE_MAX), "d-didii");
+        ck_assert_str_eq(prune_letters("ii", 0), "--");
+}
+END_TEST
+
 START_TEST(test_generations_of_backups) {
         _cleanup_(strlist_done) StrList names = { 0 }, left = { 0 }, none = { 0 };
         char name[BACKUP_FILE_NAME_BYTES], partial[PATH_MAX], foreign[PATH_MAX];
@@ -284,11 +321,11 @@ START_TEST(test_when_backups_are_made_and_deleted) {
         ck_assert(!backup_is_relieved(&(ClusterBackup){ 5, "a", two }, "b", 5));
         ck_assert(!backup_is_relieved(&(ClusterBackup){ 5, "a", one }, "d", 5));
 
-        ck_assert_uint_eq(backup_due_in_s(0, now_s), 0);
-        ck_assert_uint_eq(backup_due_in_s(now_s - 86399, now_s), 1);
-        ck_assert_uint_eq(backup_due_in_s(now_s - 86400, now_s), 0);
-        ck_assert_uint_eq(backup_due_in_s(now_s + 60, now_s), 86460);
-        ck_assert_uint_eq(backup_due_in_s(now_s + 7200, now_s), 0);
+        ck_assert_uint_eq(backup_due_in_s(0, BACKUP_INTERVAL_S, now_s), 0);
+        ck_assert_uint_eq(backup_due_in_s(now_s - 86399, BACKUP_INTERVAL_S, now_s), 1);
+        ck_assert_uint_eq(backup_due_in_s(now_s - 86400, BACKUP_INTERVAL_S, now_s), 0);
+        ck_assert_uint_eq(backup_due_in_s(now_s + 60, BACKUP_INTERVAL_S, now_s), 86460);
+        ck_assert_uint_eq(backup_due_in_s(now_s + 7200, BACKUP_INTERVAL_S, now_s), 0);
 }
 END_TEST
 
@@ -297,6 +334,7 @@ int main(void) {
                 test_pages_make_a_file,
                 test_a_failed_backup_leaves_the_former_file,
                 test_any_damage_to_a_backup_is_found,
+                test_interim_backups_displace_no_daily_one,
                 test_generations_of_backups,
                 test_authorities_are_encrypted,
                 test_who_makes_and_keeps_backups,
