@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A backup: copy the folders, freeze the units, copy what has changed, thaw them. Then restic can take
- * its time with a copy that is as a power cut would have left the data. */
+ * its time with a copy that is as a power cut would have left the data.
+ *
+ * A file that has not changed costs the pause two stat(): one to find that out, and one to see that
+ * nobody else has written meanwhile. rsync gets a list of the others. */
 
 #include "lib/unit/data/backup.h"
 
@@ -31,23 +34,32 @@ static int find_origin(const Job *job, Path *ret_origin, Diag *diag) {
                         : diag_set(diag, -ENODATA, "%s has no data yet", job->record.parts[0].unit);
 }
 
-static int copy_places(Job *job, Pass pass, uint64_t deadline_us, Diag *diag) {
-        int r = 0;
+/* Frozen units must not wait for the store. */
+static Run local_rsync(Job *job, uint64_t deadline_us) {
+        Run run = { .deadline_us = deadline_us, .tick = places_check_space, .userdata = job };
 
-        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
-                /* Frozen units must not wait for the store. */
-                _cleanup_(run_done) Run run = { .deadline_us = deadline_us,
-                                                .tick = places_check_space,
-                                                .userdata = job };
+        words_add(&run.words, "rsync", "--whole-file", wire_serve_locally(), NULL);
+        return run;
+}
 
-                if (r < 0 || !place->is_copied)
-                        continue;
-                words_add(&run.words, "rsync", "--whole-file", wire_serve_locally(), NULL);
-                if (pass == PASS_LAST)
-                        r = tree_invalidate(place_copy(place).text, &place->last.changed, diag);
-                r = r ?: place_rsync(place, place_remote(place).text, pass, &run, diag);
-        }
-        return r;
+/* After errors, the last pass must look at everything, since only it can tell whether they last. */
+static int copy_early(Job *job, Place *place, Diag *diag) {
+        _cleanup_(run_done) Run run = local_rsync(job, 0);
+        const int r = place_rsync(place, place_remote(place).text, PASS_EARLY, &run, diag);
+
+        if (r < 0 || run.status == RSYNC_PARTIAL || place->is_file)
+                return r;
+        return tree_scan_copy(place_copy(place).text, &place->first, diag);
+}
+
+static int copy_last(Job *job, const Place *place, uint64_t deadline_us, Diag *diag) {
+        _cleanup_(run_done) Run run = local_rsync(job, deadline_us);
+        const Path copy = place_copy(place);
+        const int r = place->last.paths.n_items > 0
+                              ? tree_invalidate_paths(copy.text, &place->last, diag)
+                              : tree_invalidate(copy.text, &place->last.changed, diag);
+
+        return r ?: place_rsync(place, place_remote(place).text, PASS_LAST, &run, diag);
 }
 
 static int copy_frozen(Job *job, Diag *diag) {
@@ -57,7 +69,9 @@ static int copy_frozen(Job *job, Diag *diag) {
         const pid_t guard = r == 0 ? services_thaw_at(job->id, deadline_us) : 0;
 
         r = r ?: places_scan_last(job, diag);
-        r = r ?: copy_places(job, PASS_LAST, deadline_us, diag);
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_copied)
+                        r = copy_last(job, place, deadline_us, diag);
         r = r ?: places_check_unchanged(job, diag);
         run_end_child(guard);
         services_thaw(job->id);
@@ -81,8 +95,13 @@ static int make_consistent_copy(Job *job, Diag *diag) {
         FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
                 if (r == 0 && place->is_copied)
                         r = place_stage(job, place, place->first.bytes, diag);
-        r = r ?: copy_places(job, PASS_EARLY, 0, diag);
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (r == 0 && place->is_copied)
+                        r = copy_early(job, place, diag);
         r = r ?: copy_frozen(job, diag);
+        FOREACH_IN_ARRAY (Place, place, job->places, job->n_places)
+                if (r == 0 && place->last.paths.n_items > 0)
+                        r = tree_trim(place_copy(place).text, &place->last, diag);
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
                 if (r == 0 && place->is_copied)
                         r = place_mount(place_copy(place).text,

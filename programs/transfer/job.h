@@ -40,6 +40,9 @@
         "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", \
                 "--modify-window=-1", RSYNC_EXCLUDE_FLAGS
 
+/* rsync's exit statuses for files that it could not copy, or that have vanished while it ran. */
+enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
+
 enum { API_RETRY_US = 15 * US_PER_S }; /* how long a step waits for fleetd or the store */
 
 /* A path, by value. */
@@ -237,7 +240,8 @@ int places_sync(const Job *job, Diag *diag);
 /* Which run of rsync. */
 typedef enum Pass { PASS_EARLY, PASS_LAST } Pass;
 
-/* Bring the place's copy up to date from `from`. `run` has the words "rsync" and any flags. */
+/* Bring the place's copy up to date from `from`. `run` has the words "rsync" and any flags. If
+ * `last` has paths, only these are copied, and nothing is deleted. */
 int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag *diag);
 
 /* mounts.c */

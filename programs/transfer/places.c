@@ -21,9 +21,6 @@ enum {
         /* A copy leaves a twentieth of the disk free, or this much if that is less. */
         RESERVE_MAX_BYTES = 1000 * MB,
         RESERVE_DIVISOR = 20,
-        /* rsync's exit statuses for files that have changed or vanished while it ran. */
-        RSYNC_PARTIAL = 23,
-        RSYNC_VANISHED = 24,
 };
 
 static const DataArguments arguments = { .state_root = "/var/lib" };
@@ -576,11 +573,34 @@ int places_sync(const Job *job, Diag *diag) {
         return 0;
 }
 
+/* The source reads the list. A receiver would compare each file with all of its lines. */
+static int name_paths(const Place *place, StrList *words, Diag *diag) {
+        const Path path = path_of("%s.paths", place_source(place).text);
+        FILE *file = fopen(path.text, "we");
+        bool is_written = true;
+
+        if (!file)
+                return fail_errno(diag, "write", path.text);
+        FOREACH_IN_ARRAY (char *, name, place->last.paths.items, place->last.paths.n_items)
+                is_written &= fwrite(*name, strlen(*name) + 1, 1, file) == 1;
+        if (fclose(file) != 0 || !is_written)
+                return fail_errno(diag, "write", path.text);
+        strlist_remove(words, "--delete");
+        words_add(words, "--force", "--from0",
+                  path_of("--files-from=:/%zu.paths", place->number).text, NULL);
+        return 0;
+}
+
 int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag *diag) {
         const char *slash = place->is_file ? "" : "/";
         int r;
 
         words_add(&run->words, RSYNC_EXACT_FLAGS, NULL);
+        if (place->last.paths.n_items > 0) {
+                r = name_paths(place, &run->words, diag);
+                if (r < 0)
+                        return r;
+        }
         /* With --sparse, rsync writes in small pieces, which would lengthen the pause. */
         if (pass == PASS_EARLY || place->last.has_changed_holes ||
             place->stale_use != STALE_SET_ASIDE)

@@ -31,13 +31,18 @@ enum {
 typedef struct Entry {
         const char *path;
         const struct stat *st;
-        uint64_t name_digest; /* of its path below the top */
+        uint64_t name_digest; /* of `name` */
+        const char *name;     /* its path below the top: "", or with a slash in front */
 } Entry;
 
 typedef int (*Visit)(const Entry *entry, void *userdata, Diag *diag);
 
 bool tree_is_foreign(const char *name) {
         return begins_with(name, TREE_OWN_PREFIX) || streq(name, "lost+found");
+}
+
+static uint64_t digest_name(const char *name) {
+        return text_digest(1, name, strlen(name));
 }
 
 static int walk(const char *top, Visit visit, void *userdata, Diag *diag) {
@@ -61,8 +66,8 @@ static int walk(const char *top, Visit visit, void *userdata, Diag *diag) {
                         r = diag_set(diag, -item->fts_errno, "cannot read .%.200s: %s", name,
                                      strerror(item->fts_errno));
                 else if (item->fts_errno == 0 && item->fts_info != FTS_DP)
-                        r = visit(&(Entry){ item->fts_path, item->fts_statp,
-                                            text_digest(1, name, strlen(name)) },
+                        r = visit(&(Entry){ item->fts_path, item->fts_statp, digest_name(name),
+                                            name },
                                   userdata, diag);
         }
         (void)fts_close(stream);
@@ -117,7 +122,35 @@ void tree_done(Tree *tree) {
         free(tree->groups.items);
         free(tree->settled.items);
         free(tree->changed.items);
+        free(tree->copied.items);
+        strlist_done(&tree->paths);
+        free(tree->names.items);
         *tree = (Tree){ 0 };
+}
+
+/* What rsync compares. The size of a folder depends on its past. */
+static uint64_t digest_looks(const Entry *entry) {
+        const struct stat *st = entry->st;
+        const uint64_t facts[] = { st->st_mode, S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0,
+                                   (uint64_t)st->st_mtim.tv_sec, (uint64_t)st->st_mtim.tv_nsec };
+
+        return text_digest(entry->name_digest, facts, sizeof(facts));
+}
+
+/* Even a settled entry may have missed the first copy, if its folder had another name for a moment. */
+static bool has_changed(const Tree *first, const Entry *entry, uint64_t digest) {
+        return !numbers_have(&first->settled, digest) ||
+               (first->copied.n_items > 0 && !numbers_have(&first->copied, digest_looks(entry)));
+}
+
+/* rsync links only the names that it sees. It copies the attributes of the folders above each path, so
+ * any path serves for the top, for which "." would make it look at all entries there. */
+static void list_entry(Tree *tree, const Entry *entry, bool is_changed) {
+        const bool is_linked = !S_ISDIR(entry->st->st_mode) && entry->st->st_nlink > 1;
+
+        numbers_append(&tree->names, entry->name_digest);
+        if (*entry->name && (is_changed || is_linked || tree->paths.n_items == 0))
+                need(strlist_addf(&tree->paths, ".%s", entry->name));
 }
 
 static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
@@ -127,12 +160,17 @@ static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
         const uint64_t digest = text_digest(entry->name_digest, facts, sizeof(facts));
         const uint64_t bytes = (uint64_t)st->st_blocks * S_BLKSIZE;
         const Scan *scan = userdata;
+        const bool is_changed = scan->first && has_changed(scan->first, entry, digest);
         Tree *tree = scan->tree;
 
         (void)diag;
         tree->digest += digest;
         numbers_add(&tree->users, st->st_uid);
         numbers_add(&tree->groups, st->st_gid);
+        if (st->st_dev == scan->synced && st->st_ctime < scan->settled_s)
+                numbers_append(&tree->settled, digest);
+        if (scan->first && scan->first->copied.n_items > 0)
+                list_entry(tree, entry, is_changed);
         if (!S_ISREG(st->st_mode)) {
                 tree->bytes += bytes;
                 return 0;
@@ -140,9 +178,7 @@ static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
         tree->bytes += bytes / MAX(st->st_nlink, 1);
         if ((uint64_t)st->st_size > bytes)
                 tree->hole_bytes += (uint64_t)st->st_size - bytes;
-        if (st->st_dev == scan->synced && st->st_ctime < scan->settled_s)
-                numbers_append(&tree->settled, digest);
-        if (scan->first && !numbers_have(&scan->first->settled, digest)) {
+        if (is_changed) {
                 numbers_append(&tree->changed, entry->name_digest);
                 tree->has_changed_holes |= (uint64_t)st->st_size > bytes;
         }
@@ -178,6 +214,20 @@ int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag) {
         return scan_tree(path, &scan, diag);
 }
 
+static int note_copied(const Entry *entry, void *copied, Diag *diag) {
+        (void)diag;
+        numbers_append(copied, digest_looks(entry));
+        return 0;
+}
+
+int tree_scan_copy(const char *copy, Tree *first, Diag *diag) {
+        const int r = first->settled.n_items > 0 ? walk(copy, note_copied, &first->copied, diag)
+                                                 : 0;
+
+        numbers_sort(&first->copied);
+        return r;
+}
+
 int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag) {
         return scan_tree(path, &(Scan){ ret_tree, first }, diag);
 }
@@ -198,6 +248,68 @@ static int invalidate_entry(const Entry *entry, void *changed, Diag *diag) {
 
 int tree_invalidate(const char *copy, const Numbers *changed, Diag *diag) {
         return walk(copy, invalidate_entry, (void *)changed, diag);
+}
+
+int tree_invalidate_paths(const char *copy, const Tree *last, Diag *diag) {
+        char top[PATH_MAX], real[PATH_MAX];
+        int r = realpath(copy, top) ? 0 : fail_errno(diag, "read", copy);
+
+        for (size_t i = 0; r == 0 && i < last->paths.n_items; i++) {
+                const char *name = last->paths.items[i] + 1;
+                _cleanup_(freep) char *path = need_pointer(text_format("%s%s", top, name));
+                struct stat st;
+
+                /* The copy may still have a link where the data now has a folder. */
+                if (!realpath(path, real)) {
+                        if (errno != ENOENT && errno != ENOTDIR && errno != ELOOP)
+                                r = fail_errno(diag, "read", path);
+                } else if (streq(path, real))
+                        r = lstat(path, &st) < 0
+                                    ? fail_errno(diag, "read", path)
+                                    : invalidate_entry(
+                                              &(Entry){ path, &st, digest_name(name), name },
+                                              (void *)&last->changed, diag);
+        }
+        return r;
+}
+
+typedef struct Trim {
+        const Numbers *names;
+        size_t n_found;
+} Trim;
+
+static int trim_entry(const Entry *entry, void *userdata, Diag *diag) {
+        _cleanup_(freep) char *folder = NULL;
+        Trim *trim = userdata;
+        struct stat st;
+        int r;
+
+        if (numbers_have(trim->names, entry->name_digest)) {
+                trim->n_found++;
+                return 0;
+        }
+        folder = need_pointer(
+                strndup(entry->path, (size_t)(strrchr(entry->path, '/') - entry->path)));
+        if (stat(folder, &st) < 0)
+                return fail_errno(diag, "read", folder);
+        r = file_remove_tree(entry->path);
+        if (r < 0)
+                return diag_set(diag, r, "cannot remove %s: %s", entry->path, strerror(-r));
+        if (utimensat(AT_FDCWD, folder, (struct timespec[]){ st.st_atim, st.st_mtim }, 0) < 0)
+                return fail_errno(diag, "change", folder);
+        return 0;
+}
+
+int tree_trim(const char *copy, Tree *last, Diag *diag) {
+        Trim trim = { &last->names };
+        int r;
+
+        numbers_sort(&last->names);
+        r = walk(copy, trim_entry, &trim, diag);
+        if (r == 0 && trim.n_found != last->names.n_items)
+                return diag_set(diag, -EIO, "the copy has %zu of %zu files; try again",
+                                trim.n_found, last->names.n_items);
+        return r;
 }
 
 /* chown() and writes remove a file's capabilities. */

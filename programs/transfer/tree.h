@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 
@@ -26,9 +27,13 @@ typedef struct Tree {
         uint64_t hole_bytes; /* in the holes of sparse files */
         uint64_t digest;     /* changes with any entry */
         Numbers users, groups;
-        Numbers settled; /* a digest for each file that any later write will change */
+        Numbers settled; /* a digest for each entry that any later write will change */
         Numbers changed; /* digests of the paths of the files that may differ from the earlier walk */
         bool has_changed_holes; /* one of these files is sparse */
+        Numbers copied; /* from tree_scan_copy(): a digest for each entry of the first copy */
+        /* Only if the earlier walk has `copied`: */
+        StrList paths; /* all that rsync must look at to update that copy, as ./PATH */
+        Numbers names; /* digests of the paths of all entries; tree_trim() sorts them */
 } Tree;
 
 /* Free the members, and zero it. */
@@ -40,12 +45,22 @@ bool tree_is_foreign(const char *name);
 /* Walk before the first copy, and fill in a zeroed tree with `settled`. Syncs the file system. */
 int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag);
 
+/* Walk over a copy that was made since tree_scan_first(), so that the next walk can list `paths`. */
+int tree_scan_copy(const char *copy, Tree *first, Diag *diag);
+
 /* Walk, and fill in a zeroed tree; with `changed`, unless `first` is NULL. */
 int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag);
 
 /* Make the next `rsync --inplace` into this copy take the changed files, whatever their size and
  * time. */
 int tree_invalidate(const char *copy, const Numbers *changed, Diag *diag);
+
+/* The same without a walk, for a tree that has `paths`. */
+int tree_invalidate_paths(const char *copy, const Tree *last, Diag *diag);
+
+/* After rsync has copied the `paths`, remove from the copy what the tree lacks. Fails if the copy lacks
+ * anything. */
+int tree_trim(const char *copy, Tree *last, Diag *diag);
 
 /* Turn the zeroes in the copy's large files into holes. */
 int tree_dig_holes(const char *copy, Diag *diag);

@@ -25,6 +25,13 @@ WAIT_S = 60
 FS_IOC_SETFLAGS, FS_IMMUTABLE_FL = 0x40086602, 0x10
 HANG_IN_LAST_PASS = 'case "$*" in *--inplace*) touch /run/last-pass; while [ -e /run/last-pass ]; do sleep 0.1; done;; esac'
 
+# Runs in a folder with FILL, before and after the first pass of a backup.
+BEFORE_FIRST_PASS = "mv away away.not"
+AFTER_FIRST_PASS = """mv away.not away; echo new >backdated; touch -d @1000 backdated; rm -r gone to-file to-folder; echo new >to-file
+mkdir to-folder; echo new >'to-folder/#[*]\n'; mv moved/pair moved/renamed; chmod 600 still/mode; chmod 750 .
+python3 -c "import os; os.setxattr('still', 'user.note', b'new')"; cd 'odd [dir]'; rm 'second name'; echo other >'second name'
+"""
+
 
 class TransferTest(JoinedTest):
     ttl_s = 10
@@ -281,6 +288,19 @@ class Backups(TransferTest):
         self.m2.exec("curl", "--max-time", "30", "localhost:7100").ok()
         self.assertEqual(self.m2.main_pid("paused.service"), process)
         self.assertEqual(list(self.m2.root.glob("var/lib/private/.fleet-*")), [])
+
+    def test_the_snapshot_has_all_that_changed_during_the_first_pass(self):
+        """/lab is on the host's file system. If that is one whose times fleet trusts, the last pass gets a list."""
+        self.m2.exec("sh", "-ec", f"""mkdir /lab/busy; cd /lab/busy; mkdir -p away gone to-file still moved/pair; ln -s still to-folder
+            for f in away/f gone/f to-file/f still/mode still/pair backdated; do echo old >$f; done
+            ln still/pair moved/pair/f; touch -d @1000 backdated; {FILL}""", "daemon").ok()
+        self.start_on_m2({"busy.service": service(fleet_lines=["DataPath=/lab/busy"])})
+        wait_for(lambda: self.m2.exec("find", "/lab/busy", "-newerct", "3 seconds ago").ok() == "", WAIT_S)
+        wrap(self.m2, "rsync", f"""case "$*" in *--daemon\\ *--sparse*) rm "$0"; cd /lab/busy; {BEFORE_FIRST_PASS}
+            /usr/bin/rsync "$@"; set -e; {AFTER_FIRST_PASS} exit;; esac""")
+        restic(self.m2, "restore", back_up(self.cluster, "busy"), "--target=/root/busy").ok()
+        self.assertEqual(self.m2.exec("cat", "/root/busy/lab/busy/backdated").ok(), "new\n")
+        self.assertEqual(self.m2.exec("rsync", "-naHXci", "--delete", "--modify-window=-1", "/lab/busy/", "/root/busy/lab/busy/").ok(), "")
 
     def test_a_dump_counts_only_if_its_command_succeeds(self):
         self.start_db("dumped", "Backup=2199-01-01", "BackupCommand=sh -c 'id -un; env; cat rows'")

@@ -73,6 +73,34 @@ START_TEST(test_the_last_pass_copies_what_rsync_would_miss) {
 }
 END_TEST
 
+START_TEST(test_a_list_of_paths_completes_the_copy) {
+        _cleanup_(tree_done) Tree first = { 0 }, last = { 0 };
+        _cleanup_(freep) char *paths = NULL;
+
+        enter_scratch();
+        sh("mkdir -p outside data/still data/away data/gone; touch outside/f; ln outside/f outside/g; cd data;"
+           "for f in still/1 still/2 away/f gone/f backdated; do echo old >$f; done; ln -s ../outside link");
+        await_age("data", 3);
+        ck_assert_int_eq(tree_scan_first("data", &first, NULL), 0);
+        if (first.settled.n_items > 0) { /* else the file system rules out a list */
+                sh("rsync -a --exclude=/away/f data/ copy/");
+                ck_assert_int_eq(tree_scan_copy("copy", &first, NULL), 0);
+                sh("cd data; echo new >backdated; touch -r ../copy/backdated backdated;"
+                   "rm -r gone link; mkdir link; echo new >link/f");
+                ck_assert_int_eq(tree_scan("data", &first, &last, NULL), 0);
+                paths = strlist_join(&last.paths, "\n");
+                ck_assert(paths && !strstr(paths, "still/") &&
+                          file_write("list", paths, strlen(paths), 0600) == 0);
+                ck_assert_int_eq(tree_invalidate_paths("copy", &last, NULL), 0);
+                sh("rsync -a --modify-window=-1 --inplace --force --files-from=list data/ copy/");
+                ck_assert_int_eq(tree_trim("copy", &last, NULL), 0);
+                sh("diff -r data copy; test -e outside/f; test ! data -nt copy -a ! data -ot copy; rm copy/still/1");
+                ck_assert_int_eq(tree_trim("copy", &last, NULL), -EIO);
+        }
+        leave_scratch();
+}
+END_TEST
+
 START_TEST(test_an_interrupted_installation_is_completed) {
         /* Each state that a power cut can leave. */
         static const struct {
@@ -203,6 +231,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_the_last_pass_copies_what_rsync_would_miss,
+                test_a_list_of_paths_completes_the_copy,
                 test_an_interrupted_installation_is_completed,
                 test_the_options_of_backups_are_checked,
                 test_a_copy_hangs_only_if_no_program_works,
