@@ -9,7 +9,7 @@ import unittest
 
 import examples
 from entry import ACME, Entry
-from harness import TOP, Cluster, ClusterTest, Machine, keep_journals_if_failed, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, Machine, keep_journals_if_failed, service, wait_for
 from joined import JoinedCluster
 
 WEB = """[Service]
@@ -140,6 +140,22 @@ class Replicated(GuideTest):
         self.machines[2].power_off()
         self.assertIn("Machine m3 is removed", self.follow("replicated", "fleetctl remove"))
         self.assertIn("and of its store", self.follow_with("replicated", "fleetd join", self.follow("replicated", "fleetctl create-token"), on=3))
+
+
+class MovedStore(GuideTest):
+    def test_the_built_in_store_moves_to_another_machine(self):
+        self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=10))
+        m1, m2, m3 = self.machines
+        self.cluster.start({"all.service": service(fleet_lines=["Global=true"]), "one.service": service(fleet_lines=["Exclusive=true"])}).ok()
+        processes = [machine.main_pid("all.service") for machine in self.machines]
+        for number, line in re.findall(r"(?m)^m(\d)# (.*)", block_of("moving", "fleetd restore")):
+            self.type('scp() { cp "$1" /lab; }; ' + line.replace("10.0.0.2", m2.address).replace("/root/store.backup", "/lab/*.backup"), int(number) - 1).ok()
+        wait_for(lambda: m1.fleetctl("doctor").ok(), 60, pause_s=DOCTOR_PAUSE_S)
+        wait_for(lambda: sum(machine.is_active("one.service") for machine in self.machines) == 1, 60)
+        self.assertEqual([machine.main_pid("all.service") for machine in self.machines], processes)
+        m2.fleetctl("remove", "m1", timeout_s=180).ok()
+        m1.power_off()
+        m3.fleetctl("restart", "--healthy-for=0", "one.service").ok()
 
 
 class Tasks(GuideTest):

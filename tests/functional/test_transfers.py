@@ -15,7 +15,7 @@ import rest_storage
 import rows_transfers
 import tiers
 import way_back
-from harness import ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
+from harness import TOP, ClusterTest, keep_journals_if_failed, let_pass, once_waiting, service, wait_for
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
 from restic_key import weaken_key
@@ -229,18 +229,20 @@ class Backups(TransferTest):
             self.assertTrue(self.m2.is_active("ill.service"))
 
     def test_a_rehearsal_fills_another_unit_and_leaves_the_source_alone(self):
-        self.start_db("shop", others={
-            "staging.service": service(service_lines=["DynamicUser=yes", "StateDirectory=staging"], fleet_lines=["Data=local", "BackupKeep=days=0 last=1"]),
-            "twin.service": service(service_lines=["DynamicUser=yes", "User=shop", "StateDirectory=shop"], fleet_lines=["MachineOf=shop.service"])})
-        snapshot = back_up(self.cluster, "shop")
-        self.rows(self.m2, "shop").write_text("second")
-        self.rows(self.m2, "staging").write_text("trial")
-        self.assert_fails("in the same place", "restore", "twin", "--from=shop")
-        self.data("restore", "staging", "--from=shop").ok()
-        self.assertEqual(self.m2.exec("sh", "-c", "cd /var/lib/private; cat staging/rows staging.replaced-*/rows shop/rows").ok(), "firsttrialsecond")
-        own = back_up(self.cluster, "staging")
-        self.assertEqual(self.snapshots("shop"), [snapshot])
-        self.assertRegex(self.data("snapshots").ok(), rf"{snapshot}.*shop.service.*\n{own}.*staging.service")
+        self.start_db("shop-db", others={
+            "staging-db.service": service(service_lines=["DynamicUser=yes", "StateDirectory=staging-db"],
+                                          fleet_lines=["Data=local", "BackupKeep=days=0 last=1"]),
+            "twin.service": service(service_lines=["DynamicUser=yes", "User=shop-db", "StateDirectory=shop-db"], fleet_lines=["MachineOf=shop-db.service"])})
+        backup, restore = (line.split() for line in re.findall(r"# fleetctl data (.*)", (TOP / "docs/guides/staging.md").read_text()))
+        snapshot = re.search(r"as snapshot (\w+)", self.data(*backup).ok())[1]
+        self.rows(self.m2, "shop-db").write_text("second")
+        self.rows(self.m2, "staging-db").write_text("trial")
+        self.assert_fails("in the same place", "restore", "twin", "--from=shop-db")
+        self.data(*restore).ok()
+        self.assertEqual(self.m2.exec("sh", "-c", "cd /var/lib/private; cat staging-db/rows staging-db.replaced-*/rows shop-db/rows").ok(), "firsttrialsecond")
+        own = back_up(self.cluster, "staging-db")
+        self.assertEqual(self.snapshots("shop-db"), [snapshot])
+        self.assertRegex(self.data("snapshots").ok(), rf"{snapshot}.*shop-db.service.*\n{own}.*staging-db.service")
 
     def test_the_unit_and_the_secret_are_enough_for_a_new_cluster(self):
         self.start_db("reborn", "Backup=2199-01-01")
