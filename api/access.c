@@ -52,7 +52,7 @@ static int parse_role(char *text, Role *ret_role, Diag *diag) {
         for (Role role = 0; role < _ROLE_MAX; role++) {
                 char *rest = text;
 
-                if (role != ROLE_DEPLOY && skip(&rest, role_to_string(role)) &&
+                if (!role_is_limited(role) && skip(&rest, role_to_string(role)) &&
                     (!*rest || rest[strspn(rest, blanks)] == '#')) {
                         *ret_role = role;
                         return 0;

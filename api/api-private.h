@@ -185,10 +185,18 @@ typedef struct ApiOwner {
         ApiStep then;
 } ApiOwner;
 
-/* What a client with the role deploy may see; zeroed for all others. */
+/* What a client with a limited role may see; zeroed for all others. The lists are owned and sorted. */
 typedef struct ApiScope {
-        unsigned route_flags; /* never 0 for such a client */
-        StrList sets, units;  /* owned; `units` is filled only with ROUTE_DEPLOY_UNITS */
+        Role role;
+        unsigned route_flags;
+        bool may_exec;
+        StrList sets;
+        StrList units;     /* those of the sets; empty with ROUTE_NO_UNITS */
+        StrList strangers; /* instances in other sets, whose templates may be in `units` */
+        StrList machines;  /* with ROUTE_BY_MACHINES: those that are assigned one of the units */
+        bool is_foreign;   /* the name of the call is a unit outside the sets */
+        int64_t revision;  /* the lists have all changes up to this one */
+        ApiStep then;
 } ApiScope;
 
 /* One request of a client. Embed it as the first member of the handler's own struct. */
@@ -369,6 +377,9 @@ void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit,
 /* Like api_refuse(), for a request that only root on the socket may make. */
 void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what);
 
+/* Log a refusal of the call, which still has its exchange. */
+void api_call_log_refusal(ApiCall *call, const char *why);
+
 /* Answer with this status and message, log that as a refusal, and end the call. */
 int api_call_refuse(ApiCall *call, int status, const char *why);
 
@@ -392,32 +403,6 @@ void api_call_note_principal(ApiCall *call);
 
 /* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
-
-/* scope.c: confines the role deploy to its sets */
-
-/* A step: fill in call->scope, refuse a name outside of it, and run the handler's first step. */
-int api_call_enter_scope(ApiCall *call, unsigned route_flags);
-
-/* Does the client have that role? */
-static inline bool api_call_is_confined(const ApiCall *call) {
-        return call->scope.route_flags != 0;
-}
-
-/* May the client see this unit, or this set, which may be NULL? */
-bool api_call_sees_unit(const ApiCall *call, const char *unit);
-bool api_call_sees_set(const ApiCall *call, const char *set);
-
-/* Answer 403 for a unit or set that the client may not see, log that, and end the call. */
-int api_call_refuse_scope(ApiCall *call, const char *name);
-
-/* scope-hide.c: keeps the names of other units from that role */
-
-/* Encode a reply into the empty `ret_body`, without such names. Returns 0 or a negative errno. */
-int api_call_encode(const ApiCall *call, const Schema *schema, const void *value, Buf *ret_body);
-
-/* Copy the last key of a page, which ends in the name at `unit`. If the client may not see that, the
- * copy is a key just before its next own unit. The caller frees it. NULL if out of memory. */
-char *api_call_hide_key(const ApiCall *call, const char *key, const char *unit);
 
 /* level-check.c: refuses a request that needs a higher feature level than some machines have */
 

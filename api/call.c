@@ -13,6 +13,7 @@
 
 #include "api/api-private.h"
 #include "api/maintenance/members.h"
+#include "api/scope.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/entity.h"
 #include "lib/unit/options/secret.h"
@@ -224,8 +225,7 @@ void api_call_end(ApiCall *call) {
                         call->api->doctors[i] = NULL;
         free(call->level_check);
         free_text(call->owner.by);
-        strlist_done(&call->scope.sets);
-        strlist_done(&call->scope.units);
+        api_scope_done(&call->scope);
         strlist_done(&call->machines);
         members_check_free(call->members);
         registry_write_clear(&call->write);

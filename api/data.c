@@ -5,6 +5,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 
 /* GET */
@@ -43,7 +44,9 @@ static int take_data(ApiCall *call, const Record *record) {
         DataRecord item = record->data;
 
         item.unit = record->key.unit;
-        return record->is_bad ? 0 : data_list_add(list_of(call), &item);
+        if (record->is_bad || !api_call_sees_unit(call, item.unit))
+                return 0;
+        return data_list_add(list_of(call), &item);
 }
 
 static int data_list_call_start(ApiCall *call) {

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/model/routes.h"
 #include "lib/registry/follow.h"
 
@@ -57,6 +58,9 @@ static int take_record(DomainsCall *domains, const Record *record) {
 static void on_record(RegistryFollow *follow, const Record *record) {
         DomainsCall *domains = container_of(follow, DomainsCall, follow);
 
+        if (!api_call_sees_unit(&domains->call,
+                                record->key.kind == RECORD_CURRENT ? NULL : record->key.unit))
+                return;
         if (record->key.kind == RECORD_CURRENT &&
             !begins_with(record->key.unit, DOMAINS_SECRET_PREFIX))
                 return;

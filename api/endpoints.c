@@ -5,6 +5,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/system/ip-route.h"
 #include "lib/model/entity/endpoint.h"
 #include "lib/unit/options/endpoint.h"
@@ -48,6 +49,8 @@ static bool has_port(const EndpointRecord *record, const char *name) {
 static int take_endpoint(ApiCall *call, const Record *record) {
         EndpointsCall *endpoints = endpoints_of(call);
 
+        if (!api_call_sees_unit(call, record->key.unit))
+                return 0;
         if (endpoints->is_for_prometheus && !record->is_bad &&
             endpoint_record_is_local(&record->endpoint) &&
             !streq_optional(record->key.machine, call->api->options.machine) &&

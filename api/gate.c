@@ -77,13 +77,17 @@ void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what)
         api_reply_error(api, exchange, 403, "%s", why);
 }
 
-int api_call_refuse(ApiCall *call, int status, const char *why) {
+void api_call_log_refusal(ApiCall *call, const char *why) {
         char line[LOG_TEXT_BYTES];
 
         (void)snprintf(line, sizeof(line), "%s", why);
         text_mask(line);
         log_refusal(call->api, &call->api->refusals, http_exchange_peer(call->exchange), NULL,
                     line);
+}
+
+int api_call_refuse(ApiCall *call, int status, const char *why) {
+        api_call_log_refusal(call, why);
         return api_call_error(call, status, "%s", why);
 }
 
@@ -112,8 +116,9 @@ void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit,
                         "%s, but the machine could not look up the name and the groups of %s", why,
                         access_user(peer, user));
         else
-                api_reply_error(api, exchange, 403, "%s, but %s has %s", why,
-                                access_user(peer, user), role_to_string(role));
+                api_reply_error(api, exchange, 403, "%s, but %s has %s%s", why,
+                                access_user(peer, user), role_to_string(role_without_sets(role)),
+                                role_without_sets(role) == role ? "" : " only for some sets");
 }
 
 /* Changes */

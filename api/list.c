@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 
+#include "api/scope.h"
 #include "lib/unit/unit-name.h"
 
 char *list_parameter(const HttpExchange *exchange, const char *name) {
@@ -157,8 +158,8 @@ static char *make_token(const ListCall *list, const char *last) {
 
         if (list->then && list->kind == RECORD_UNIT)
                 key = api_call_hide_key(&list->call, last, last);
-        else if (list->then && strchr(last, '/'))
-                key = api_call_hide_key(&list->call, last, strchr(last, '/') + 1);
+        else if (list->then)
+                key = api_call_hide_machine_key(&list->call, last);
         else
                 key = strdup(last);
         return key ? page_token_encode(list->call.token_limit, list->call.revision, key) : NULL;
@@ -171,6 +172,7 @@ int list_reply(ListCall *list, Page page, const char *last) {
         if (last)
                 token = make_token(list, last);
         page.next_page_token = token;
+        page.is_limited = list->kind == RECORD_MACHINE && api_call_hides_machines(&list->call);
         page.is_terse = list->is_terse && page.n_states > 0;
         for (size_t i = 0; !list->wants_facts && i < page.n_states; i++)
                 page.states[i].facts = (UnitFacts){ 0 };

@@ -10,11 +10,14 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 
 /* GET machines */
+
+enum { ID_DIGITS = 32 }; /* machine-id(5) */
 
 typedef struct MachinesCall {
         ListCall list;
@@ -144,6 +147,14 @@ static int machines_start(ApiCall *call) {
                                               LIST_HOSTS_MAX);
                 if (r < 0)
                         return r;
+        }
+        /* A limited role knows a whole ID from its units' history, and needs the address for their
+         * journals there. */
+        if (api_call_hides_machines(call) &&
+            strlen(machines->list.machine_prefix ?: "") == ID_DIGITS) {
+                if (strlist_add_once(&call->scope.machines, machines->list.machine_prefix) < 0)
+                        return -ENOMEM;
+                strlist_sort(&call->scope.machines);
         }
         return list_read(&machines->list, RECORD_MACHINE, on_machines);
 }

@@ -15,6 +15,7 @@ api = static_library('api', [
     'metrics.c', 'state/service-metrics.c',
     'page-token.c',
     'routes.c', 'scope-hide.c',
+    'scope-sees.c',
     'scope.c',
     'secrets.c',
     'doctor/access.c',

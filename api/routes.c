@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/scope.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
 
@@ -176,6 +177,15 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 api_call_proceed(call, api_call_enter_scope(call, route->flags));
 }
 
+/* Does the route admit this limited role? scope.c then keeps the client within its sets. */
+static bool admits_limited(const ApiRoute *route, Role role) {
+        if (!role_is_limited(role) || !(route->flags & ROUTE_LIMITS))
+                return false;
+        if (role == ROLE_DEPLOY)
+                return route->flags & ROUTE_DEPLOY;
+        return role_without_sets(role) >= route->role || (route->flags & ROUTE_EXEC);
+}
+
 /* Does the client have the role that the request's route needs? If not, answers and returns false. */
 static bool api_route_admit(Api *api, HttpExchange *exchange) {
         const char *raw = http_exchange_path(exchange), *name = NULL;
@@ -187,12 +197,10 @@ static bool api_route_admit(Api *api, HttpExchange *exchange) {
         const Role listed = route && route->method == method ? route->role : ROLE_VIEW;
         /* An undecodable path needs admin: if memory was the cause, api_route() may yet decode it. */
         const Role needed = path ? listed : ROLE_ADMIN;
-        const bool admits_deploy = route && route->method == method &&
-                                   (route->flags & ROUTE_DEPLOY_ANY);
         const Role role = api_role(api, exchange);
         char what[400];
 
-        if (role >= needed || (role == ROLE_DEPLOY && admits_deploy))
+        if (role >= needed || (route && route->method == method && admits_limited(route, role)))
                 return true;
 
         (void)snprintf(what, sizeof(what), "%s %s", verbs[method], path ? path : raw);

@@ -1,12 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Keeps the names of other sets' units out of the replies to the role deploy. Lists leave such units
- * out, but their names also occur in reasons, in the log of a deployment, and in page tokens. */
+/* Keeps other sets out of the replies to a limited role. Lists leave their units out, but the names
+ * also occur in reasons, in the log of a deployment, and in page tokens. Of machines, view and operate
+ * learn only the names and addresses of those that have their units. */
 
 #include "api/api-private.h"
+#include "api/scope.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
+#include "lib/model/entity/access.h"
+#include "lib/model/entity/endpoint.h"
+#include "lib/model/entity/history.h"
+#include "lib/model/entity/secret.h"
 #include "lib/model/entity/service.h"
+#include "lib/model/entity/versions.h"
+#include "lib/model/json/fields.h"
 #include "lib/unit/quadlet.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789:_.@\\-"
@@ -18,14 +27,15 @@ static bool is_hidden(const ApiCall *call, const char *word) {
 
         if (!dot || dot == word || !unit_suffix_is_valid(dot + 1))
                 return false;
+        if (api_call_sees_unit(call, word))
+                return false;
         FOREACH_IN_ARRAY (char *, own, call->scope.units.items, call->scope.units.n_items)
-                if (streq(*own, word) || streq(quadlet_service(*own, &room), word))
+                if (streq(quadlet_service(*own, &room), word))
                         return false;
         return true;
 }
 
-/* Replaces each hidden name in the owned `*text`, which may be NULL. */
-static int hide_in_text(const ApiCall *call, const char **text) {
+int api_call_hide_in_text(const ApiCall *call, const char **text) {
         _cleanup_(buf_done) Buf out = buf_make(API_REPLY_MAX_BYTES);
         int r = 0;
 
@@ -53,26 +63,152 @@ static int hide_in_text(const ApiCall *call, const char **text) {
         return r;
 }
 
-static int hide_in_state(const ApiCall *call, UnitState *state) {
+/* Such a reason tells of the metadata, the memory and the units of many machines. */
+const char *api_call_hide_placement(const ApiCall *call, const char *why) {
+        if (!why || !api_call_hides_machines(call))
+                return why;
+        return "the cluster cannot place it now; an admin can see why";
+}
+
+static int hide_in_unit(const ApiCall *call, void *value) {
+        return api_call_hide_in_text(call, &((Unit *)value)->why);
+}
+
+static int hide_in_wait(const ApiCall *call, void *value) {
+        return api_call_hide_in_text(call, &((WaitResult *)value)->why);
+}
+
+static int hide_in_state(const ApiCall *call, void *value) {
+        UnitState *state = value;
+
         /* Only those who change units need these. */
         free_text(TAKE(state->relations.needs));
         free_text(TAKE(state->relations.after));
         free_text(TAKE(state->relations.before));
         free_text(TAKE(state->excluded));
-        return hide_in_text(call, &state->why) ?: hide_in_text(call, &state->fell);
+        return api_call_hide_in_text(call, &state->data_warning) ?: api_call_hide_in_text(call, &state->why) ?: api_call_hide_in_text(call, &state->fell);
 }
 
-static int hide_in_page(const ApiCall *call, Page *page) {
-        int r = 0;
+/* Keeps what is needed to name the machine, and to read a journal there. */
+static int strip_machine(Machine *machine) {
+        const char *hostname = machine_hostname(machine);
+        Machine bare = { .missing_since_s = machine->missing_since_s,
+                         .id = TAKE(machine->id),
+                         .primary_ip = TAKE(machine->primary_ip),
+                         .api = TAKE(machine->api),
+                         .level = machine->level,
+                         .has_level = machine->has_level };
+        const int r = hostname ? metadata_set(&bare.facts, "hostname", hostname) : 0;
 
-        FOREACH_IN_ARRAY (Unit, unit, page->units, page->n_units)
-                r = r ?: hide_in_text(call, &unit->why);
-        FOREACH_IN_ARRAY (UnitState, state, page->states, page->n_states)
-                r = r ?: hide_in_state(call, state);
-        FOREACH_IN_ARRAY (Machine, machine, page->machines, page->n_machines)
-                r = r ?: hide_in_text(call, &machine->unhealthy);
+        machine_done(machine);
+        *machine = bare;
         return r;
 }
+
+static int hide_machines(const ApiCall *call, Machine *machines, size_t *n_machines) {
+        int r = 0;
+
+        for (size_t i = *n_machines; i-- > 0;)
+                if (!api_call_hides_machines(call))
+                        r = r ?: api_call_hide_in_text(call, &machines[i].unhealthy);
+                else if (api_call_sees_machine(call, machines[i].id))
+                        r = r ?: strip_machine(&machines[i]);
+                else {
+                        machine_done(&machines[i]);
+                        array_remove(machines, n_machines, i, sizeof(*machines));
+                }
+        return r;
+}
+
+static int hide_in_page(const ApiCall *call, void *value) {
+        Page *page = value;
+        int r = hide_machines(call, page->machines, &page->n_machines);
+
+        FOREACH_IN_ARRAY (Unit, unit, page->units, page->n_units)
+                r = r ?: hide_in_unit(call, unit);
+        FOREACH_IN_ARRAY (UnitState, state, page->states, page->n_states)
+                r = r ?: hide_in_state(call, state);
+        return r;
+}
+
+static int hide_in_pause(const ApiCall *call, void *value) {
+        PauseRecord *pause = value;
+        const int r = hide_machines(call, pause->machines, &pause->n_machines);
+
+        pause->limit = pause->n_more = 0;
+        if (pause->n_machines == 0)
+                pause->since_s = 0;
+        return r;
+}
+
+/* Keeps the times of restores, which commands check. That machines are not back since
+ * one stays known, too: it keeps a unit from starting on empty data. */
+static int hide_in_cluster(const ApiCall *call, void *value) {
+        ClusterRecord *cluster = value;
+        ClusterRecord bare = { .epoch = cluster->epoch, .restored_s = cluster->restored_s };
+        const int r = cluster->awaited.n_items > 0 ? strlist_add(&bare.awaited, "(hidden)") : 0;
+
+        (void)call;
+        cluster_record_done(cluster);
+        *cluster = bare;
+        return r;
+}
+
+static int hide_in_data(const ApiCall *call, void *value) {
+        DataList *list = value;
+
+        FOREACH_IN_ARRAY (DataRecord, data, list->items, list->n_items)
+                if (!api_call_sees_unit(call, data->from))
+                        free_text(TAKE(data->from));
+        return 0;
+}
+
+/* Events */
+
+bool api_call_sees_event(const ApiCall *call, const Event *event) {
+        switch (event->kind) {
+        case EVENT_MARK:
+        case EVENT_PRESENT:
+        case EVENT_GAP:
+                return true;
+        case EVENT_MEMBER:
+        case EVENT_LEAVING:
+        case EVENT_GONE:
+        case EVENT_EVICTED:
+                return api_call_sees_machine(call, event->machine);
+        default:
+                return api_call_sees_unit(call, event->unit);
+        }
+}
+
+static int hide_in_event(const ApiCall *call, void *value) {
+        Event *event = value;
+
+        if (event->kind != EVENT_GAP && !event->unit) {
+                free_text(TAKE(event->why));
+                free_text(TAKE(event->by));
+                event->n_machines = 0;
+        }
+        if (event->why && (event->kind == EVENT_PLACED || event->kind == EVENT_UNPLACED)) {
+                _cleanup_(freep) const char *why = TAKE(event->why);
+
+                if (text_copy(api_call_hide_placement(call, why), &event->why) < 0)
+                        return -ENOMEM;
+        }
+        return api_call_hide_in_text(call, &event->why) ?: api_call_hide_in_text(call, &event->waits)
+                       ?: api_call_hide_in_text(call, &event->fell) ?: api_call_hide_in_text(call, &event->reason);
+}
+
+static int hide_in_history(const ApiCall *call, void *value) {
+        HistoryPage *page = value;
+        int r = 0;
+
+        FOREACH_IN_ARRAY (Event, event, page->events, page->n_events)
+                r = r ?: hide_in_event(call, event);
+        return r;
+}
+
+/* Updates */
 
 /* An update also restarts the units of other sets that require its own. */
 static void drop_hidden(const ApiCall *call, StrList *entries) {
@@ -87,89 +223,129 @@ static void drop_hidden(const ApiCall *call, StrList *entries) {
         }
 }
 
-static int hide_in_update(const ApiCall *call, UpdateRecord *update) {
+static int hide_in_update(const ApiCall *call, void *value) {
+        UpdateRecord *update = value;
         StrList *lists[] = { &update->services,           &update->taken,
                              &update->failures,           &update->progress.failed,
                              &update->progress.blameless, &update->progress.placed,
                              &update->progress.pending,   &update->progress.dependents,
                              &update->progress.awaited };
-        int r = hide_in_text(call, &update->error);
+        int r;
 
+        /* These are for the client of a deployment, and may quote the reasons of placements. */
+        if (api_call_hides_machines(call)) {
+                free_text(TAKE(update->error));
+                free_text(TAKE(update->owner));
+                strlist_done(&update->log);
+        }
+        r = api_call_hide_in_text(call, &update->error);
         FOREACH_IN_ARRAY (StrList *, list, lists, ELEMENTSOF(lists))
                 drop_hidden(call, *list);
         FOREACH_IN_ARRAY (char *, line, update->log.items, update->log.n_items) {
                 const char *text = *line;
 
-                r = r ?: hide_in_text(call, &text);
+                r = r ?: api_call_hide_in_text(call, &text);
                 *line = (char *)text;
         }
         return r;
 }
 
-/* The replies that can have such names. */
-typedef union Reply {
-        Page page;
-        Unit unit;
-        UnitState state;
-        UpdateRecord update;
-        UpdateList updates;
-        ReleasesRecord releases;
-} Reply;
-
-static int hide_in_reply(const ApiCall *call, const Schema *schema, Reply *reply) {
+static int hide_in_updates(const ApiCall *call, void *value) {
+        UpdateList *list = value;
         int r = 0;
 
-        if (schema == &page_schema)
-                return hide_in_page(call, &reply->page);
-        if (schema == &unit_schema)
-                return hide_in_text(call, &reply->unit.why);
-        if (schema == &unit_state_schema)
-                return hide_in_state(call, &reply->state);
-        if (schema == &update_record_schema)
-                return hide_in_update(call, &reply->update);
-        if (schema == &releases_record_schema)
-                drop_hidden(call, &reply->releases.services);
-        else
-                FOREACH_IN_ARRAY (UpdateRecord, update, reply->updates.items,
-                                  reply->updates.n_items)
-                        r = r ?: hide_in_update(call, update);
+        FOREACH_IN_ARRAY (UpdateRecord, update, list->items, list->n_items)
+                r = r ?: hide_in_update(call, update);
         return r;
 }
 
-static bool is_reply(const Schema *schema) {
-        return schema == &page_schema || schema == &unit_schema || schema == &unit_state_schema ||
-               schema == &update_record_schema || schema == &update_list_schema ||
-               schema == &releases_record_schema;
+static int hide_in_releases(const ApiCall *call, void *value) {
+        drop_hidden(call, &((ReleasesRecord *)value)->services);
+        return 0;
 }
 
+/* Replies */
+
+/* All that a limited role may get. Without `hide`, the handler has put in only what the client sees. */
+static const struct {
+        const Schema *schema;
+        int (*hide)(const ApiCall *call, void *value);
+} replies[] = {
+        { &cluster_record_schema, hide_in_cluster },
+        { &data_list_schema, hide_in_data },
+        { &domains_record_schema },
+        { &event_schema, hide_in_event },
+        { &history_page_schema, hide_in_history },
+        { &page_schema, hide_in_page },
+        { &pause_record_schema, hide_in_pause },
+        { &releases_record_schema, hide_in_releases },
+        { &secret_list_schema },
+        { &service_list_schema },
+        { &set_record_schema },
+        { &unit_schema, hide_in_unit },
+        { &unit_state_schema, hide_in_state },
+        { &unit_versions_schema },
+        { &update_list_schema, hide_in_updates },
+        { &update_record_schema, hide_in_update },
+        { &usages_schema },
+        { &wait_result_schema, hide_in_wait },
+        { &whoami_schema },
+};
+
 int api_call_encode(const ApiCall *call, const Schema *schema, const void *value, Buf *ret_body) {
-        Reply reply;
+        _cleanup_(freep) void *copy = NULL;
+        size_t i = 0;
         int r = schema_append(schema, value, ret_body);
 
-        if (r < 0 || !api_call_is_confined(call) || !is_reply(schema))
+        if (r < 0 || !api_call_is_confined(call))
                 return r;
+        while (i < ELEMENTSOF(replies) && replies[i].schema != schema)
+                i++;
+        if (i == ELEMENTSOF(replies))
+                return -EPERM;
+        if (!replies[i].hide)
+                return 0;
+
         /* `value` borrows its strings, and a page cannot be copied in another way. */
-        r = schema_decode(schema, ret_body->data, ret_body->n_bytes, &reply, NULL);
+        copy = calloc(1, schema->n_bytes);
+        r = copy ? schema_decode(schema, ret_body->data, ret_body->n_bytes, copy, NULL) : -ENOMEM;
         buf_clear(ret_body);
         if (r < 0)
                 return r;
-        r = hide_in_reply(call, schema, &reply) ?: schema_append(schema, &reply, ret_body);
-        schema_done(schema, &reply);
+        r = replies[i].hide(call, copy) ?: schema_append(schema, copy, ret_body);
+        schema_done(schema, copy);
         return r;
 }
 
-/* No name has a '~', which sorts after all their characters. The scope's units are sorted. */
-char *api_call_hide_key(const ApiCall *call, const char *key, const char *unit) {
-        const int n_before = (int)(unit - key);
+/* Page tokens */
 
-        if (!api_call_is_confined(call) || strlist_has(&call->scope.units, unit))
-                return strdup(key);
-        FOREACH_IN_ARRAY (char *, own, call->scope.units.items, call->scope.units.n_items)
-                if (strcmp(*own, unit) > 0) {
+/* The first bytes of `prefix`, and a word just before the first of the sorted `names` that follows
+ * `name`. No name has a '~', which sorts after all their characters. */
+static char *key_before_next(const StrList *names, const char *name, const char *prefix,
+                             int n_prefix_bytes) {
+        FOREACH_IN_ARRAY (char *, own, names->items, names->n_items)
+                if (strcmp(*own, name) > 0) {
                         const int n_stem = (int)strlen(*own) - 1;
 
-                        return text_format("%.*s%.*s%c~", n_before, key, n_stem, *own,
+                        return text_format("%.*s%.*s%c~", n_prefix_bytes, prefix, n_stem, *own,
                                            (*own)[n_stem] - 1);
                 }
-        return text_format("%.*s~", n_before, key);
+        return text_format("%.*s~", n_prefix_bytes, prefix);
+}
+
+char *api_call_hide_key(const ApiCall *call, const char *key, const char *unit) {
+        if (api_call_sees_unit(call, unit))
+                return strdup(key);
+        return key_before_next(&call->scope.units, unit, key, (int)(unit - key));
+}
+
+char *api_call_hide_machine_key(const ApiCall *call, const char *key) {
+        const char *slash = strchr(key, '/');
+        _cleanup_(freep) char *machine = strndup(key, strcspn(key, "/"));
+
+        if (!machine)
+                return NULL;
+        if (api_call_sees_machine(call, machine))
+                return slash ? api_call_hide_key(call, key, slash + 1) : strdup(key);
+        return key_before_next(&call->scope.machines, machine, "", 0);
 }

@@ -4,6 +4,7 @@
  * (docs/reference/api.md). */
 
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
@@ -75,14 +76,22 @@ enum { VERSIONS_PAGE_KEYS = 16 /* each may have CIPHER_DATA_MAX_BYTES */ };
 typedef struct SecretsCall {
         ApiCall call;
         SecretList list;
+        StrList files; /* for a limited role: the hashes of its units' contents... */
+        StrList used;  /* ...and the secrets that these name */
 } SecretsCall;
 
+static SecretsCall *secrets_of(ApiCall *call) {
+        return container_of(call, SecretsCall, call);
+}
+
 static SecretList *list_of(ApiCall *call) {
-        return &container_of(call, SecretsCall, call)->list;
+        return &secrets_of(call)->list;
 }
 
 static void secrets_done(ApiCall *call) {
         secret_list_done(list_of(call));
+        strlist_done(&secrets_of(call)->files);
+        strlist_done(&secrets_of(call)->used);
 }
 
 int list_take_secret(SecretList *list, const Record *record) {
@@ -110,6 +119,11 @@ int list_take_secret(SecretList *list, const Record *record) {
 }
 
 static int list_take(ApiCall *call, const Record *record) {
+        const char *name = record->key.kind == RECORD_CURRENT ? record->key.unit
+                                                              : record->key.machine;
+
+        if (api_call_is_confined(call) && !strlist_has(&secrets_of(call)->used, name))
+                return 0;
         return list_take_secret(list_of(call), record);
 }
 
@@ -123,10 +137,46 @@ static int list_read_versions(ApiCall *call) {
         return api_call_scan(call, (ApiScan){ range, list_take, list_answer });
 }
 
-static int list_start(ApiCall *call) {
+static int list_read_current(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
 
         return api_call_scan(call, (ApiScan){ range, list_take, list_read_versions });
+}
+
+static void list_file_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_FILE, .unit = secrets_of(call)->files.items[i] };
+}
+
+static int list_file_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const int r = api_page_parse(page, &file);
+
+        (void)i;
+        return file ? secret_names(file, &secrets_of(call)->used) : r;
+}
+
+static int list_read_files(ApiCall *call) {
+        return api_call_fetch(call, secrets_of(call)->files.n_items, list_file_range,
+                              list_file_take, list_read_current);
+}
+
+static void list_unit_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_UNIT, .unit = call->scope.units.items[i] };
+}
+
+static int list_unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        const Record *record = api_page_record(page);
+
+        (void)i;
+        if (!record || record->is_bad)
+                return 0;
+        return strlist_add_once(&secrets_of(call)->files, record->unit.file);
+}
+
+/* Only a limited role has units in its scope. It sees the secrets that they use. */
+static int list_start(ApiCall *call) {
+        return api_call_fetch(call, call->scope.units.n_items, list_unit_range, list_unit_take,
+                              list_read_files);
 }
 
 const ApiHandler api_secrets_list = { list_start, sizeof(SecretsCall), .done = secrets_done,

@@ -10,6 +10,7 @@
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
+#include "api/scope.h"
 #include "lib/base/collections/array.h"
 
 enum { REPORTS_PER_PAGE = 4 }; /* each may have most of a megabyte */
@@ -61,7 +62,8 @@ static int take_report(ApiCall *call, const Record *record) {
         if (!is_answer(memory, record))
                 return 0;
         for (size_t i = 0; r == 0 && i < usages->n_items; i++)
-                r = usages_add(&memory->usages, usages->items[i]);
+                if (api_call_sees_unit(call, usages->items[i].unit))
+                        r = usages_add(&memory->usages, usages->items[i]);
         return r;
 }
 

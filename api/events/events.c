@@ -11,12 +11,17 @@
  *
  * Any store error ends the reply. The client then asks again from its last revision, here or on another
  * machine. That fails if the revision has been compacted. So "marks", lines with only a revision, keep
- * the client close to the store's revision, which in a shared etcd also rises without any event. */
+ * the client close to the store's revision, which in a shared etcd also rises without any event.
+ *
+ * A limited role gets the events of its units, and of the machines that they name. If a commit adds a
+ * unit or a machine, its lines are dropped: the stream pauses, reads what is new, and takes the commit
+ * again. */
 
 #include <inttypes.h>
 
 #include "api/api-private.h"
 #include "api/events/query.h"
+#include "api/scope.h"
 #include "lib/registry/changes.h"
 #include "lib/store/space.h"
 
@@ -35,6 +40,14 @@ enum {
 static const RecordKind listed_kinds[] = { RECORD_MACHINE,   RECORD_LEADER, RECORD_PAUSE,
                                            RECORD_OPERATION, RECORD_UNIT,   RECORD_PLACEMENT,
                                            RECORD_JOB,       RECORD_STATE };
+
+/* What the stream of a limited role keeps. */
+typedef struct EventsLimit {
+        Buf held;         /* the lines of the current commit */
+        bool is_outdated; /* the scope must be read again */
+        StrList untold;   /* machines of the scope that must be listed before further events */
+        StrList former;   /* units that were in the scope: their end is still reported */
+} EventsLimit;
 
 typedef struct EventsCall {
         ApiCall call;
@@ -61,6 +74,7 @@ typedef struct EventsCall {
         Buf lines;
         size_t n_sent_bytes; /* how much of `lines` has been sent */
         bool is_sending;     /* the connection has not taken the last piece yet */
+        EventsLimit limit;
         RegistryChanges changes;
         LoopDeferred turn;
         LoopDeferred taken;
@@ -81,15 +95,53 @@ static void events_end(EventsCall *events) {
         loop_defer(events_loop(events), &events->turn);
 }
 
-static void events_add(EventsCall *events, const Event *event) {
+static int limit_note_machine(EventsCall *events, const char *machine) {
+        StrList *machines = &events->call.scope.machines;
+        int r;
+
+        if (!machine || api_call_sees_machine(&events->call, machine))
+                return 0;
+        r = strlist_add(machines, machine) ?: strlist_add(&events->limit.untold, machine);
+        strlist_sort(machines);
+        return r;
+}
+
+static int limit_append(EventsCall *events, const Event *event, Buf *lines) {
+        _cleanup_(buf_done) Buf line = buf_make(EVENTS_LINES_MAX_BYTES);
+        const bool is_end = event->kind == EVENT_DESTROYED || event->kind == EVENT_REMOVED;
+
+        if (!api_call_sees_event(&events->call, event) &&
+            !(is_end && strlist_has(&events->limit.former, event->unit)))
+                return 0;
+        return limit_note_machine(events, event->machine)
+                       ?: limit_note_machine(events, event->from)
+                       ?: api_call_encode(&events->call, &event_schema, event, &line)
+                       ?: buf_printf(lines, "%s\n", line.data);
+}
+
+static bool limit_is_behind(const EventsLimit *limit) {
+        return limit->is_outdated || limit->untold.n_items > 0;
+}
+
+static int events_append(EventsCall *events, const Event *event, Buf *lines) {
+        if (api_call_is_confined(&events->call))
+                return limit_append(events, event, lines);
+        return event_encode(event, lines) ?: buf_append(lines, "\n", 1);
+}
+
+static void events_add_to(EventsCall *events, const Event *event, Buf *lines) {
         if (event->kind == EVENT_UNKNOWN || events->state == EVENTS_ENDING)
                 return;
         /* End the reply on a reconnection: the watch would not notice a restored store. */
         if (count_connections(events->call.api) != events->n_connections ||
-            event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
+            events_append(events, event, lines) < 0)
                 events_end(events);
         else
                 loop_defer(events_loop(events), &events->turn);
+}
+
+static void events_add(EventsCall *events, const Event *event) {
+        events_add_to(events, event, &events->lines);
 }
 
 static void events_mark(EventsCall *events, EventKind kind) {
@@ -98,6 +150,7 @@ static void events_mark(EventsCall *events, EventKind kind) {
         events->marked = events->revision;
         events_add(events, &(Event){ .kind = kind,
                                      .revision = (uint64_t)events->revision,
+                                     .is_limited = api_call_is_confined(&events->call),
                                      .is_store_full = space.is_full });
 }
 
@@ -116,17 +169,40 @@ static void on_record(RegistryChanges *changes, const Record *record) {
         EventsCall *events = container_of(changes, EventsCall, changes);
         Event event = event_of_record(record);
 
+        events->limit.is_outdated |= api_call_scope_is_outdated(&events->call, record);
         if (event_is_repeated(record))
                 return;
         if (record->mod_revision > events->asked_at)
                 event.at_ms = api_call_wall_us(&events->call) / US_PER_MS;
-        events_add(events, &event);
+        events_add_to(events, &event,
+                      api_call_is_confined(&events->call) ? &events->limit.held : &events->lines);
+}
+
+/* Passes the lines of a commit on. Returns false if the commit must be taken again. */
+static bool limit_commit(EventsCall *events) {
+        _cleanup_(buf_done) Buf held = events->limit.held;
+
+        events->limit.held = buf_make(EVENTS_LINES_MAX_BYTES);
+        if (events->state != EVENTS_WATCHING)
+                return true;
+        if (limit_is_behind(&events->limit))
+                events->state = EVENTS_PAUSED;
+        else if (held.n_bytes == 0 || buf_append(&events->lines, held.data, held.n_bytes) == 0)
+                return true;
+        else
+                events->state = EVENTS_ENDING;
+        loop_defer(events_loop(events), &events->turn);
+        return false;
 }
 
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         EventsCall *events = container_of(changes, EventsCall, changes);
         size_t max_bytes = events->is_sending ? EVENTS_PAUSE_BYTES : EVENTS_BURST_BYTES;
 
+        if (!limit_commit(events)) {
+                registry_changes_stop(changes);
+                return;
+        }
         events->revision = revision;
         events->quiet_at = 0;
         if (revision >= events->asked_at)
@@ -191,6 +267,7 @@ static int events_probe(EventsCall *events, int64_t revision, ApiReadStep then) 
 static int on_quiet(ApiCall *call, const RegistryPage *page) {
         EventsCall *events = container_of(call, EventsCall, call);
 
+        loop_defer(events_loop(events), &events->turn); /* limit_catch_up() waits for this read */
         events->quiet_at = page->revision;
         events->quiet_us = 0;
         if (events->quiet_at > events->revision && !registry_write_is_pending(&call->write))
@@ -255,6 +332,49 @@ static void events_list(EventsCall *events) {
         api_call_proceed(&events->call, api_call_read(&events->call, &range, on_page));
 }
 
+static int limit_on_scope(ApiCall *call) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        events->limit.is_outdated = false;
+        loop_defer(events_loop(events), &events->turn);
+        return 0;
+}
+
+static int limit_on_machine(ApiCall *call, const RegistryPage *page) {
+        EventsCall *events = container_of(call, EventsCall, call);
+        StrList *untold = &events->limit.untold;
+
+        free(untold->items[--untold->n_items]);
+        if (page->n_records > 0) {
+                Event event = event_of_record(page->records);
+
+                event.is_listed = true;
+                events_add(events, &event);
+        }
+        loop_defer(events_loop(events), &events->turn);
+        return 0;
+}
+
+/* Reads the scope again, or else one of the machines that the client does not know yet. */
+static int limit_catch_up(EventsCall *events) {
+        EventsLimit *limit = &events->limit;
+        ApiCall *call = &events->call;
+
+        if (registry_read_is_pending(&call->read))
+                return 0;
+        if (!limit->is_outdated)
+                return api_call_read(
+                        call,
+                        &(RegistryRange){
+                                { RECORD_MACHINE, limit->untold.items[limit->untold.n_items - 1] },
+                                .revision = events->revision },
+                        limit_on_machine);
+        for (size_t i = 0; i < call->scope.units.n_items; i++)
+                if (strlist_add_once(&limit->former, call->scope.units.items[i]) < 0)
+                        return -ENOMEM;
+        return api_call_read_scope(call, limit_on_scope);
+}
+
 /* Sending */
 
 static void events_finish(EventsCall *events) {
@@ -295,6 +415,8 @@ static void on_turn(LoopDeferred *deferred) {
                 events_finish(events);
         else if (events->state == EVENTS_LISTING && events->i_kind < ELEMENTSOF(listed_kinds))
                 events_list(events);
+        else if (events->state != EVENTS_WATCHING && limit_is_behind(&events->limit))
+                api_call_proceed(&events->call, limit_catch_up(events));
         else if (events->state != EVENTS_WATCHING)
                 events_watch(events);
 }
@@ -317,6 +439,8 @@ static int events_begin(EventsCall *events) {
                                       " is not in the store's history, which reaches from %" PRId64
                                       " to %" PRId64,
                                       events->query.after, events->revision, events->asked_at);
+        if (!events->query.lists && strlist_copy(&call->scope.machines, &events->limit.untold) < 0)
+                return -ENOMEM;
         api_call_begin_lines(call);
         http_reply_when_taken(call->exchange, &events->taken);
         events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
@@ -385,6 +509,9 @@ static void events_done(ApiCall *call) {
 
         free(events->last_key);
         buf_done(&events->lines);
+        buf_done(&events->limit.held);
+        strlist_done(&events->limit.untold);
+        strlist_done(&events->limit.former);
         call->api->n_event_streams--;
 }
 
@@ -394,6 +521,7 @@ static int events_start(ApiCall *call) {
         Diag diag = { 0 };
 
         events->lines = buf_make(EVENTS_LINES_MAX_BYTES);
+        events->limit.held = buf_make(EVENTS_LINES_MAX_BYTES);
         events->turn.fn = on_turn;
         events->taken.fn = on_taken;
         events->heartbeat.fn = on_heartbeat;

@@ -11,6 +11,7 @@
 
 #include "api/api-private.h"
 #include "api/events/query.h"
+#include "api/scope.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "lib/model/level.h"
@@ -88,7 +89,8 @@ static int on_event(Event *event, void *userdata) {
         HistoryPosition *at = &history->at;
         Match *match;
 
-        if (!history_query_matches(&history->request.query, event))
+        if (!api_call_sees_event(&history->call, event) ||
+            !history_query_matches(&history->request.query, event))
                 return 0;
         *at = (HistoryPosition){ history_event_end_ms(event), event->revision, at->batch,
                                  at->line + 1 };

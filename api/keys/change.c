@@ -27,6 +27,7 @@ typedef struct ChangeCall {
         size_t n_changes;     /* records to change, including those that exceed this write */
         size_t n_invitations; /* invitations that this write changes */
         bool is_known;        /* some record is about this person, machine or key */
+        bool is_limited;      /* the person has view or operate only for some sets */
 } ChangeCall;
 
 static ChangeCall *change_of(ApiCall *call) {
@@ -37,6 +38,7 @@ static void change_done(ApiCall *call) {
         ChangeCall *change = change_of(call);
 
         revocation_request_done(&change->whom);
+        role_request_done(&change->role);
         discard_request_done(&change->discard);
         key_list_done(&change->answer);
 }
@@ -62,8 +64,10 @@ static void change_audit(ApiCall *call) {
                 api_call_log(call, (LogSubject){ .action = "revoke" }, what);
                 return;
         case CHANGE_ROLE:
-                (void)snprintf(what, sizeof(what), "%s %s", change->whom.person,
-                               role_to_string(change->role.role));
+                (void)snprintf(
+                        what, sizeof(what), "%s %s", change->whom.person,
+                        api_role_text(change->role.role, &change->role.sets, change->role.may_exec)
+                                .text);
                 api_call_log(call, (LogSubject){ .action = "role" }, what);
                 return;
         case CHANGE_DISCARD:
@@ -120,8 +124,12 @@ static void change_token(ChangeCall *change, const Record *stored) {
         change->is_known = true;
         if (change->verb == CHANGE_REVOKE)
                 next.token.is_revoked = true;
-        else if (stored->token.role != ROLE_DEPLOY) /* deploy invitations keep their role */
+        else if (stored->token.role != ROLE_DEPLOY) { /* deploy invitations keep their role */
+                change->is_limited |= role_is_limited(stored->token.role);
                 next.token.role = change->role.role;
+                next.token.sets = change->role.sets;
+                next.token.may_exec = change->role.may_exec;
+        }
         if (!token_record_equals(&next.token, &stored->token))
                 change->n_invitations += change_add(change, stored, &next);
 }
@@ -151,9 +159,12 @@ static int change_key(ChangeCall *change, const Record *stored) {
                 return 0;
 
         change->is_known = true;
-        if (change->verb == CHANGE_ROLE)
+        if (change->verb == CHANGE_ROLE) {
+                change->is_limited |= role_without_sets(key->role) != key->role;
                 key->role = change->role.role;
-        else if (key->revoked_s == 0) {
+                key->sets = change->role.sets;
+                key->may_exec = change->role.may_exec;
+        } else if (key->revoked_s == 0) {
                 key->revoked_s = api_call_wall_s(&change->call) ?: 1;
                 key->by = change->call.user;
         }
@@ -220,6 +231,11 @@ static int on_keys(ApiCall *call, const RegistryPage *page) {
 
         if (r < 0)
                 return r;
+        if (change->is_limited && !role_is_limited(change->role.role) && !change->role.lifts_limit)
+                return api_call_error(
+                        call, 409,
+                        "%s is limited to sets: name them with --set, or give --force for the whole cluster",
+                        whom->person);
         if (change->n_changes > 0 && shuts_out_machine(change, page))
                 return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_cluster);
         if (change->n_changes > 0)
@@ -256,7 +272,7 @@ static int change_attempt(ApiCall *call) {
         key_list_done(&change->answer);
         change->answer.n_invitations = n_invitations;
         change->n_changes = change->n_invitations = 0;
-        change->is_known = false;
+        change->is_known = change->is_limited = false;
         api_call_begin_write(call);
         if (change->verb == CHANGE_DISCARD || change->whom.person)
                 return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_TOKEN }, on_tokens);
@@ -284,7 +300,7 @@ static int role_start(ApiCall *call) {
                 return -ENOMEM;
         if (!api_call_decode_json(call, &role_request_schema, &change->role))
                 return 0;
-        return api_call_attempt(call);
+        return api_call_require_role(call, change->role.role, api_call_attempt);
 }
 
 const ApiHandler api_user_put = { role_start, sizeof(ChangeCall), .attempt = change_attempt,

@@ -159,6 +159,7 @@ static int read_key(ApiCall *call, const TokenRecord *token) {
                 .kind = request->kind,
                 .role = token ? token->role : ROLE_NONE,
                 .sets = token ? token->sets : (StrList){ 0 },
+                .may_exec = token && token->may_exec,
                 .name = token && token->name ? token->name : request->name,
                 .hostname = request->kind == HOLDER_MACHINE ? request->hostname : NULL,
                 .hardware = request->kind == HOLDER_MACHINE ? request->hardware : NULL,

@@ -6,6 +6,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 #include "lib/unit/unit-file.h"
 
 static const char revoked_word[] = "revoked";
@@ -54,10 +55,27 @@ static bool key_set(KnownKey *key, Role role, bool is_revoked, uint64_t now_us) 
         if (!is_changed)
                 return false;
 
-        if (is_revoked || role < key->role)
+        if (is_revoked || role < key->role || role_is_limited(key->role))
                 key->lowered_us = now_us;
         key->is_revoked = is_revoked;
         key->role = is_revoked ? ROLE_NONE : role;
+        return true;
+}
+
+/* Streams keep the sets with which they began, so other limits must close the key's connections.
+ * Returns whether they differ. */
+static bool key_set_limits(KnownKey *key, const KeyRecord *record, uint64_t now_us) {
+        const uint64_t before = key->limits;
+
+        if (!record || record->sets.n_items == 0)
+                return false;
+        key->limits = 1 + record->may_exec;
+        for (size_t i = 0; i < record->sets.n_items; i++)
+                key->limits = text_digest(key->limits, record->sets.items[i],
+                                          strlen(record->sets.items[i]) + 1);
+        if (before == 0 || before == key->limits)
+                return false;
+        key->lowered_us = now_us;
         return true;
 }
 
@@ -66,6 +84,7 @@ int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *r
         const Role role = record && record->kind == HOLDER_PERSON ? record->role : ROLE_NONE;
         const bool is_revoked = record && record->revoked_s > 0;
         KnownKey *key = find(table, fingerprint);
+        bool is_changed;
 
         if (!key && !is_revoked && role == ROLE_NONE)
                 return 0;
@@ -77,7 +96,8 @@ int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *r
                         return -ENOMEM;
                 (void)snprintf(key->fingerprint, sizeof(key->fingerprint), "%s", fingerprint);
         }
-        return key_set(key, role, is_revoked, now_us);
+        is_changed = key_set_limits(key, record, now_us);
+        return key_set(key, role, is_revoked, now_us) || is_changed;
 }
 
 void key_table_begin_list(KeyTable *table) {
@@ -143,7 +163,7 @@ static bool has_its_checksum(const char *text, size_t n_bytes) {
 }
 
 static bool parse_line(KeyTable *table, const char *text, size_t n_bytes) {
-        char line[FINGERPRINT_BYTES + sizeof("operate")] = "";
+        char line[FINGERPRINT_BYTES + sizeof("set-operate")] = "";
         const char *word = line + FINGERPRINT_BYTES;
         KeyRecord record = { .kind = HOLDER_PERSON };
 

@@ -18,6 +18,7 @@ typedef struct KnownKey {
         bool is_revoked;
         bool is_stored; /* the store is known to agree with this entry */
         Role role;
+        uint64_t limits; /* a digest of its sets and of `exec`; 0 until the store has named sets */
         uint64_t lowered_us; /* when it was revoked or demoted; 0 after key_table_settle() */
 } KnownKey;
 
@@ -39,7 +40,7 @@ const KnownKey *key_table_find(const KeyTable *table, const char *fingerprint);
 const char *key_table_refusal(const KeyTable *table, const char *fingerprint);
 
 /* Apply the store's record of a key; `record` is NULL if it is missing or unreadable. Returns 1 if a
- * role or revocation has changed, 0 if not, -ENOMEM, or -ENOBUFS if the table is full. */
+ * role, limit or revocation has changed, 0 if not, -ENOMEM, or -ENOBUFS if the table is full. */
 int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *record,
                     uint64_t now_us);
 

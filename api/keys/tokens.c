@@ -76,14 +76,14 @@ static void put_done(ApiCall *call) {
 
 static void put_audit(ApiCall *call) {
         const TokenRecord *token = &token_of(call)->request.token;
-        char what[160];
+        char what[400];
 
         if (token->kind == HOLDER_MACHINE) {
                 api_call_log(call, (LogSubject){ .action = "token-create" }, call->name);
                 return;
         }
         (void)snprintf(what, sizeof(what), "%s as %s, with the token %s", token->name,
-                       role_to_string(token->role), call->name);
+                       api_role_text(token->role, &token->sets, token->may_exec).text, call->name);
         api_call_log(call, (LogSubject){ .action = "invite" }, what);
 }
 
@@ -160,7 +160,7 @@ static int put_start(ApiCall *call) {
         request->token.created_s = api_call_wall_s(call);
         request->token.expires_s = request->token.created_s +
                                    (request->ttl_s ?: TOKEN_TTL_DEFAULT_S);
-        return api_call_attempt(call);
+        return api_call_require_role(call, request->token.role, api_call_attempt);
 }
 
 const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .attempt = put_read,

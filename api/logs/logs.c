@@ -15,6 +15,7 @@
 #include "api/api-private.h"
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/loop/program.h"
 #include "lib/model/record/history.h"

@@ -7,6 +7,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/model/machine-name.h"
 #include "lib/store/load.h"
 #include "lib/store/space.h"
@@ -91,7 +92,7 @@ static int read_restored(ApiCall *call) {
         if (*following && awaited_of(call)->n_items == 0)
                 return api_call_error(
                         call, 409, "machine %s is back, but has not finished following the restore",
-                        following);
+                        api_call_hides_machines(call) ? "(hidden)" : following);
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_restored);
 }
 

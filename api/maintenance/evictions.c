@@ -8,6 +8,7 @@
  */
 
 #include "api/api-private.h"
+#include "api/scope.h"
 #include "lib/model/machine-name.h"
 
 /* GET evictions */
@@ -18,6 +19,8 @@ static int on_pause(ApiCall *call, const Record *record) {
         if (record->is_bad)
                 return api_call_error(call, 500, "the record engine/brake is damaged: %s",
                                       record->why_bad ? record->why_bad : "");
+        if (api_call_is_confined(call))
+                return api_call_reply_value(call, &pause_record_schema, &record->pause);
         return api_call_reply_json(call, record->text, record->n_text_bytes);
 }
 

@@ -161,6 +161,7 @@ static const OpenApiOperation openapi_operations[] = {
 static const char introduction[] =
         "The API of fleetd, on /run/fleet.sock and, with a client certificate, at api_listen. "
         "x-fleet-role is the least role that an operation needs; root means root on the socket. "
+        "x-fleet-sets marks those that admit that role also if it is limited to sets. "
         "x-fleet-deploy marks those that also admit the role deploy, for its sets. "
         "Empty members are left out, and later versions may add members. docs/reference/api.md explains "
         "them.";
@@ -265,7 +266,9 @@ static void add_operation(json_t *paths, const OpenApiOperation *operation) {
                                   describe_responses(operation));
         char verb[sizeof("OPTIONS")] = "";
 
-        if (operation->flags & ROUTE_DEPLOY_ANY)
+        if (operation->flags & ROUTE_LIMITS)
+                (void)json_object_set_new(entry, "x-fleet-sets", json_true());
+        if (operation->flags & ROUTE_DEPLOY)
                 (void)json_object_set_new(entry, "x-fleet-deploy", json_true());
         if (operation->request.schema || operation->request.literal)
                 put(entry, "requestBody",

@@ -15,6 +15,7 @@
  */
 
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/entity.h"

@@ -6,6 +6,7 @@
  */
 
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/unit/unit-name.h"
 
 typedef struct StateCall {

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "api/list.h"
+#include "api/scope.h"
 #include "api/state/service-metrics.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
@@ -167,7 +168,7 @@ static int take_releases(ApiCall *call, const Record *record) {
         for (size_t i = 0; r == 0 && i < update->services.n_items; i++) {
                 Sum *sum = sum_find(call, update->services.items[i]);
 
-                if (!sum || sum->entry.update ||
+                if (!sum || sum->entry.update || !api_call_sees_set(call, record->key.unit) ||
                     (sum->entry.set && !streq(sum->entry.set, record->key.unit)))
                         continue;
                 sum->entry.release = update->to;
@@ -229,6 +230,10 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
 
 /* --- units --- */
 
+static bool is_skipped(const ApiCall *call, const Record *record) {
+        return record->is_bad || !api_call_sees_unit(call, record->key.unit);
+}
+
 static Sum *sum_get(ApiCall *call, const char *unit) {
         Sum *sum = sum_find(call, unit);
 
@@ -249,10 +254,10 @@ static int take_sample(Sum *sum, const Record *record) {
 /* Adds a unit to its service. A global unit is wanted on as many machines as report a state. */
 static int take_unit(ApiCall *call, const Record *record) {
         const UnitRecord *unit = &record->unit;
-        Sum *sum = record->is_bad ? NULL : sum_get(call, record->key.unit);
+        Sum *sum = is_skipped(call, record) ? NULL : sum_get(call, record->key.unit);
 
         if (!sum)
-                return record->is_bad ? 0 : -ENOMEM;
+                return is_skipped(call, record) ? 0 : -ENOMEM;
         if (unit->desired == JOB_STATE_LAUNCHED)
                 sum->entry.n_wanted = unit->scope == UNIT_SCOPE_GLOBAL ? sum->n_states
                                                                        : sum->entry.n_wanted + 1;
@@ -316,7 +321,8 @@ static int count_take(ApiCall *call, size_t i, const RegistryPage *page) {
         const Record *first = page->records;
         Sum *sum = sum_at(call, i);
 
-        if (page->n_records == 0 || first->is_bad || sum_find(call, first->key.unit) != sum ||
+        if (page->n_records == 0 || is_skipped(call, first) ||
+            sum_find(call, first->key.unit) != sum ||
             (uint64_t)page->n_in_range != sum->n_states + streq(first->key.unit, sum->entry.name))
                 return 0;
         sum->is_counted = true;
@@ -336,10 +342,10 @@ static int take_state(ApiCall *call, const Record *record) {
         const bool is_launched = state->state == JOB_STATE_LAUNCHED;
         const Health health =
                 health_judge(state, is_launched ? EXPECT_START : EXPECT_NOTHING).health;
-        Sum *sum = record->is_bad ? NULL : sum_get(call, record->key.unit);
+        Sum *sum = is_skipped(call, record) ? NULL : sum_get(call, record->key.unit);
 
         if (!sum)
-                return record->is_bad ? 0 : -ENOMEM;
+                return is_skipped(call, record) ? 0 : -ENOMEM;
         service_count(&sum->entry.count, state->active, health);
         sum->n_states++;
         sum->n_steady += is_launched && health_is_up(health) && health != HEALTH_PROVISIONAL;

@@ -14,6 +14,7 @@
 
 #include "api/units/read.h"
 
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 
@@ -208,7 +209,8 @@ static int placement_take(const UnitsCall *units, UnitsItem *item, const Record 
                 return -ENOMEM;
         if (text_copy(record->placement.machine, &item->machine) < 0)
                 return -ENOMEM;
-        return text_copy(record->placement.why, &item->why);
+        return text_copy(api_call_hide_placement(&units->list.call, record->placement.why),
+                         &item->why);
 }
 
 /* A record that is older than the unit belonged to a destroyed unit of that name. */

@@ -9,6 +9,7 @@
  * All is read at one revision.
  */
 
+#include "api/scope.h"
 #include "api/units/read.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
@@ -356,6 +357,8 @@ static int selection_start(ApiCall *call) {
                         TERMS_MAX);
         if (r < 0)
                 return r;
+        if (api_call_is_confined(call)) /* the lists have only its own units anyway */
+                return api_call_reply(call, 204, NULL);
         return api_call_get(call, (RecordKey){ RECORD_SET_INDEX }, on_index);
 }
 

@@ -12,6 +12,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "api/units/releases.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

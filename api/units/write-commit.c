@@ -9,6 +9,7 @@
  * earlier transactions of their own. In that case the transaction that refers to a content compares
  * that it still exists. */
 
+#include "api/scope.h"
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 
@@ -19,9 +20,14 @@ enum { PUT_OVERHEAD_BYTES = 512 };
 enum { RANGES_MAX = STORE_TXN_OPS_MAX / 2 /* most comparisons of units in one transaction */ };
 
 int write_refuse(WriteCall *write, int status, const char *name, const char *message) {
+        _cleanup_(freep) const char *shown = strdup(message);
+
+        if (!shown ||
+            (api_call_is_confined(&write->call) && api_call_hide_in_text(&write->call, &shown) < 0))
+                return -ENOMEM;
         if (write->is_batch)
-                return api_call_error(&write->call, status, "%s: %s", name, message);
-        return api_call_error(&write->call, status, "%s", message);
+                return api_call_error(&write->call, status, "%s: %s", name, shown);
+        return api_call_error(&write->call, status, "%s", shown);
 }
 
 int write_succeed(WriteCall *write) {

@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
@@ -299,6 +300,9 @@ static int write_accept(ApiCall *call, Unit *units, size_t n_units) {
 
         if (status != 0)
                 return api_call_error(call, status, "%s", diag.message);
+        for (size_t i = 0; i < n_units; i++)
+                if (!api_call_sees_unit(call, units[i].name))
+                        return api_call_refuse_scope(call, units[i].name);
         write->changes = calloc(n_units, sizeof(UnitWrite));
         if (!write->changes)
                 return -ENOMEM;

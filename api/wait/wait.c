@@ -20,6 +20,7 @@
 
 #include "api/api-private.h"
 #include "api/list.h"
+#include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/store/space.h"
@@ -86,12 +87,12 @@ static void wait_report(WaitUnit *unit, const char *id, const char *outcome, con
                 .machine_id = id,
                 .primary_ip = machine ? machine->address : NULL,
                 .machine_name = why ? name_of(unit, id, &name) : NULL,
-                .why = why,
+                .why = why == unit->placement.why ? api_call_hide_placement(&wait->call, why) : why,
                 .is_silent = wait_why_is_silence(why),
         };
         int r;
 
-        r = wait_result_encode(&result, &line);
+        r = api_call_encode(&wait->call, &wait_result_schema, &result, &line);
         if (r == 0)
                 r = buf_append_string(&line, "\n");
         if (r == 0)
@@ -472,6 +473,10 @@ static int wait_on_request(ApiCall *call) {
         if (n_others >= api_share(call->exchange, API_WAITS_MAX))
                 return api_call_error(call, 503, "%u clients are waiting already: try again later",
                                       n_others);
+
+        FOREACH_IN_ARRAY (const Unit, unit, request.units, request.n_units)
+                if (!api_call_sees_unit(call, unit->name))
+                        return api_call_refuse_scope(call, unit->name);
 
         wait->wants_gone = streq(request.state, "gone");
         wait->target = wait->wants_gone ? JOB_STATE_INACTIVE : job_state_from_string(request.state);

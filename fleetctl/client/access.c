@@ -55,9 +55,9 @@ int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret
         return call_run(client, &call, diag);
 }
 
-int client_set_role(Client *client, const char *name, Role role, KeyList *ret_keys, Diag *diag) {
-        ClientCall call = { "PUT", "users", name,
-                            .sends = { &role_request_schema, &(RoleRequest){ role } },
+int client_set_role(Client *client, const char *name, const RoleRequest *request, KeyList *ret_keys,
+                    Diag *diag) {
+        ClientCall call = { "PUT", "users", name, .sends = { &role_request_schema, request },
                             .reads = { &key_list_schema, ret_keys } };
 
         return call_run(client, &call, diag);

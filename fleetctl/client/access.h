@@ -21,7 +21,8 @@ int client_list_keys(Client *client, KeyList *ret_keys, Diag *diag);
 
 /* Revoke keys, or change the role of a person. `ret_keys` gets the affected keys. */
 int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret_keys, Diag *diag);
-int client_set_role(Client *client, const char *name, Role role, KeyList *ret_keys, Diag *diag);
+int client_set_role(Client *client, const char *name, const RoleRequest *request, KeyList *ret_keys,
+                    Diag *diag);
 
 /* Ask the server as which user it sees this client. */
 int client_whoami(Client *client, Whoami *ret_whoami, Diag *diag);

@@ -104,6 +104,7 @@ static void page_append(Page *all, Page *page) {
         array_move(&all->machines, &all->n_machines, page->machines, &page->n_machines,
                    sizeof(Machine));
 
+        all->is_limited = page->is_limited;
         free_text(all->next_page_token);
         all->next_page_token = TAKE(page->next_page_token);
 }

@@ -51,6 +51,7 @@ static int feed_take_mark(Feed *feed, const Event *mark) {
 
         if (mark->kind == EVENT_PRESENT)
                 feed->state = FEED_CURRENT;
+        feed->is_limited = mark->is_limited;
         feed->is_store_full = mark->is_store_full;
         if (feed->complete == 0)
                 feed->anchor = mark->revision;
@@ -117,6 +118,11 @@ static int feed_read(Feed *feed, Client *client, Diag *diag) {
         else if (feed_begins_now(feed))
                 query.back = LOOK_BACK_REVISIONS;
         feed->seen = (FeedTally){ 0 };
+        /* A limited role may no longer see the unit of the last event, so that cannot be repeated. */
+        if (feed->is_limited && feed->complete > feed->anchor) {
+                query.after = (int64_t)(feed->anchor = feed->complete);
+                feed->delivered = (FeedTally){ 0 };
+        }
         r = client_read_events(client, &query, &feed->listener, diag);
         if (r != -ESTALE || feed->is_restored || feed->on_gap || feed->anchor == feed->complete)
                 return r;

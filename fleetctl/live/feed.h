@@ -29,6 +29,7 @@ struct Feed {
                 FEED_CURRENT,
                 FEED_LOST, /* was current, and is reconnecting */
         } state;
+        bool is_limited;    /* the client's role is limited to sets: it hears of no leader */
         bool is_store_full; /* as reported by the latest EVENT_MARK or EVENT_PRESENT */
         uint64_t heard_ms;  /* when it was last known to be current, since the epoch */
         uint64_t n_replies; /* how many replies have ended; each one sets `trouble` */

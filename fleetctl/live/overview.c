@@ -301,7 +301,7 @@ static void find_alarm(Overview *overview, const Live *live) {
                                "Too many machines vanished at once, so the units of %" PRIu64
                                " stay there. See: fleetctl evict --help",
                                retained->n_machines);
-        else if (!picture_next(&live->picture, PICTURE_LEADER, NULL))
+        else if (!live->feed.is_limited && !picture_next(&live->picture, PICTURE_LEADER, NULL))
                 (void)diag_set(alarm, 0,
                                "No machine leads, so no unit is placed. See: fleetctl doctor");
         else if (n_unhealthy > 1)

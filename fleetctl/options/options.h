@@ -96,6 +96,7 @@ typedef struct Options {
         const char *expires;    /* time span until expiry */
         const char *token_file; /* file to read the token from, or NULL */
         const char *key;        /* a fingerprint or a file, or NULL */
+        bool may_exec;          /* the person may use exec and run in the sets */
         bool quiet;             /* print only the token */
         bool store;             /* the token also admits members of the store */
 

@@ -376,7 +376,10 @@ static int predict(Client *client, Intent *intent, bool needs_podman, Diag *diag
                 return r < 0 ? r : 0;
 
         r = machines_read_all(client, &machines, diag);
-        if (r < 0)
+        if (r == 0 && machines.is_limited)
+                (void)puts(
+                        "Your role is limited to sets, so this does not show whether the units fit.");
+        if (r < 0 || machines.is_limited)
                 return r;
         r = cluster->is_part ? sample_predict(client, intent, &machines, items, n_items, diag)
                              : predict_placement(&cluster->units, &cluster->states, &machines,

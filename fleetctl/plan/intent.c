@@ -143,9 +143,14 @@ static Prune prune_of(const char *value) {
 static void warn_without_entry(Client *client, const Changes *changes) {
         static const char name[] = "entry.service";
         _cleanup_(unit_done) Unit entry = { 0 };
+        _cleanup_(whoami_done) Whoami whoami = { 0 };
 
         if (changes_search(changes, name) ||
             client_get_unit(client, name, &entry, &(Diag){ 0 }) < 0)
+                return;
+        /* The entry is in a set of its own, which a limited role does not see. */
+        if (!entry.name && client_whoami(client, &whoami, &(Diag){ 0 }) == 0 &&
+            role_is_limited(whoami.role))
                 return;
         if (!entry.name)
                 cli_warn(

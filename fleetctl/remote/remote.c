@@ -170,6 +170,24 @@ static int print_formers(Cli *cli, const LogsRequest *logs, const Places *places
         return code;
 }
 
+/* The list of a limited role lacks the machines that its units have left. */
+static int read_former_machines(Client *client, Places *places, Diag *diag) {
+        for (size_t i = 0; places->machines.is_limited && i < places->formers.n_items; i++) {
+                char *id = (char *)places->formers.items[i].machine;
+                _cleanup_(page_done) Page page = { 0 };
+                int r;
+
+                if (page_find_machine(&places->machines, id))
+                        continue;
+                r = client_list(client, LIST_MACHINES_AND_FACTS,
+                                (ListScope){ .machines = &(StrList){ &id, 1 } }, &page, diag);
+                if (r < 0)
+                        return r;
+                machines_take(&places->machines, page.machines, page.n_machines);
+        }
+        return 0;
+}
+
 /* Patterns are passed to the history unexpanded, so that they also match destroyed units. */
 static int read_formers(Cli *cli, Places *places, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -187,9 +205,10 @@ static int read_formers(Cli *cli, Places *places, Diag *diag) {
         if (r == 0 && since && time_parse(since, date_now_ms(), &since_ms) < 0)
                 return diag_set(diag, -EINVAL, "--since=%s is not a time such as -10m or 12:30",
                                 since);
-        return r < 0 ? r
-                     : formers_read(cli->client, &names, &places->wanted, since_ms,
-                                    &places->formers, diag);
+        if (r == 0)
+                r = formers_read(cli->client, &names, &places->wanted, since_ms, &places->formers,
+                                 diag);
+        return r < 0 ? r : read_former_machines(cli->client, places, diag);
 }
 
 /* Lists the units that are on the --machine now. Their normal journal includes their past stays. */

@@ -124,11 +124,12 @@ static int show_application(const Acting *acting, const char *set) {
 static int check_role(const Acting *acting, const char *doing) {
         _cleanup_(whoami_done) Whoami whoami = { 0 };
 
-        if (client_whoami(acting->cli->client, &whoami, NULL) < 0 || whoami.role >= ROLE_OPERATE)
+        if (client_whoami(acting->cli->client, &whoami, NULL) < 0 ||
+            role_without_sets(whoami.role) >= ROLE_OPERATE)
                 return 0;
-        return diag_set(acting->notice, -EPERM,
-                        "%s needs the role operate, but %s has the role %s.", doing,
-                        whoami.user ?: "this client", role_to_string(whoami.role));
+        return diag_set(
+                acting->notice, -EPERM, "%s needs the role operate, but %s has the role %s.", doing,
+                whoami.user ?: "this client", role_to_string(role_without_sets(whoami.role)));
 }
 
 static int ask_restart(const Acting *acting, Question *question) {

@@ -32,6 +32,7 @@ typedef enum Feature {
         FEATURE_IMAGE_REVISION,
         FEATURE_INSPECT,
         FEATURE_OTHER_SNAPSHOTS,
+        FEATURE_LIMITED_ROLES,
 } Feature;
 
 /* The first release with this level, for messages: "3.0.0". Static; only for the levels above. */

@@ -698,10 +698,12 @@ class Role(UpdateTest):
         own = [(method, path.replace("web.service", "web@1.service").replace("/none", "/site"), body) for _, method, path, body, _ in ROUTES
                if method != "GET" and not path.startswith("/deployments")]
         others = [(method, path, body) for _, method, path, body, _ in ROUTES if method != "GET" or path not in self.ADMITTED]
-        others += [("GET", path.format(unit="private.service", set="other"), None) for path in [*self.NAMED, "/journal?units=web@1.service,{unit}"]]
+        others += [("GET", path.format(unit="private.service", set="other"), None) for path in [*self.NAMED[3:], "/journal?units=web@1.service,{unit}"]]
+        others = [row for row in others if row[0] != "GET" or not row[1].startswith(("/units/", "/state/", "/versions/"))]
         others += [("POST", path, {}) for path in FOR_ROOT] + [("POST", "/deployments/other", {"variables": ["V=2"]}), ("GET", "/../../metrics", None)]
         values = ["V=2 X=1", "V=2\nUser=root", "V=../2", "V=-2", "V=$(id)", "V=2;id", "V=2'", "V=%h", "V=2\\", "V=", "V", "V=2@sha256:0", "V=" + "2" * 129]
         self.assert_all_refused([(403, method, "/fleet/v1" + path, body) for method, path, body in own + others if "shop@" not in path or method == "GET"]
+                                + [(404, "GET", "/fleet/v1" + path.format(unit="private.service"), None) for path in self.NAMED[:3]]
                                 + [(400, "POST", "/fleet/v1/deployments/site", {"variables": [value]}) for value in values]
                                 + [(403, "POST", "/fleet/v1/deployments/site", {"variables": ["V=2", "PATH=2"]})])
         self.assertEqual(self.processes(), before)

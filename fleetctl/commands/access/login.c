@@ -259,6 +259,15 @@ static bool is_root_on_machine(void) {
                access("/run/fleet.sock", F_OK) == 0;
 }
 
+static void print_welcome(const char *cluster, const PkiGrant *grant) {
+        const char *word = grant->role ?: "none";
+        const Role role = role_from_string(word), whole = role_without_sets(role);
+
+        (void)printf("Logged in to the cluster %s as %s, with the role %s%s\n", cluster,
+                     grant->issued.name, whole == role ? word : role_to_string(whole),
+                     whole == role ? "" : " for some sets; see: fleetctl whoami");
+}
+
 static int conclude(Attempt *attempt, const Cli *cli) {
         _cleanup_(freep) char *chosen = login_default();
         const char *given = cli->options.cluster, *name = attempt->name;
@@ -272,8 +281,7 @@ static int conclude(Attempt *attempt, const Cli *cli) {
         if (r < 0)
                 return r;
 
-        (void)printf("Logged in to the cluster %s as %s, with the role %s\n", name,
-                     attempt->grant.issued.name, attempt->grant.role ?: "none");
+        print_welcome(name, &attempt->grant);
         if (cli_has_own_target(cli))
                 (void)printf(
                         "Your fleetctl.conf or environment sets an endpoint, a tunnel or TLS files, so this login needs --cluster=%s\n",

@@ -33,17 +33,48 @@ static int check_name(const char *name, Diag *diag) {
                         PERSON_NAME_MAX_BYTES);
 }
 
-static int parse_role(const char *word, Role *ret_role, Diag *diag) {
-        *ret_role = role_from_string(word);
-        if (*ret_role == _ROLE_MAX || *ret_role < ROLE_VIEW)
+/* Reads a role, and its limits from --set and --exec. The caller calls role_request_done(). */
+static int parse_role(const Options *options, const char *word, RoleRequest *role, Diag *diag) {
+        _cleanup_(freep) char *sets = xstrdup_optional(options->set);
+        const Role whole = role_from_string(word);
+        int r = 0;
+
+        if (whole == _ROLE_MAX || (whole < ROLE_VIEW && whole != ROLE_DEPLOY))
                 return diag_set(diag, -EINVAL, "the role must be view, operate or admin");
-        return 0;
+        role->role = sets ? role_with_sets(whole) : whole;
+        role->may_exec = options->may_exec;
+        if (whole == ROLE_DEPLOY && !sets)
+                return diag_set(diag, -EINVAL, "the role deploy needs --set");
+        if (whole == ROLE_ADMIN && sets)
+                return diag_set(diag, -EINVAL,
+                                "an admin cannot be limited to sets: use the role operate");
+        if (role->may_exec && role->role == whole)
+                return diag_set(diag, -EINVAL, "--exec needs --set, and the role view or operate");
+        for (char *rest = sets, *name; r == 0 && (name = strsep(&rest, ","));) {
+                r = set_name_check(name, diag);
+                xstrlist_add_once(&role->sets, name);
+        }
+        return r;
 }
+
+/* "view", or "operate+exec:shop,staging". The caller frees it. */
+static char *role_format(Role role, const StrList *sets, bool may_exec) {
+        _cleanup_(freep) char *names = must_have(strlist_join(sets, ","));
+
+        if (!role_is_limited(role) || !*names)
+                return xstrdup(role_to_string(role));
+        return xformat("%s%s:%s", role_to_string(role_without_sets(role)), may_exec ? "+exec" : "",
+                       names);
+}
+
+#define EXEC_FLAG \
+        { .name = "exec", .help = "With --set, also allow exec and run there", FLAG_SETS(may_exec) }
 
 /* whoami */
 
 static int run_whoami(Cli *cli) {
         _cleanup_(whoami_done) Whoami who = { 0 };
+        _cleanup_(freep) char *role = NULL;
         char date[DATE_BYTES];
         Diag diag = { 0 };
         int r;
@@ -58,8 +89,9 @@ static int run_whoami(Cli *cli) {
                 return EXIT_OK;
         }
 
+        role = role_format(who.role, &who.sets, who.may_exec);
         text_print_line(stdout, "User:     %s", who.user);
-        text_print_line(stdout, "Role:     %s", role_to_string(who.role));
+        text_print_line(stdout, "Role:     %s", role);
         if (cli->options.login)
                 text_print_line(stdout, "Cluster:  %s", cli->options.login->name);
         if (who.fingerprint)
@@ -93,12 +125,10 @@ static void append_key(Cell *cell, const void *row) {
 
 static void append_role(Cell *cell, const void *row) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
+        _cleanup_(freep) char *role = role_format(key->role, &key->sets, key->may_exec);
 
-        if (key->revoked_s > 0)
-                return;
-        cell_append(cell, role_to_string(key->role));
-        for (size_t i = 0; key->role == ROLE_DEPLOY && i < key->sets.n_items; i++)
-                cell_printf(cell, "%c%s", i == 0 ? ':' : ',', key->sets.items[i]);
+        if (key->revoked_s == 0)
+                cell_append(cell, role);
 }
 
 static void append_state(Cell *cell, const void *row) {
@@ -178,29 +208,46 @@ const Command cmd_list_users = {
 static int run_set_role(Cli *cli) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         const char *name = cli->args.items[0];
-        Role role = ROLE_NONE;
+        _cleanup_(role_request_done) RoleRequest role = { .lifts_limit = cli->options.force };
+        _cleanup_(freep) char *text = NULL;
         Diag diag = { 0 };
-        int r = check_name(name, &diag) ?: parse_role(cli->args.items[1], &role, &diag);
+        int r = check_name(name, &diag);
 
+        if (r == 0 && role_from_string(cli->args.items[1]) == ROLE_DEPLOY)
+                r = diag_set(&diag, -EINVAL, "the role must be view, operate or admin");
+        r = r ?: parse_role(&cli->options, cli->args.items[1], &role, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
-        r = client_set_role(cli->client, name, role, &keys, &diag);
+        r = client_set_role(cli->client, name, &role, &keys, &diag);
         if (r < 0)
                 return cli_fail_escaped("Cannot change the role", r, &diag);
-        (void)printf("User %s has the role %s\n", name, role_to_string(role));
+        text = role_format(role.role, &role.sets, role.may_exec);
+        (void)printf("User %s has the role %s\n", name, text);
         return EXIT_OK;
 }
 
+static const Flag set_role_rows[] = {
+        { .name = "set",
+          .metavar = "NAMES",
+          .help = "Limit view or operate to these sets, separated by commas",
+          FLAG_SETS(set) },
+        EXEC_FLAG,
+        FORCE_FLAG("Without --set, give the whole cluster to a person who is limited to sets"),
+};
+
 const Command cmd_set_role = {
         .name = "set-role",
-        .usage = "NAME view|operate|admin",
+        .usage = "[--set=NAMES [--exec] | --force] NAME view|operate|admin",
         .summary = "Change the role of a person",
         .description = "Applies to all keys and open invitations of that name, on every\n"
                        "machine within seconds. Nobody has to log in again. A higher role\n"
                        "in a machine's access.conf still counts there.\n",
-        .examples = { { "Make anna an admin", "anna admin" } },
+        .examples = { { "Make anna an admin", "anna admin" },
+                      { "Let kim operate two sets, and no others",
+                        "--set=staging,demo kim operate" } },
+        .flags = FLAG_TABLE(set_role_rows),
         TAKES(COMMAND_ARGS_NONE, 2, 2, "A name and a role must be given", EXIT_USAGE),
         .run = run_set_role,
 };
@@ -364,7 +411,7 @@ static int create_token(Client *client, TokenRequest request, PkiToken *ret_toke
 static int create_and_print(Cli *cli, TokenRequest request) {
         _cleanup_(token_entry_done) TokenEntry entry = { 0 };
         char text[PKI_TOKEN_BYTES], date[DATE_BYTES];
-        _cleanup_(freep) char *host = NULL;
+        _cleanup_(freep) char *host = NULL, *role = NULL;
         const char *address;
         PkiToken token = { 0 };
         Diag diag = { 0 };
@@ -384,6 +431,7 @@ static int create_and_print(Cli *cli, TokenRequest request) {
         address = port == PKI_PORT ? host : entry.authorities.items[0];
         pki_token_format(&token, text);
         (void)date_format(entry.token.expires_s, date);
+        role = role_format(request.token.role, &request.token.sets, request.token.may_exec);
         if (cli->options.quiet)
                 (void)puts(text);
         else if (request.token.role == ROLE_DEPLOY)
@@ -394,8 +442,7 @@ static int create_and_print(Cli *cli, TokenRequest request) {
         else if (request.token.kind == HOLDER_PERSON)
                 (void)printf("Invited %s with the role %s. The invitation works once, until %s.\n"
                              "On the workstation, run:\n    fleetctl login %s %s\n",
-                             request.token.name, role_to_string(request.token.role), date, address,
-                             text);
+                             request.token.name, role, date, address, text);
         else if (request.token.is_for_store)
                 (void)printf(
                         "The token works for any number of machines, until %s. Whoever has it is root on the cluster, and can get the authorities' keys.\n"
@@ -411,23 +458,19 @@ static int create_and_print(Cli *cli, TokenRequest request) {
 }
 
 static int run_invite(Cli *cli) {
-        TokenRequest request = { .token = { .kind = HOLDER_PERSON, .name = cli->args.items[0] } };
-        _cleanup_(freep) char *sets = xstrdup_optional(cli->options.set);
-        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(role_request_done) RoleRequest role = { 0 };
+        const char *name = cli->args.items[0];
         Diag diag = { 0 };
-        int r = check_name(request.token.name, &diag);
+        const int r = check_name(name, &diag)
+                              ?: parse_role(&cli->options, cli->options.role, &role, &diag);
 
-        request.token.role = role_from_string(cli->options.role);
-        if (r == 0 && (request.token.role == ROLE_DEPLOY) != !!sets)
-                r = diag_set(&diag, -EINVAL, "--role=deploy and --set go together");
-        if (r == 0 && !sets)
-                r = parse_role(cli->options.role, &request.token.role, &diag);
-        for (char *rest = sets, *name; r == 0 && (name = strsep(&rest, ","));) {
-                r = set_name_check(name, &diag);
-                xstrlist_add(&names, name);
-        }
-        request.token.sets = names;
-        return r < 0 ? cli_fail_usage(cli, r, &diag) : create_and_print(cli, request);
+        if (r < 0)
+                return cli_fail_usage(cli, r, &diag);
+        return create_and_print(cli, (TokenRequest){ .token = { .kind = HOLDER_PERSON,
+                                                                .role = role.role,
+                                                                .sets = role.sets,
+                                                                .may_exec = role.may_exec,
+                                                                .name = name } });
 }
 
 static int run_create(Cli *cli) {
@@ -439,8 +482,9 @@ static int run_create(Cli *cli) {
 static const Flag create_rows[] = {
         { .name = "set",
           .metavar = "NAMES",
-          .help = "The sets of --role=deploy, separated by commas",
+          .help = "Limit the role to these sets, separated by commas",
           FLAG_SETS(set) },
+        EXEC_FLAG,
         { .name = "role",
           .metavar = "ROLE",
           .fallback = "view",
@@ -457,17 +501,19 @@ static const Flag create_rows[] = {
           FLAG_SETS(store) },
 };
 static const FlagTable invite_flags = { create_rows, ELEMENTSOF(create_rows) - 1 };
-static const FlagTable create_flags = { create_rows + 2, ELEMENTSOF(create_rows) - 2 };
+static const FlagTable create_flags = { create_rows + 3, ELEMENTSOF(create_rows) - 3 };
 
 const Command cmd_invite = {
         .name = "invite",
-        .usage = "[--role=ROLE] [--set=NAMES] [--expires=TIME] [-q] NAME",
+        .usage = "[--role=ROLE] [--set=NAMES [--exec]] [--expires=TIME] [-q] NAME",
         .summary = "Invite a person, and print their login command",
         .description = "The invitation works once, for one workstation. Invite the same\n"
                        "name again for another workstation, or after a key was lost. The\n"
                        "token is shown only now. An admin is root on every machine.\n",
         .examples = { { "Invite anna, who may then see the cluster but not change it",
-                        "--role=view anna" } },
+                        "--role=view anna" },
+                      { "Invite kim, who may see, start and stop only the set staging",
+                        "--role=operate --set=staging kim" } },
         .flags = &invite_flags,
         TAKES_ONE(COMMAND_ARGS_NONE, "One name must be given", EXIT_USAGE),
         .run = run_invite,
@@ -499,9 +545,10 @@ static void append_kind(Cell *cell, const void *row) {
 
 static void append_token_role(Cell *cell, const void *row) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
+        _cleanup_(freep) char *role = role_format(token->role, &token->sets, token->may_exec);
 
         if (token->role != ROLE_NONE)
-                cell_append(cell, role_to_string(token->role));
+                cell_append(cell, role);
 }
 
 static void append_token_state(Cell *cell, const void *row) {

@@ -23,6 +23,7 @@ static int token_request_finish(void *value, Diag *diag) {
 }
 
 static const Field token_request_fields[] = {
+        { "exec", MEMBER(TokenRequest, token.may_exec) },
         { "hash", MEMBER(TokenRequest, token.hash), FIELD_REQUIRED },
         { "kind", MEMBER_WORD(TokenRequest, token.kind) },
         { "name", MEMBER(TokenRequest, token.name) },
@@ -40,6 +41,7 @@ static const Field token_fields[] = {
         { "authorities", MEMBER(TokenEntry, authorities) },
         { "by", MEMBER(TokenEntry, token.by) },
         { "created", MEMBER(TokenEntry, token.created_s) },
+        { "exec", MEMBER(TokenEntry, token.may_exec) },
         { "expires", MEMBER(TokenEntry, token.expires_s), FIELD_ALWAYS },
         { "id", MEMBER(TokenEntry, id), FIELD_REQUIRED },
         { "kind", MEMBER_WORD(TokenEntry, token.kind) },
@@ -75,6 +77,7 @@ const Schema discard_request_schema = { SCHEMA(DiscardRequest, discard_fields) }
 
 static const Field key_fields[] = {
         { "by", MEMBER(KeyEntry, key.by) },
+        { "exec", MEMBER(KeyEntry, key.may_exec) },
         { "expires", MEMBER(KeyEntry, key.expires_s) },
         { "fingerprint", MEMBER(KeyEntry, fingerprint), FIELD_REQUIRED },
         { "hostname", MEMBER(KeyEntry, key.hostname) },
@@ -157,19 +160,26 @@ const Schema revocation_request_schema = { SCHEMA(RevocationRequest, revocation_
 static int role_finish(void *value, Diag *diag) {
         const RoleRequest *request = value;
 
-        if (request->role < ROLE_VIEW)
+        if (role_without_sets(request->role) < ROLE_VIEW)
                 return diag_set(diag, -EBADMSG, "\"role\" must be view, operate or admin");
-        return 0;
+        return role_check_limits(request->role, &request->sets, request->may_exec, diag);
 }
 
-static const Field role_fields[] = { { "role", MEMBER_WORD(RoleRequest, role) } };
+static const Field role_fields[] = {
+        { "exec", MEMBER(RoleRequest, may_exec) },
+        { "force", MEMBER(RoleRequest, lifts_limit) },
+        { "role", MEMBER_WORD(RoleRequest, role) },
+        { "sets", MEMBER(RoleRequest, sets) },
+};
 const Schema role_request_schema = { SCHEMA(RoleRequest, role_fields), .finish = role_finish,
                                      LINKS({ "role", .words = &role_words }) };
 
 static const Field whoami_fields[] = {
+        { "exec", MEMBER(Whoami, may_exec) },
         { "expires", MEMBER(Whoami, expires_s) },
         { "fingerprint", MEMBER(Whoami, fingerprint) },
         { "role", MEMBER_WORD(Whoami, role) },
+        { "sets", MEMBER(Whoami, sets) },
         { "user", MEMBER(Whoami, user), FIELD_REQUIRED },
 };
 const Schema whoami_schema = { SCHEMA(Whoami, whoami_fields),

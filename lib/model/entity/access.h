@@ -15,7 +15,7 @@ enum {
 
 /* The body of PUT tokens/ID. */
 typedef struct TokenRequest {
-        TokenRecord token; /* only hash, kind, name, role, sets and is_for_store */
+        TokenRecord token; /* only hash, kind, name, role, sets, may_exec, is_for_store */
         uint64_t ttl_s;    /* 0 = TOKEN_TTL_DEFAULT_S */
 } TokenRequest;
 DECLARE_ENTITY(TokenRequest, token_request)
@@ -81,7 +81,10 @@ DECLARE_ENTITY(RevocationRequest, revocation_request)
 
 /* The body of PUT users/NAME. */
 typedef struct RoleRequest {
-        Role role; /* at least ROLE_VIEW */
+        Role role;    /* neither ROLE_NONE nor ROLE_DEPLOY */
+        StrList sets; /* as in KeyRecord, like the next member */
+        bool may_exec;
+        bool lifts_limit; /* "force": a role without sets may replace a limited one */
 } RoleRequest;
 DECLARE_ENTITY(RoleRequest, role_request)
 
@@ -97,5 +100,7 @@ typedef struct Whoami {
         Role role;
         const char *fingerprint; /* of the key in the client's certificate, or NULL */
         uint64_t expires_s;      /* when that certificate expires */
+        StrList sets;            /* as in KeyRecord, like the next member */
+        bool may_exec;
 } Whoami;
 DECLARE_ENTITY(Whoami, whoami)

@@ -180,7 +180,8 @@ typedef struct Page {
         size_t n_machines;
         UnitState *states; /* owned array, or NULL */
         size_t n_states;
-        bool is_terse; /* in JSON, each state omits the strings that equal the previous state's */
+        bool is_terse;   /* in JSON, each state omits the strings that equal the previous state's */
+        bool is_limited; /* "limited": a list of machines has only those of the client's sets */
         const char *next_page_token; /* NULL on the last page */
 } Page;
 DECLARE_ENTITY(Page, page)

@@ -111,6 +111,7 @@ static const Field event_fields[] = {
         { "keeps", MEMBER(Event, keeps) },
         { "lastMs", MEMBER(Event, last_ms) },
         { "lastRevision", MEMBER(Event, last_revision) },
+        { "limited", MEMBER(Event, is_limited) },
         { "listed", MEMBER(Event, is_listed) },
         { "machineID", MEMBER(Event, machine) },
         { "machines", MEMBER(Event, n_machines) },

@@ -66,6 +66,7 @@ typedef struct Event {
         bool is_restart;
         bool is_ordered;    /* PLACED: a drain, a rebalance or an update moves the unit */
         bool is_store_full; /* MARK, PRESENT: the store is full now (not at `revision`) */
+        bool is_limited;    /* MARK, PRESENT: the stream has only the events of the client's sets */
         bool is_differing;  /* STATE: as in StateRecord */
         const char *unit;
         const char *machine;

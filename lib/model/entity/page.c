@@ -122,6 +122,7 @@ static void states_done(void *page) {
 static const FieldOps states_ops = { states_read, states_write, states_done };
 
 static const Field page_fields[] = {
+        { "limited", MEMBER(Page, is_limited) },
         { "machines", MEMBER_ARRAY(Page, machines, n_machines) },
         { "nextPageToken", MEMBER(Page, next_page_token) },
         { "states" },

@@ -9,8 +9,13 @@
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
 static const FieldWord roles[_ROLE_MAX] = {
-        [ROLE_NONE] = "none",       [ROLE_DEPLOY] = "deploy", [ROLE_VIEW] = "view",
-        [ROLE_OPERATE] = "operate", [ROLE_ADMIN] = "admin",
+        [ROLE_NONE] = "none",
+        [ROLE_DEPLOY] = "deploy",
+        [ROLE_VIEW] = "view",
+        [ROLE_OPERATE] = "operate",
+        [ROLE_ADMIN] = "admin",
+        [ROLE_VIEW_SETS] = "set-view",
+        [ROLE_OPERATE_SETS] = "set-operate",
 };
 const FieldWords role_words = { roles, _ROLE_MAX, "must be view, operate or admin" };
 
@@ -28,6 +33,29 @@ const char *role_to_string(Role role) {
 
 Role role_from_string(const char *word) {
         return field_word_find(roles, _ROLE_MAX, word);
+}
+
+Role role_with_sets(Role role) {
+        if (role == ROLE_VIEW)
+                return ROLE_VIEW_SETS;
+        return role == ROLE_OPERATE ? ROLE_OPERATE_SETS : role;
+}
+
+Role role_without_sets(Role role) {
+        if (role == ROLE_VIEW_SETS)
+                return ROLE_VIEW;
+        return role == ROLE_OPERATE_SETS ? ROLE_OPERATE : role;
+}
+
+int role_check_limits(Role role, const StrList *sets, bool may_exec, Diag *diag) {
+        if (role_is_limited(role) != (sets->n_items > 0))
+                return diag_set(
+                        diag, -EBADMSG,
+                        "the roles deploy, set-view and set-operate need \"sets\", and no other has any");
+        if (may_exec && role_without_sets(role) == role)
+                return diag_set(diag, -EBADMSG,
+                                "only the roles set-view and set-operate can have \"exec\"");
+        return 0;
 }
 
 static bool consists_of(const char *text, const char *allowed, size_t n_max_bytes) {
@@ -73,15 +101,13 @@ int token_record_finish(void *value, Diag *diag) {
                         PERSON_NAME_MAX_BYTES);
         if (token->role == ROLE_NONE)
                 return diag_set(diag, -EBADMSG, "\"role\" must be view, operate or admin");
-        if ((token->role == ROLE_DEPLOY) != (token->sets.n_items > 0))
-                return diag_set(diag, -EBADMSG,
-                                "the role deploy needs \"sets\", and no other has any");
-        return 0;
+        return role_check_limits(token->role, &token->sets, token->may_exec, diag);
 }
 
 static const Field token_fields[] = {
         { "by", MEMBER(TokenRecord, by) },
         { "created", MEMBER(TokenRecord, created_s) },
+        { "exec", MEMBER(TokenRecord, may_exec) },
         { "expires", MEMBER(TokenRecord, expires_s), FIELD_ALWAYS },
         { "hash", MEMBER(TokenRecord, hash), FIELD_REQUIRED },
         { "kind", MEMBER_WORD(TokenRecord, kind) },
@@ -108,6 +134,7 @@ static int key_finish(void *value, Diag *diag) {
 
 static const Field key_fields[] = {
         { "by", MEMBER(KeyRecord, by) },
+        { "exec", MEMBER(KeyRecord, may_exec) },
         { "expires", MEMBER(KeyRecord, expires_s) },
         { "hardware", MEMBER(KeyRecord, hardware) },
         { "hostname", MEMBER(KeyRecord, hostname) },

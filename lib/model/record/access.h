@@ -20,7 +20,11 @@ enum {
 /* What a client may do. From ROLE_VIEW on, each role includes those before it. */
 typedef enum Role {
         ROLE_NONE,
-        ROLE_DEPLOY,  /* only the routes that explicitly allow it, for the sets of its key */
+        ROLE_DEPLOY, /* only the routes that explicitly allow it, for the sets of its key */
+        /* view and operate, limited to the sets of the key. They are roles of their own, so that
+         * whatever does not know them, or has lost the sets, grants nothing. */
+        ROLE_VIEW_SETS,
+        ROLE_OPERATE_SETS,
         ROLE_VIEW,    /* may read */
         ROLE_OPERATE, /* starts, stops and restarts stored units; sends no content */
         ROLE_ADMIN,   /* does everything, and so is root on every machine */
@@ -32,6 +36,18 @@ const char *role_to_string(Role role);
 
 /* The role of a word, or _ROLE_MAX. */
 Role role_from_string(const char *word);
+
+/* Is the role valid only for the sets of its key? */
+static inline bool role_is_limited(Role role) {
+        return role > ROLE_NONE && role < ROLE_VIEW;
+}
+
+/* Convert between view or operate and its limited form. Both return other roles unchanged. */
+Role role_with_sets(Role role);
+Role role_without_sets(Role role);
+
+/* May a person get this role with these sets, and with `exec`? Returns 0, or -EBADMSG. */
+int role_check_limits(Role role, const StrList *sets, bool may_exec, Diag *diag);
 
 /* Whom a token or a key is for. */
 typedef enum HolderKind {
@@ -57,7 +73,8 @@ typedef struct TokenRecord {
         const char *hash; /* hash of the token's secret; no route returns it */
         HolderKind kind;  /* never HOLDER_UNKNOWN */
         Role role;        /* the role that an invitation grants */
-        StrList sets;     /* with ROLE_DEPLOY: the sets that the person may deploy */
+        StrList sets;     /* the sets of a limited role */
+        bool may_exec;    /* as in KeyRecord */
         const char *name; /* the invited person; NULL for a join token */
         const char *by;   /* who created it, or NULL */
         uint64_t created_s, expires_s;
@@ -75,7 +92,8 @@ DECLARE_RECORD(TokenRecord, token_record)
 typedef struct KeyRecord {
         HolderKind kind;
         Role role;            /* a person's role; ignored once the key is revoked */
-        StrList sets;         /* with ROLE_DEPLOY: the sets that the key may deploy */
+        StrList sets;         /* the sets of a limited role */
+        bool may_exec;        /* the person may run commands in the units of these sets */
         const char *name;     /* the person's name, or the machine's ID */
         const char *hostname; /* a machine's host name when it joined */
         const char *hardware; /* the UUID of a machine's hardware when it joined */

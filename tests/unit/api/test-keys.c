@@ -83,6 +83,31 @@ START_TEST(test_an_invitation_admits_one_key) {
 }
 END_TEST
 
+#define LIMITED(role, more) \
+        "{\"hash\":\"" HASH "\",\"kind\":\"person\",\"name\":\"kim\",\"role\":\"" role "\"" more "}"
+
+/* 2.4.0 ignores the sets of a key with the role operate, so no such key may be stored. */
+START_TEST(test_a_limited_role_has_its_own_word_and_stays_limited) {
+        Fixture *f = fixture_new(100);
+
+        ask(f, "PUT tokens/t1", LIMITED("operate", ",\"sets\":[\"a\"]"), 400, "no other has any");
+        ask(f, "PUT tokens/t1", LIMITED("set-operate", ""), 400, "need");
+        ask(f, "PUT tokens/t1", LIMITED("operate", ",\"exec\":true"), 400, "can have");
+        ask(f, "PUT tokens/t1", LIMITED("set-operate", ",\"exec\":true,\"sets\":[\"a\"]"), 200, "");
+        ask(f, "PUT users/kim", "{\"role\":\"view\"}", 409, "kim is limited to sets");
+        ask(f, "POST redemptions", PERSON("t1", KEY_A), 200, "\"exec\":true");
+        ask(f, "GET keys", NULL, 200, "\"role\":\"set-operate\",\"sets\":[\"a\"]");
+        ask(f, "PUT users/kim", "{\"role\":\"admin\"}", 409, "kim is limited to sets");
+        ask(f, "PUT users/kim", "{\"role\":\"set-view\",\"sets\":[\"b\"]}", 200, "[\"b\"]");
+        ask(f, "PUT users/kim", "{\"force\":true,\"role\":\"view\"}", 200, "\"role\":\"view\"}");
+
+        put(f, "/fleet/machine/m1", "{\"level\":5}");
+        ask(f, "PUT tokens/t2", LIMITED("set-view", ",\"sets\":[\"a\"]"), 409, "is too old");
+        ask(f, "PUT users/kim", "{\"role\":\"set-view\",\"sets\":[\"b\"]}", 409, "is too old");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_simultaneous_logins_have_one_winner) {
         static const char *const bodies[] = { PERSON("t1", KEY_A), PERSON("t1", KEY_B) };
         Fixture *f = fixture_new(100);
@@ -320,6 +345,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_an_invitation_admits_one_key,
+                test_a_limited_role_has_its_own_word_and_stays_limited,
                 test_simultaneous_logins_have_one_winner,
                 test_wrong_revoked_and_expired_tokens,
                 test_keys_of_a_machine,
