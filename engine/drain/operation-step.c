@@ -7,6 +7,7 @@
 #include "engine/drain/operation-step.h"
 
 #include "engine/schedule/placement.h"
+#include "lib/unit/options/update.h"
 
 enum { MOVED_LISTED = 2 * OPERATION_PARALLEL_MAX };
 
@@ -18,6 +19,8 @@ typedef struct Advance {
         ProgressList pinned;
         size_t n_elsewhere; /* moves that do not count against this operation's limit */
         bool moves_exclusive;
+        const ClusterFamily *families[MOVES_MAX]; /* one for each moving instance in the cluster */
+        size_t n_families;
 } Advance;
 
 static void advance_done(Advance *advance) {
@@ -60,8 +63,13 @@ int operation_note(Operation *operation, const Move *move) {
 
         operation->progress.n_moved++;
         if (operation->moved.n_items == MOVED_LISTED)
-                progress_list_shift(&operation->moved);
+                progress_list_remove(&operation->moved, 0);
         return progress_list_add(&operation->moved, entry_of(move, PROGRESS_MOVED));
+}
+
+static void note_moving(Advance *advance, const ClusterUnit *unit) {
+        if (unit && unit->family && advance->n_families < ELEMENTSOF(advance->families))
+                advance->families[advance->n_families++] = unit->family;
 }
 
 static int list_moves(Advance *advance, const Moves *moves) {
@@ -70,6 +78,9 @@ static int list_moves(Advance *advance, const Moves *moves) {
         FOREACH_IN_LIST (const Move, move, &moves->all, node) {
                 /* One Exclusive unit moves at a time in the cluster: two may form one quorum. */
                 advance->moves_exclusive |= move->is_exclusive && move->stage == MOVE_OPEN;
+                if (move->stage == MOVE_OPEN)
+                        note_moving(advance,
+                                    cluster_find_unit(advance->candidates->cluster, move->unit));
                 if (r < 0 || !operation_owns(advance->operation, move))
                         continue;
                 if (move->stage == MOVE_OPEN)
@@ -83,8 +94,35 @@ static int list_moves(Advance *advance, const Moves *moves) {
 }
 
 static bool has_turn(const Advance *advance) {
-        return advance->moving.n_items < advance->operation->n_parallel &&
+        return advance->moving.n_items <
+                       (advance->operation->n_parallel ?: OPERATION_PARALLEL_MAX) &&
                advance->moving.n_items + advance->n_elsewhere < MOVES_MAX;
+}
+
+/* May one more copy of the unit's service move? Its copies are counted only as far as needed. */
+static bool service_has_turn(const Advance *advance, const ClusterUnit *unit) {
+        const size_t n_parallel = unit->file->n_parallel;
+        size_t n_moving = 0, n_copies = 0;
+
+        for (size_t i = 0; i < advance->n_families; i++)
+                n_moving += advance->families[i] == unit->family;
+        if (n_moving == 0 || n_parallel > 0)
+                return n_moving < update_count_parallel(n_parallel, 0);
+        FOREACH_IN_LIST (const ClusterAssignment, copy, &unit->family->assignments, family_node) {
+                n_copies += copy->wanted.desired == unit->record.desired;
+                if (n_moving < update_count_parallel(0, n_copies))
+                        return true;
+        }
+        return false;
+}
+
+static bool group_has_turn(const Advance *advance, const Group *group) {
+        if (!has_turn(advance) || (advance->moves_exclusive && group_is_exclusive(group)))
+                return false;
+        for (size_t i = 0; advance->operation->n_parallel == 0 && i < group->n_units; i++)
+                if (!service_has_turn(advance, group->units[i]))
+                        return false;
+        return true;
 }
 
 static int begin_move(Advance *advance, const Group *group, ClusterMachine *to) {
@@ -94,6 +132,8 @@ static int begin_move(Advance *advance, const Group *group, ClusterMachine *to) 
         int r = group_list(group, &advance->moving, entry);
 
         advance->moves_exclusive |= group_is_exclusive(group);
+        for (size_t i = 0; i < group->n_units; i++)
+                note_moving(advance, group->units[i]);
         return r < 0 ? r : group_move(group, advance->candidates->cluster, to);
 }
 
@@ -151,7 +191,7 @@ static int move_away(Advance *advance, const Group *group, const StrList *tried)
         ClusterMachine *to;
         int r;
 
-        if (!has_turn(advance) || (advance->moves_exclusive && group_is_exclusive(group))) {
+        if (!group_has_turn(advance, group)) {
                 advance->operation->progress.n_left += group->n_units;
                 return 0;
         }
@@ -237,6 +277,7 @@ static bool has_cooldown(const Operation *operation) {
         return operation->verb == OPERATION_AUTO;
 }
 
+/* Returns 1 if the unit has to wait for other moves, 0, or -ENOMEM. */
 static int move_if_better(Advance *advance, const char *unit) {
         Cluster *cluster = advance->candidates->cluster;
         ClusterMachine *to;
@@ -246,6 +287,8 @@ static int move_if_better(Advance *advance, const char *unit) {
         if (!group_find(&group, cluster, unit) || !balance_may_move(&group) ||
             (has_cooldown(advance->operation) && group_cooldown_s(&group, cluster->wall_s) > 0))
                 return 0;
+        if (!group_has_turn(advance, &group))
+                return 1;
         r = target_find(advance->candidates, &group, AIM_NUMBER, (TargetFloor){ 0 }, &to);
         return r < 0 || !to ? r : begin_move(advance, &group, to);
 }
@@ -262,10 +305,14 @@ static int rebalance(Advance *advance) {
                                                     : operation->balance.is_complete))
                         operation->phase = OPERATION_FINISHED;
         }
-        while (r == 0 && operation->phase == OPERATION_RUNNING && planned->n_items > 0 &&
-               has_turn(advance)) {
-                r = move_if_better(advance, planned->items[0].unit);
-                progress_list_shift(planned);
+        for (size_t i = 0; r == 0 && operation->phase == OPERATION_RUNNING &&
+                           i < planned->n_items && has_turn(advance);) {
+                r = move_if_better(advance, planned->items[i].unit);
+                if (r > 0) {
+                        r = 0;
+                        i++;
+                } else
+                        progress_list_remove(planned, i);
         }
         operation->progress.is_partial = operation->phase == OPERATION_FINISHED &&
                                          !operation->balance.is_complete;

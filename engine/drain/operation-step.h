@@ -19,7 +19,7 @@ typedef struct Operation {
         OperationVerb verb;
         OperationPhase phase;
         const char *machine; /* borrowed: ID, or OPERATION_CLUSTER */
-        uint64_t n_parallel;
+        uint64_t n_parallel; /* as in OperationRecord */
         Balance balance;
         ProgressList moved; /* the latest moves that have succeeded */
         ProgressList stuck; /* moves that were taken back, and are not tried again */

@@ -118,7 +118,6 @@ static void entry_free(Operations *operations, Entry *entry) {
 }
 
 static int entry_new(Operations *operations, const Record *record, OperationVerb verb) {
-        const uint64_t n_parallel = record->operation.n_parallel ?: OPERATION_PARALLEL_DEFAULT;
         Entry *entry = calloc(1, sizeof(*entry) + strlen(record->key.machine) + 1);
 
         if (!entry)
@@ -128,7 +127,7 @@ static int entry_new(Operations *operations, const Record *record, OperationVerb
         entry->operation = (Operation){
                 .verb = verb,
                 .machine = entry->machine,
-                .n_parallel = MIN(n_parallel, OPERATION_PARALLEL_MAX),
+                .n_parallel = MIN(record->operation.n_parallel, OPERATION_PARALLEL_MAX),
                 .progress.operation = (uint64_t)record->mod_revision,
         };
         list_append(&operations->all, &entry->node);

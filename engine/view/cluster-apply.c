@@ -206,6 +206,7 @@ static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         if (parsed)
                 (void)update_options_read(parsed, &update, NULL);
         file->healthy_ms = update.healthy_ms;
+        file->n_parallel = update.n_parallel;
         file->starts_first = update.starts_first;
         file->has_own_domain = parsed && domain_is_of_instance(parsed);
         file->has_local_data = parsed && unit_data_is_local(parsed);

@@ -37,6 +37,7 @@ struct ClusterFile {
         /* From here to `podman`: valid while `fleet` is set. */
         uint32_t stop_s;     /* for Exclusive units: how long systemd may take to stop it */
         uint32_t healthy_ms; /* how long a new copy must be healthy (lib/unit/options/update.h) */
+        uint32_t n_parallel; /* as in UpdateOptions */
         bool has_local_data; /* see lib/unit/data/data.h */
         bool declares_data;  /* the result of unit_data_is_declared() */
         bool shares_data;    /* the result of unit_data_is_shared() */

@@ -55,7 +55,7 @@ static const Flag start_rows[] = {
         BLOCK_ATTEMPTS_FLAG(block_help),
         REPLACE_FLAG(replace_help),
         PARALLEL_FLAG(
-                "1",
+                NULL,
                 "With --replace, replace N running instances of a template at a time, and global units on N machines at a time"),
         HEALTHY_FOR_FLAG(
                 NULL,

@@ -3,6 +3,8 @@
 /* deploy: asks the leader to give a set other values of its deployable variables, and shows how that
  * goes. The server makes all checks. */
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/print/text.h"
@@ -15,11 +17,13 @@ static const Flag rows[] = {
         { .name = "rollback",
           .help = "Instead of naming values: return to the previous ones, and run no job",
           FLAG_SETS(rollback) },
+        UPDATE_PARALLEL_FLAG,
 };
 
 static int check_flags(const Options *options, Diag *diag) {
-        return options->set ? set_name_check(options->set, diag)
-                            : diag_set(diag, -EINVAL, "Name the set with --set=NAME");
+        if (!options->set)
+                return diag_set(diag, -EINVAL, "Name the set with --set=NAME");
+        return set_name_check(options->set, diag) ?: rollout_check_flags(options, diag);
 }
 
 static int check_values(const Cli *cli, Diag *diag) {
@@ -49,6 +53,7 @@ static int deploy(Update *update) {
 
         record->set = xstrdup(cli->options.set);
         record->is_rollback = cli->options.rollback;
+        record->n_parallel = (uint32_t)MIN(cli->options.parallel.value, UINT32_MAX);
         record->by = xstrdup(client_author(cli->client));
         must(strlist_copy(&cli->args, &record->values));
         r = updates_begin(cli->client, record, &diag);
@@ -85,7 +90,7 @@ static int run(Cli *cli) {
 
 const Command cmd_deploy = {
         .name = "deploy",
-        .usage = "--set=NAME VARIABLE=VALUE...|--rollback",
+        .usage = "[--parallel=N] --set=NAME VARIABLE=VALUE...|--rollback",
         .summary = "Roll out another version of a set, without its folder",
         .description = "Gives new values to variables that the set's fleet.set names in\n"
                        "Deploy=. The cluster rolls them out as apply would, even if this\n"

@@ -22,7 +22,7 @@ static const Flag restart_rows[] = {
         DEADLINE_FLAG,
         MACHINE_FLAG("LIST",
                      "Only units on these machines; for a global unit, only the copies there"),
-        PARALLEL_FLAG("1", "Restart N units at a time; a global unit, on N machines at a time"),
+        PARALLEL_FLAG(NULL, "Restart N units at a time; a global unit, on N machines at a time"),
         HEALTHY_FOR_FLAG("2",
                          "A unit that fails within SECONDS after its start has failed to restart"),
         TRACE_FLAG,
@@ -213,8 +213,9 @@ const Command cmd_restart = {
                        "ends and leaves the remaining units alone.\n"
                        "\n"
                        "A global unit is restarted machine by machine. Of the instances of a\n"
-                       "template, those that are down go first.\n",
-        .examples = { { "Restart all instances of web, one after the other", "'web@*'" } },
+                       "template, those that are down go first, then one that runs, and then\n"
+                       "a quarter of them at a time, unless UpdateParallel= says otherwise.\n",
+        .examples = { { "Restart all instances of web, in turns", "'web@*'" } },
         .flags = FLAG_TABLE(restart_rows),
         TAKES_UNITS(COMMAND_ARGS_UNITS),
         .check = rollout_check_flags,

@@ -13,7 +13,9 @@
 
 /* The entry for --parallel in a table of flags. */
 #define MAINTENANCE_PARALLEL_FLAG \
-        PARALLEL_FLAG(NULL, "Move N units at a time, from 1 to 64, instead of 2")
+        PARALLEL_FLAG(            \
+                NULL,             \
+                "Move N units at a time, from 1 to 64, whatever their services; by default 64, and of each service as many as an update replaces")
 
 /* One invocation; start from a zeroed one. */
 typedef struct Maintenance {

@@ -127,6 +127,9 @@ static const char *describe_stored(const Change *change) {
 }
 
 static const char *describe_content(const Change *change, size_t n_units, bool runs_jobs) {
+        const bool is_by_quarters = change->options.n_parallel == 0 &&
+                                    update_count_parallel(0, n_units) > 1;
+
         if (change->desired == JOB_STATE_INACTIVE)
                 return describe_stored(change);
         if (change->workload != WORKLOAD_ON_DEMAND && change_keeps_running(change, runs_jobs))
@@ -148,11 +151,15 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                 return "changed, started on another machine before the old copy stops";
         if (change->difference == UNIT_CHANGE_RESTART && change->is_global)
                 return "changed, restarted machine by machine";
+        if (change->difference == UNIT_CHANGE_RESTART && is_by_quarters)
+                return "changed, restarted: one first, then a quarter at a time";
         if (change->difference == UNIT_CHANGE_RESTART)
                 return n_units > 1 ? "changed, restarted one after the other"
                                    : "changed, restarted";
         if (change->difference == UNIT_CHANGE_RELOAD_UNIT && change->is_global)
                 return "changed, reloaded machine by machine";
+        if (change->difference == UNIT_CHANGE_RELOAD_UNIT && is_by_quarters)
+                return "changed, reloaded: one first, then a quarter at a time";
         if (change->difference == UNIT_CHANGE_RELOAD_UNIT)
                 return n_units > 1 ? "changed, reloaded one after the other" : "changed, reloaded";
         return change->difference == UNIT_CHANGE_RELOAD

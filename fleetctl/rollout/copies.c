@@ -44,7 +44,7 @@ const Copies *step_awaited(const Step *step) {
 
 void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet) {
         copy->stage = STAGE_AWAITED;
-        copy->since_us = 0;
+        copy->since_us = copy->up_us = 0;
         copy->wait.unit.healthy_ms = healthy_ms;
         copy->wait.end = WAIT_END_NONE;
         copy->wait.voice = is_quiet ? WAIT_SAYS_FAILURES : WAIT_SAYS_ALL;

@@ -4,6 +4,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 
@@ -63,6 +64,15 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
 
 /* --- steps --- */
 
+/* Returns an owned name, or NULL if the unit is no socket. */
+static char *find_service_of_socket(const Change *change) {
+        char *activated = NULL;
+
+        if (change->file && streq(strrchr(change->name, '.'), ".socket"))
+                must(unit_activates(change->file, change->name, &activated));
+        return activated;
+}
+
 /* Does the change put a running unit at risk? If so, all started units get a healthy period. */
 static bool raises_stakes(const Change *change) {
         if (change->is_begun && change->kind == CHANGE_CONTENT)
@@ -102,12 +112,38 @@ UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *option
         return pace;
 }
 
-static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
+static size_t read_parallel(const Changes *changes, const char *name) {
+        const Unit *unit = changes->units ? page_find_unit(changes->units, name) : NULL;
+        UpdateOptions options = { 0 };
+
+        if (unit && unit->options)
+                (void)update_options_read(unit->options, &options, NULL);
+        return options.n_parallel;
+}
+
+/* A pod stops its containers, and a socket its service. Returns their least `n_parallel`, or 0. */
+static size_t find_parallel_of_others(const Change *change, const Changes *changes) {
+        _cleanup_(freep) char *activated = find_service_of_socket(change);
+        size_t n_least = activated ? read_parallel(changes, activated) : 0;
+
+        FOREACH_IN_ARRAY (char *, name, change->containers.items, change->containers.n_items) {
+                const size_t n = read_parallel(changes, *name);
+
+                if (n > 0 && (n_least == 0 || n < n_least))
+                        n_least = n;
+        }
+        return n_least;
+}
+
+static void set_pace(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                     bool has_stakes) {
         const UpdatePace pace = rollout_pace(policy, &step->change->options, has_stakes);
 
         step->healthy_ms = step->change->workload == WORKLOAD_JOB ? 0 : pace.healthy_ms;
         step->timeout_ms = pace.timeout_ms;
-        step->n_parallel = pace.n_parallel;
+        step->n_parallel = update_count_parallel(
+                pace.n_parallel ?: find_parallel_of_others(step->change, changes),
+                step->service->n_serving);
 }
 
 /* Restarts of a global unit's copies are adjacent steps, which share one list. */
@@ -147,7 +183,7 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         *step = step_make(change, policy);
         step->service = service;
         rollout->n_steps++;
-        set_pace(step, policy, has_stakes);
+        set_pace(step, policy, rollout->changes, has_stakes);
         if (change->is_by_machine && policy->is_update && !policy->no_block &&
             !step->keeps_running && change->predecessors.n_items == 0)
                 r = global_init(step, policy);
@@ -172,14 +208,12 @@ static void join_group(const Rollout *rollout, const Step *step, const char *nam
 /* Groups services that stop together: a pod with its containers, a socket with its service. */
 static void find_group(const Rollout *rollout, const Step *step) {
         const Change *change = step->change;
-        _cleanup_(freep) char *activated = NULL;
+        _cleanup_(freep) char *activated = find_service_of_socket(change);
 
         if (!step->service->is_replaced)
                 return;
         for (size_t i = 0; i < change->containers.n_items; i++)
                 join_group(rollout, step, change->containers.items[i]);
-        if (streq(strrchr(change->name, '.'), ".socket"))
-                must(unit_activates(change->file, change->name, &activated));
         if (activated)
                 join_group(rollout, step, activated);
 }
@@ -208,6 +242,9 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
 
                 service->is_replaced |= step_is_at_stake(&step, policy) || was_replaced(&step);
                 service->had_replicas |= health_is_up(step.health);
+                service->n_serving += health_is_up(step.health) &&
+                                      step.change->kind != CHANGE_PRUNE &&
+                                      step.change->workload != WORKLOAD_JOB;
                 has_stakes |= raises_stakes(step.change);
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
@@ -219,5 +256,6 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                 if (step->change->file)
                         find_group(rollout, step);
         rollout_find_dependencies(rollout);
+        rollout_plan_trial(rollout);
         return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/unit/oneshot.h"
 #include "lib/unit/unit-name.h"
 
@@ -48,6 +49,13 @@ static Expectation expectation_of(const Copy *copy) {
                                                                        : EXPECT_STABLE;
 }
 
+/* Is the copy awaited with a healthy period, for a content that this rollout has given it? */
+static bool awaits_period(const Step *step, const Copy *copy) {
+        return step->state == STEP_UNDER_WAY && step->request == STEP_REQUEST_ACCEPTED &&
+               change_brings_content(step->change) && copy->stage == STAGE_AWAITED &&
+               copy->wait.unit.name == step->change->name && copy->wait.unit.healthy_ms > 1;
+}
+
 static bool is_observed(const Step *step, const RolloutPolicy *policy) {
         if (!policy->is_update)
                 return false;
@@ -61,13 +69,25 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
         return copies_find(&step->others, STAGE_POLLED) || global_is_observed(step);
 }
 
+/* Is the step in a wait that ends whenever another step may begin? */
+static bool may_lose_period(const Step *step, bool has_waiting) {
+        FOREACH_IN_ARRAY (const Copy, copy, step->copies.items, step->copies.n_items)
+                if (has_waiting && awaits_period(step, copy))
+                        return true;
+        return false;
+}
+
 void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes) {
+        bool has_waiting = false;
+
+        FOREACH_STEP (step, rollout)
+                has_waiting |= step->state == STEP_WAITING;
         FOREACH_IN_MAP (const UserService, service, &rollout->users.services, node)
                 name_add_family(service->node.key, ret_prefixes);
         FOREACH_STEP (step, rollout) {
                 const StrList *containers = &step->change->containers;
 
-                if (!is_observed(step, rollout->policy) &&
+                if (!is_observed(step, rollout->policy) && !may_lose_period(step, has_waiting) &&
                     !(and_awaited && step->state != STEP_WAITING && !step_has_ended(step)))
                         continue;
                 name_add_family(step->change->name, ret_prefixes);
@@ -198,6 +218,28 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
         for (size_t i = 0; i < rollout->n_later; i++)
                 rollout->later[i].is_down = is_down(rollout->later[i].change, states, false);
         return observer.has_news;
+}
+
+static void observe_period(const Step *step, Copy *copy, const Page *states, uint64_t now_us) {
+        const UnitState *state = states_find(states, step->change->name,
+                                             copy->wait.unit.machine_id);
+        uint64_t up_ms;
+
+        if (!state || state->is_unready || !streq_optional(state->hash, step->change->becomes) ||
+            unit_state_health(state, EXPECT_START).health != HEALTH_UP)
+                copy->up_us = 0;
+        else if (copy->up_us == 0)
+                copy->up_us = now_us;
+        up_ms = copy->up_us > 0 ? (now_us - copy->up_us) / US_PER_MS : 0;
+        copy->wait.unit.healthy_ms = up_ms < copy->healthy_ms ? copy->healthy_ms - (uint32_t)up_ms
+                                                              : 1;
+}
+
+void rollout_observe_periods(const Rollout *rollout, const Page *states, uint64_t now_us) {
+        FOREACH_STEP (step, rollout)
+                FOREACH_IN_ARRAY (Copy, copy, step->copies.items, step->copies.n_items)
+                        if (awaits_period(step, copy))
+                                observe_period(step, copy, states, now_us);
 }
 
 /* --- instances that may be in a crash loop --- */

@@ -105,10 +105,14 @@ int rollout_check_flags(const Options *options, Diag *diag);
                 FLAG_SETS(trace)                                                             \
         }
 
+/* The row of --parallel. */
+#define UPDATE_PARALLEL_FLAG                                                                  \
+        PARALLEL_FLAG(NULL, "Replace N running copies of each service at a time; by default " \
+                            "UpdateParallel=, or one copy and then a quarter")
+
 /* The rows that apply and rollback share. */
 #define UPDATE_FLAGS                                                                               \
-        PARALLEL_FLAG("1", "Replace N running instances of a template at a time; overrides "       \
-                           "UpdateParallel="),                                                     \
+        UPDATE_PARALLEL_FLAG,                                                                      \
                 HEALTHY_FOR_FLAG(NULL,                                                             \
                                  "A unit that fails within SECONDS after its start has failed to " \
                                  "start; by default HealthyFor=, or 2 if running units are at "    \

@@ -91,6 +91,17 @@ static void mark_unsteady(Rollout *rollout) {
         }
 }
 
+static void note_first_copy(const Step *step, const RolloutPolicy *policy) {
+        Service *service = step->service;
+
+        if (service->first == FIRST_PASSED || !step_is_at_stake(step, policy))
+                return;
+        if (step->state == STEP_DONE)
+                service->first = FIRST_PASSED;
+        else if (step_is_under_way(step))
+                service->first = FIRST_UNDER_WAY;
+}
+
 static void count(Rollout *rollout) {
         users_settle(&rollout->users);
         mark_unsteady(rollout);
@@ -99,6 +110,7 @@ static void count(Rollout *rollout) {
         FOREACH_IN_ARRAY (Service, service, rollout->services, rollout->n_services) {
                 memset(service->n_open, 0, sizeof(service->n_open));
                 service->n_up = service->n_busy = service->n_down = 0;
+                service->first = FIRST_AHEAD;
                 service->group->is_broken |= service->has_failed;
         }
         FOREACH_STEP (step, rollout) {
@@ -106,6 +118,7 @@ static void count(Rollout *rollout) {
 
                 service->n_open[rank_of(step, rollout->policy)] += !step_has_ended(step);
                 service->n_up += is_up(step);
+                note_first_copy(step, rollout->policy);
                 if (step_has_ended(step) && step->is_down)
                         count_down(service->group, step->change);
                 else
@@ -258,6 +271,8 @@ static void revert_under_way(Rollout *rollout, Requests *requests) {
 /* --- turns --- */
 
 static bool waits_for(const Step *step, const RolloutPolicy *policy, bool only_gates) {
+        if (step_awaits_trial(step))
+                return true;
         for (size_t i = 0; i < step->n_dependencies; i++) {
                 const Step *other = step->dependencies[i].step;
 
@@ -279,8 +294,12 @@ static bool has_turn(const Step *step, const RolloutPolicy *policy) {
         for (Rank earlier = RANK_FIRST; earlier < rank; earlier++)
                 if (service->n_open[earlier] > 0)
                         return false;
-        return rank == RANK_FIRST || rank == RANK_TEMPLATE ||
-               service->group->n_busy < (left_down_count(step) > 0 ? 1 : step->n_parallel);
+        if (rank == RANK_FIRST || rank == RANK_TEMPLATE)
+                return true;
+        /* So that a broken version reaches only one copy. */
+        if (service->first == FIRST_UNDER_WAY && step_has_default_pace(step, policy))
+                return false;
+        return service->group->n_busy < (left_down_count(step) > 0 ? 1 : step->n_parallel);
 }
 
 static bool is_due(Step *step, const RolloutPolicy *policy) {
@@ -371,6 +390,7 @@ static void begin_step(Turn *turn, Step *step) {
                         user->own->order = ++rollout->n_begun;
         step_begin(step, rollout->policy, rollout->changes, turn->requests);
         step->service->group->n_busy += step_is_under_way(step);
+        note_first_copy(step, rollout->policy);
         step->is_beginning = step->state == STEP_UNDER_WAY;
         turn->first = turn->first ? turn->first : step;
         turn->n_begun++;
@@ -455,11 +475,26 @@ static void begin_plain(Turn *turn) {
         }
 }
 
-/* Begins at most one of the global units that are updated machine by machine. */
+static bool concerns_users(const Step *step) {
+        return step->users.n_items > 0 || step->as_user;
+}
+
+static bool is_busy_with_users(const Step *step) {
+        return step_is_under_way(step) && concerns_users(step);
+}
+
+/* A global step keeps its place from machine to machine, so it must share no users with another. */
+static bool global_has_room(const Rollout *rollout, const Step *step) {
+        if (rollout->policy->order != ROLLOUT_BY_DEPENDENCIES)
+                return !any_step(rollout, step_is_under_way);
+        return !concerns_users(step) || !any_step(rollout, is_busy_with_users);
+}
+
+/* Begins the global units that are updated machine by machine. */
 static void begin_global(Turn *turn) {
         FOREACH_STEP (step, turn->rollout)
-                if (turn->n_begun == 0 && step->state == STEP_WAITING &&
-                    step->global.phase != GLOBAL_NONE && is_due(step, turn->rollout->policy))
+                if (step->state == STEP_WAITING && step->global.phase != GLOBAL_NONE &&
+                    global_has_room(turn->rollout, step) && is_due(step, turn->rollout->policy))
                         turn_begin(turn, step);
 }
 
@@ -489,7 +524,7 @@ static void break_cycle(Turn *turn) {
         FOREACH_STEP (step, turn->rollout) {
                 int score;
 
-                if (step->state != STEP_WAITING)
+                if (step->state != STEP_WAITING || step_awaits_trial(step))
                         continue;
                 score = 8 * !waits_for(step, policy, true) + 4 * step_is_gate(step, policy) +
                         2 * has_turn(step, policy) + rollout_is_in_cycle(turn->rollout, step);
@@ -506,14 +541,16 @@ static void break_cycle(Turn *turn) {
 }
 
 static void begin_turn(Rollout *rollout, Requests *requests) {
-        static void (*const when_idle[])(Turn * turn) = { begin_global, begin_swaps,
-                                                          resume_deferred, break_cycle };
+        static void (*const when_idle[])(Turn * turn) = { begin_swaps, resume_deferred,
+                                                          break_cycle };
         const bool is_idle = !any_step(rollout, step_is_under_way);
         Turn turn = { .rollout = rollout, .requests = requests };
 
         begin_early(&turn);
         if (is_idle || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
                 begin_plain(&turn);
+        if (turn.n_begun == 0 || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
+                begin_global(&turn);
         for (size_t i = 0; is_idle && turn.n_begun == 0 && i < ELEMENTSOF(when_idle); i++)
                 when_idle[i](&turn);
         rollout->n_turns += turn.n_begun > 0;
@@ -636,6 +673,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
         count(rollout);
         revert_under_way(rollout, requests);
         revert_others(rollout);
+        rollout_review_trial(rollout);
         begin_turn(rollout, requests);
         note_jobs(rollout, requests);
 }

@@ -72,6 +72,10 @@ void rollout_mark_awaiting_jobs(const Rollout *rollout);
 /* Does the step wait for itself, through others? */
 bool rollout_is_in_cycle(const Rollout *rollout, const Step *step);
 
+/* trial.c: set Service.awaits_trial, given the dependencies; clear it once the trial is over. */
+void rollout_plan_trial(Rollout *rollout);
+void rollout_review_trial(const Rollout *rollout);
+
 /* The step of the unit that the name means, or NULL. */
 Step *rollout_find_step(const Rollout *rollout, const char *name);
 
@@ -116,6 +120,10 @@ typedef void (*RolloutOnFailure)(const UnitState *state, const char *why, void *
  * to do. */
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
                      void *userdata);
+
+/* The outcome of any copy ends a wait, and the next one begins the healthy periods of the others again,
+ * unless it sees their machines time them. So this deducts the time for which they were seen up. */
+void rollout_observe_periods(const Rollout *rollout, const Page *states, uint64_t now_us);
 
 /* An instance that cannot work is up for a moment after each start. List the prefixes of the services
  * that may have one; then set Service.unsteady by their states, which have facts. */

@@ -44,6 +44,7 @@ typedef struct Copy {
         bool was_deferred;
         bool is_proven;    /* its content passed before, so a lost machine is no failure */
         uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
+        uint64_t up_us;    /* since when that wait has seen it up; or 0 */
         User *user;        /* borrowed, if it is awaited as a user; else NULL */
 } Copy;
 
@@ -143,7 +144,8 @@ typedef struct Global {
         bool is_held; /* its next turn waits for the step that it follows (users/users.h) */
 } Global;
 
-/* The update options of a unit, after the flags. The members are as in Step. */
+/* The update options of a unit, after the flags. `n_parallel` is as in UpdateOptions, and the other
+ * members are as in Step. */
 typedef struct UpdatePace {
         uint32_t healthy_ms;
         uint64_t timeout_ms;
@@ -196,20 +198,21 @@ struct Step {
         char former_hash[UNIT_HASH_BYTES]; /* hash of the old content, or "none" */
         uint32_t healthy_ms;
         uint64_t timeout_ms; /* 0 = none */
-        size_t n_parallel;
-        bool is_excluded;   /* as in Change, when `health` was last read */
-        bool has_state;     /* a machine reported the unit when `health` was last read */
-        bool is_down;       /* it was down when the states were last read, with whatever content */
-        bool is_unsteady;   /* it has RANK_UNSTEADY if it is at stake */
-        bool keeps_running; /* change_keeps_running(), if the policy allows */
-        bool is_staged;     /* the unit is new, and is only loaded until the step begins */
-        bool is_beginning;  /* its change goes into the request that is being built */
+        size_t n_parallel;   /* at least 1 */
+        bool is_excluded;    /* as in Change, when `health` was last read */
+        bool has_state;      /* a machine reported the unit when `health` was last read */
+        bool is_down;        /* it was down when the states were last read, with whatever content */
+        bool is_unsteady;    /* it has RANK_UNSTEADY if it is at stake */
+        bool keeps_running;  /* change_keeps_running(), if the policy allows */
+        bool is_staged;      /* the unit is new, and is only loaded until the step begins */
+        bool is_beginning;   /* its change goes into the request that is being built */
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* running units of other steps need this unit */
         bool is_needed;    /* at the beginning, a running unit needed it, with or without a step */
         bool went_along;   /* it began in one request with a step that it depends on */
         bool is_early;     /* it begins before a step that it needs has ended (users/early.c) */
         bool awaits_job;   /* it is an unfinished job, or waits for one, even indirectly */
+        bool is_trial;     /* it has the deployment's best kind of check (trial.c) */
         bool is_visited;   /* scratch of a search */
         bool is_announced; /* its start has been printed */
         bool is_unlisted;  /* it has passed, and has left the stored list of left-down.h */
@@ -225,6 +228,13 @@ typedef enum Rank {
         _RANK_MAX,
 } Rank;
 
+/* How far the replacement of a service's first running copy has come. */
+typedef enum FirstCopy {
+        FIRST_AHEAD,
+        FIRST_UNDER_WAY,
+        FIRST_PASSED,
+} FirstCopy;
+
 /* A template and its instances, or a unit by itself. */
 struct Service {
         HashNode node;     /* by `name` */
@@ -232,15 +242,18 @@ struct Service {
         Service *group;    /* shared by services that stop together; may point to itself */
         bool is_replaced;  /* running instances get other content, or are restarted */
         bool had_replicas; /* an instance was up when the rollout began */
+        size_t n_serving;  /* the instances that were up then, are no jobs, and are not pruned */
         bool has_failed;
         bool had_failed;      /* it failed before this process took the update over */
         bool is_blameless;    /* it failed only because systemd stopped it or a dependency failed */
         bool has_lost_user;   /* it has failed because a user has not come back */
+        bool awaits_trial;    /* in `group`: it waits until a step with `is_trial` has passed */
         const Step *unsteady; /* the running instance that is most likely to be failing, or NULL */
 
         /* Recomputed by each rollout_decide(). */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
         size_t n_up;
+        FirstCopy first;
         size_t n_down;    /* in `group`: replicas that are down, and that no step will bring up */
         const char *down; /* name of one such replica; never reset, for the summary */
         size_t n_busy;    /* in `group`: steps that are under way, or have left their unit down */
@@ -280,6 +293,16 @@ static inline bool step_has_ended(const Step *step) {
 /* Has it begun, and not ended? */
 static inline bool step_is_under_way(const Step *step) {
         return step->state != STEP_WAITING && !step_has_ended(step);
+}
+
+/* Does neither the command nor the unit say how many copies are replaced at a time? */
+static inline bool step_has_default_pace(const Step *step, const RolloutPolicy *policy) {
+        return !policy->parallel.is_given && step->change->options.n_parallel == 0;
+}
+
+/* Must it wait until the deployment's version has passed elsewhere? */
+static inline bool step_awaits_trial(const Step *step) {
+        return step->service->group->awaits_trial;
 }
 
 /* Has its service failed, or is it reverted because of another? */

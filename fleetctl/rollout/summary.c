@@ -407,7 +407,7 @@ static void describe_left_down(const Step *step, MachineNames *names, Buf *out) 
         if (step->left_down->n_needed > 0 && !step->global.is_way_back)
                 xbuf_printf(
                         out,
-                        ". So its running copies are left alone. Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, restart or secret set",
+                        ". So its running copies are left alone. Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, deploy, restart or secret set",
                         step->left_down->n_needed);
 }
 
@@ -452,7 +452,7 @@ static void describe_users(const Rollout *rollout, MachineNames *names, const ch
                 if (!rollout->policy->is_take_back)
                         xbuf_printf(
                                 out,
-                                ". Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, restart or secret set",
+                                ". Remove the cause and try again. To risk a running copy, give --parallel=%zu to apply, deploy, restart or secret set",
                                 step->spared.n_needed);
                 xbuf_append_string(out, "\n");
         }

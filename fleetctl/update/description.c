@@ -394,6 +394,9 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
         r = r ?: read_flags(&update->description.flags, &cli->options, diag);
         if (update->record.kind == UPDATE_DEPLOY && update->record.by)
                 client_act_for(cli->client, update->record.by);
+        if (update->record.n_parallel > 0)
+                cli->options.parallel = (Count){ .value = update->record.n_parallel,
+                                                 .is_given = true };
         cli->options.by = update->record.by;
         cli->options.set = update->record.set;
         if (r == 0 &&

@@ -45,7 +45,8 @@ static void require_update(const UnitFile *file) {
         int r = update_options_read(file, &options, &diag);
 
         fuzz_require(r == 0 || (r == -EINVAL && *diag.message), "a refusal has a reason");
-        fuzz_require(options.n_parallel >= 1 && options.healthy_ms <= UPDATE_HEALTHY_MAX_MS,
+        fuzz_require(update_count_parallel(options.n_parallel, 0) >= 1 &&
+                             options.healthy_ms <= UPDATE_HEALTHY_MAX_MS,
                      "the options of updates are within their ranges");
 }
 

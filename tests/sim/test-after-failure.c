@@ -172,7 +172,7 @@ static void cut_machine_off(Ctl *client, size_t machine) {
 /* The leader's child ends when the way back has begun. */
 static void kill_child(Ctl *client, size_t machine) {
         (void)machine;
-        while (shop->n_begun[SHOP_WORKER][FORMER] == 0 && !ctl_wait(client, POLL_MS))
+        while (shop->n_begun[SHOP_WEB][FORMER] == 0 && !ctl_wait(client, POLL_MS))
                 continue;
         FOREACH_IN_ARRAY (SiteChild, child, shop->site.children, SITE_CHILDREN_MAX)
                 ctl_kill(&child->ctl);
@@ -190,7 +190,7 @@ static const End ends[] = {
         { "web-crash", SHOP_WEB, { FAKE_EXITS_1, 100, 500 } },
         { "late-worker-crash", SHOP_WORKER, { FAKE_EXITS_1, 100, 3500 } },
         { "failing-check", SHOP_WEB, { FAKE_FAILS_CHECK, 100 } },
-        { "interrupted-revert", SHOP_WEB, { FAKE_NEVER_READY }, kill_child },
+        { "interrupted-revert", SHOP_WORKER, { FAKE_NEVER_READY }, kill_child },
         { "overlap-at-web", SHOP_WEB, { FAKE_NEVER_READY }, overlap_with_bad_migration },
         { "overlap-at-migration", SHOP_MIGRATE, { FAKE_RUNS }, overlap_with_bad_worker },
         { "lost-web", SHOP_WEB, { FAKE_NEVER_READY }, lose_machine },

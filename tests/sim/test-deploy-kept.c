@@ -11,7 +11,7 @@
  * for the worker. */
 static const char *const upgrades[] = {
         "[Unit]\nAfter=web@1.service web@2.service\n",
-        "", /* the first copy of web is in its healthy period, and the second is not reached */
+        "", /* the first copy of web has passed, and the second is under way */
 };
 
 static void set_up_upgrade(size_t i, FakeProgram former) {
@@ -45,6 +45,19 @@ START_TEST(test_a_service_that_cannot_go_back_keeps_its_version) {
                 EXPECT_TAGS("44 44 4");
                 site_done(site);
         }
+}
+END_TEST
+
+START_TEST(test_an_instance_that_was_not_reached_gets_the_kept_version) {
+        set_up();
+        /* With a check, it begins together with web. */
+        append_to("worker@.container", "HealthCheck=exec /bin/true\n");
+        EXPECT(0, "apply %s", site->folder);
+        *shop_program(&shop, SHOP_WORKER, 2) = *shop_program(&shop, SHOP_WEB, 1) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_SAID("web@2.container were left alone");
+        EXPECT_TAGS("22 11 1");
+        site_done(site);
 }
 END_TEST
 
@@ -192,7 +205,9 @@ START_TEST(test_a_service_that_fails_with_both_versions_gets_the_one_that_works_
 
                 fail_with_both(i / 2);
                 rig_run_ms(&site->sim.rig, 2ULL * RETRIES_MS);
-                ck_assert_uint_gt(sim_running(&site->sim, "web@2.service"), 0);
+                ck_assert_uint_gt(sim_running(&site->sim, "web@1.service") +
+                                          sim_running(&site->sim, "web@2.service"),
+                                  0);
                 expect_recovery(tag, upgrades[i / 2]);
                 EXPECT(tag == 2, "deploy --set=shop --rollback");
                 EXPECT(0, "apply %s", site->folder);
@@ -449,6 +464,7 @@ END_TEST
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_service_that_cannot_go_back_keeps_its_version,
+                test_an_instance_that_was_not_reached_gets_the_kept_version,
                 test_a_kept_version_outlasts_an_outage_of_its_database,
                 test_a_kept_version_outlasts_a_second_try_at_its_tag,
                 test_apply_starts_a_kept_version_that_was_down,

@@ -148,6 +148,8 @@ static size_t begin_move(const char *lines, unsigned delay_ms) {
                   "[Container]\nImage=builds.example/solo:{{TAG}}\n[X-Fake]\nProgram=30\n"
                   "[X-Fleet]\nMachineMetadata=role=worker\n");
         append_to("solo.container", lines);
+        /* Or a deployment would reach solo only after its move. */
+        append_to("web@.container", "Port=\nHealthCheck=\n");
         append_to(
                 "base.service",
                 "[Service]\nExecStart=/bin/base\n[X-Fake]\nProgram=8\n[X-Fleet]\nMachineMetadata=role=control\n");
@@ -256,7 +258,7 @@ START_TEST(test_a_failed_deployment_keeps_an_admins_rollback) {
         set_up();
         EXPECT(0, "deploy --set=shop TAG=2");
         EXPECT(0, "rollback worker@*");
-        *shop_program(&shop, SHOP_WEB, 3) = hangs;
+        *shop_program(&shop, SHOP_WORKER, 3) = hangs;
         *shop_program(&shop, SHOP_MIGRATE, 4) = crashes;
         begin("deploy --set=shop", "TAG=3", SHOP_WORKER, 3);
         EXPECT(1, "deploy --set=shop TAG=4");

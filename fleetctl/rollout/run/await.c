@@ -201,6 +201,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                 progress_clear(progress);
         if (reports && report(run, &states))
                 run->next_report_us = env_system_us() + REPORT_US;
+        rollout_observe_periods(&run->rollout, &states, end_us);
         rollout_observe_users(&run->rollout, &states, env_system_wall_s());
         return rollout_observe(&run->rollout, &states, on_failure, run);
 }

@@ -31,7 +31,7 @@ RolloutPolicy rollout_policy(const Options *options) {
 }
 
 int rollout_check_flags(const Options *options, Diag *diag) {
-        if (options->parallel.value > 0)
+        if (!options->parallel.is_given || options->parallel.value > 0)
                 return 0;
         return diag_set(diag, -EINVAL, "--parallel must be at least 1");
 }

@@ -38,6 +38,11 @@ static bool is_running(const User *user) {
                !is_busy(user) && (!user_is_left_down(user) || user->is_steady);
 }
 
+/* Instances on one machine may each have a user of their own. */
+static bool is_with_sibling(const User *user, const Step *step) {
+        return user->by && user->by != step && user->by->service == step->service;
+}
+
 static void count(const Step *step, const UserService *service, Tally *tally) {
         FOREACH_USER (user, &service->copies) {
                 /* A step that follows cannot wait for the one that waits for it. */
@@ -48,7 +53,8 @@ static void count(const Step *step, const UserService *service, Tally *tally) {
                         continue;
                 if (is_lost && !(is_running(user) && strlist_has(&tally->stopped, user->machine)))
                         xstrlist_add_once(&tally->down, user->machine);
-                else if (strlist_has(&tally->stopped, user->machine))
+                else if (strlist_has(&tally->stopped, user->machine) &&
+                         !is_with_sibling(user, step))
                         continue;
                 else if (is_busy(user))
                         xstrlist_add_once(&tally->busy, user->machine);
@@ -77,6 +83,8 @@ static bool has_untried(const Step *step, const UserService *service) {
 }
 
 static UsersRoom find_room_in(Step *step, const UserUnit *unit, MachineRange range) {
+        const size_t n_own = update_count_parallel(unit->pace.n_parallel,
+                                                   unit->service->copies.n_items);
         _cleanup_(tally_done) Tally tally = { 0 };
         size_t n_stopped, n_least, n_allowed = step->n_parallel;
 
@@ -91,9 +99,10 @@ static UsersRoom find_room_in(Step *step, const UserUnit *unit, MachineRange ran
                                       (LeftStop){ .n_stopped = n_stopped,
                                                   .n_running = n_stopped + tally.n_others,
                                                   .n_copies = unit->service->copies.n_items });
-        /* Only the user itself can allow that all its copies stop at once. */
-        if (tally.n_others == 0)
-                n_allowed = MIN(n_allowed, unit->pace.n_parallel);
+        /* Only the user itself can allow that all its copies stop at once. Nor does a quarter of the
+         * step's service say anything about it. */
+        if (tally.n_others == 0 || step->change->options.n_parallel == 0)
+                n_allowed = MIN(n_allowed, n_own);
         if (n_least <= n_allowed && !has_untried(step, unit->service))
                 return USERS_FIT;
         if (tally.busy.n_items > 0)

@@ -97,11 +97,11 @@ const ProgressUnit *progress_list_find(const ProgressList *list, const char *uni
         return NULL;
 }
 
-void progress_list_shift(ProgressList *list) {
-        assert(list->n_items > 0);
+void progress_list_remove(ProgressList *list, size_t i) {
+        assert(i < list->n_items);
 
-        schema_done(&progress_unit_schema, &list->items[0]);
-        memmove(list->items, list->items + 1, --list->n_items * sizeof(*list->items));
+        schema_done(&progress_unit_schema, &list->items[i]);
+        memmove(list->items + i, list->items + i + 1, (--list->n_items - i) * sizeof(*list->items));
 }
 
 void progress_list_done(ProgressList *list) {

@@ -11,7 +11,6 @@
 
 /* Limits. */
 enum {
-        OPERATION_PARALLEL_DEFAULT = 2,
         OPERATION_PARALLEL_MAX = 64,
         PROGRESS_UNITS_MAX = 256, /* most units that one progress record names */
 };
@@ -37,7 +36,8 @@ OperationVerb operation_verb_from_string(const char *string);
 typedef struct OperationRecord {
         uint64_t asked_s; /* when it was requested, since 1970; for display only */
         const char *by;   /* who asked, or NULL */
-        /* How many units move at a time, up to OPERATION_PARALLEL_MAX; 0 = default. */
+        /* How many units move at a time, up to OPERATION_PARALLEL_MAX. With 0, that many do, but of
+         * each service only as many as update_count_parallel() allows. */
         uint64_t n_parallel;
         const char *hostname; /* identifies a drained machine while it is down; or NULL */
         bool is_for_reboot;   /* the drain ends when the machine is back */
@@ -84,8 +84,8 @@ int progress_list_add_all(ProgressList *list, const ProgressList *more);
 /* The entry of this unit, or NULL. Borrowed. */
 const ProgressUnit *progress_list_find(const ProgressList *list, const char *unit);
 
-/* Remove the first entry, which must exist; remove all and zero the list. */
-void progress_list_shift(ProgressList *list);
+/* Remove an entry, which must exist; remove all and zero the list. */
+void progress_list_remove(ProgressList *list, size_t i);
 void progress_list_done(ProgressList *list);
 
 /* progress/<machine>/<verb>: the leader's answer to the operation with the same key. The API removes

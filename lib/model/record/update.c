@@ -74,6 +74,7 @@ static const Field update_fields[] = {
         { "outdated", MEMBER(UpdateRecord, is_outdated) },
         { "overruled", MEMBER(UpdateRecord, is_overruled) },
         { "owner", MEMBER(UpdateRecord, owner) },
+        { "parallel", MEMBER(UpdateRecord, n_parallel) },
         { "pending", MEMBER(UpdateRecord, progress.pending) },
         { "placed", MEMBER(UpdateRecord, progress.placed) },
         { "ran", MEMBER(UpdateRecord, ran) },
@@ -125,6 +126,7 @@ const Schema update_description_schema = { SCHEMA(UpdateDescription, description
 
 static const Field deployment_fields[] = {
         { "by", MEMBER(UpdateRecord, by) },
+        { "parallel", MEMBER(UpdateRecord, n_parallel) },
         { "rollback", MEMBER(UpdateRecord, is_rollback) },
         { "variables", MEMBER(UpdateRecord, values) },
 };

@@ -134,12 +134,13 @@ typedef struct UpdateRecord {
         UpdateProgress progress;
 
         /* For the client of a deployment. */
-        StrList values;   /* "NAME=VALUE" */
-        bool is_rollback; /* the API has chosen `values`: the previous ones, or none */
-        StrList log;      /* the last lines that the update's owners have printed */
-        uint64_t n_lines; /* lines printed in all, including those dropped from `log` */
-        StrList ran;      /* the jobs that it has run with success */
-        StrList failures; /* "UNIT MACHINE": the copies whose journals explain the failure */
+        StrList values;      /* "NAME=VALUE" */
+        bool is_rollback;    /* the API has chosen `values`: the previous ones, or none */
+        uint32_t n_parallel; /* --parallel, or 0 */
+        StrList log;         /* the last lines that the update's owners have printed */
+        uint64_t n_lines;    /* lines printed in all, including those dropped from `log` */
+        StrList ran;         /* the jobs that it has run with success */
+        StrList failures;    /* "UNIT MACHINE": the copies whose journals explain the failure */
 
         /* Only in the API, when an update begins. */
         StrList covers;         /* all services that the command covers, changed or not */
@@ -151,7 +152,8 @@ typedef struct UpdateRecord {
 } UpdateRecord;
 DECLARE_RECORD(UpdateRecord, update_record)
 
-/* The body of POST deployments/SET: an UpdateRecord with only `by`, `values` and `is_rollback`. */
+/* The body of POST deployments/SET: an UpdateRecord with only `by`, `values`, `is_rollback` and
+ * `n_parallel`. */
 extern const Schema deployment_schema;
 
 /* The answer of GET updates. */

@@ -7,6 +7,7 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/timespan.h"
+#include "lib/unit/data/data.h"
 #include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/quadlet.h"
@@ -91,6 +92,16 @@ static int read_timeout(const UnitFile *file, UpdateOptions *options, Diag *diag
         return 0;
 }
 
+/* The copies of such a unit may form a quorum, or serve a whole machine each. */
+static bool goes_one_by_one(const UnitFile *file) {
+        return unit_file_is_true(file, "X-Fleet", "Global") ||
+               unit_file_is_true(file, "X-Fleet", "Exclusive") || unit_data_is_local(file);
+}
+
+size_t update_count_parallel(size_t n_parallel, size_t n_copies) {
+        return n_parallel ?: n_copies / 4 ?: 1;
+}
+
 static int read_parallel(const UnitFile *file, UpdateOptions *options, Diag *diag) {
         const char *value = unit_file_get_last(file, "X-Fleet", "UpdateParallel");
         unsigned long n;
@@ -120,7 +131,7 @@ int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *
         int r = 0;
 
         *ret_options = (UpdateOptions){ .healthy_ms = UPDATE_HEALTHY_DEFAULT_MS,
-                                        .n_parallel = 1,
+                                        .n_parallel = goes_one_by_one(file) ? 1 : 0,
                                         .timeout_ms = default_timeout_ms(file) };
         for (size_t i = 0; i < ELEMENTSOF(readers); i++)
                 if (readers[i](file, ret_options, r < 0 ? NULL : diag) < 0)

@@ -19,7 +19,9 @@ enum {
 typedef struct UpdateOptions {
         uint32_t healthy_ms; /* at most UPDATE_HEALTHY_MAX_MS */
         bool has_healthy;    /* the file sets HealthyFor= */
-        uint32_t n_parallel; /* at least 1 */
+        /* For update_count_parallel(): UpdateParallel=; else 1 for a global or Exclusive unit, and for
+         * one with local data; else 0. */
+        uint32_t n_parallel;
         uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
         bool starts_first;   /* UpdateOrder=start-first */
         /* Its ports or its container's check say when a copy serves. Only a healthy period waits for
@@ -31,6 +33,10 @@ typedef struct UpdateOptions {
  * image may take to be pulled. Returns 0, or -EINVAL with a message about the first invalid value, in
  * place of which `ret_options` has the default. */
 int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag);
+
+/* How many of a service's `n_copies` an update may replace, or a drain may move, at a time:
+ * `n_parallel`, or a quarter if that is 0. At least 1. */
+size_t update_count_parallel(size_t n_parallel, size_t n_copies);
 
 /* How long systemd lets a service start, if the machine has systemd's default; 0 = no limit. */
 uint64_t unit_start_timeout_ms(const UnitFile *file);

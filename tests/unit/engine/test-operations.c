@@ -369,6 +369,51 @@ START_TEST(test_all_orders_share_the_turns) {
 }
 END_TEST
 
+/* Returns how many of the units whose names begin with `prefix` are moving. */
+static size_t count_moving(const Operation *operation, const char *prefix) {
+        const ProgressList *units = &operation->progress.units;
+        size_t n = 0;
+
+        FOREACH_IN_ARRAY (const ProgressUnit, unit, units->items, units->n_items)
+                n += unit->state == PROGRESS_MOVING && begins_with(unit->unit, prefix);
+        return n;
+}
+
+static void put_instances(Cluster *cluster, const char *prefix, unsigned n, const char *options) {
+        for (unsigned i = 0; i < n; i++) {
+                char name[16];
+
+                (void)snprintf(name, sizeof(name), "%s%u", prefix, i);
+                put(cluster, &(TableUnit){ name, options, "m1" });
+        }
+}
+
+START_TEST(test_services_move_side_by_side_each_at_its_pace) {
+        static const OperationVerb verbs[] = { OPERATION_DRAIN, OPERATION_REBALANCE };
+
+        FOREACH_IN_ARRAY (const OperationVerb, verb, verbs, ELEMENTSOF(verbs)) {
+                _cleanup_(cluster_done) Cluster cluster;
+                _cleanup_(operation_forget) Operation operation = order_of(*verb);
+
+                operation.n_parallel = 0;
+                build(&cluster, &(TableRow){ .machines = { TWO } });
+                put_instances(&cluster, "few@", 7, "");
+                put_instances(&cluster, "many@", 12, "");
+                put_instances(&cluster, "own@", 6, "UpdateParallel=2");
+                put_instances(&cluster, "single", 10, "");
+                view_drain(&cluster, "m1", *verb == OPERATION_DRAIN);
+                settle(&cluster);
+                ck_assert_int_eq(advance(&cluster, &operation), 0);
+                ck_assert_uint_eq(count_moving(&operation, "few@"), 1);
+                ck_assert_uint_eq(count_moving(&operation, "many@"), 3);
+                ck_assert_uint_eq(count_moving(&operation, "own@"), 2);
+                ck_assert_uint_ge(count_moving(&operation, "single"), 5);
+                settle(&cluster);
+                ck_assert_uint_ge(carry_out(&cluster, &operation), 6);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_what_a_drain_moves,
@@ -378,6 +423,7 @@ int main(void) {
                 test_rebalancing_moves_no_more_than_it_must,
                 test_a_long_search_goes_on_where_it_stopped,
                 test_a_group_that_is_too_large_stays,
+                test_services_move_side_by_side_each_at_its_pace,
                 test_all_orders_share_the_turns,
         };
 
