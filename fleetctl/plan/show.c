@@ -143,6 +143,8 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                 return change->is_state_given ? "changed, stopped"
                                               : "changed, stopped: another unit starts it";
         }
+        if (change->is_stranded && change->why_unplaced)
+                return "changed, for its next start";
         if (!change->runs)
                 return "changed, started";
         if (change->current->former)

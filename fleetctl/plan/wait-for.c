@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "lib/unit/options/wait-for.h"
+
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/plan/changes.h"
@@ -35,6 +38,8 @@ static Readiness judge_other(const Snapshot *cluster, const Unit *unit) {
                 return READINESS_READY;
         if (unit_desired(unit) != JOB_STATE_LAUNCHED)
                 return READINESS_STOPPED;
+        if (snapshot_is_stranded(cluster, unit))
+                return READINESS_ABSENT;
         return state && streq_optional(state->active, "failed") ? READINESS_FAILED
                                                                 : READINESS_STARTING;
 }
@@ -46,9 +51,12 @@ static Readiness foresee(const Changes *changes, const Snapshot *cluster, const 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind == CHANGE_PRUNE || !wait_for_means(awaited, change->name))
                         continue;
-                if (change->desired == JOB_STATE_LAUNCHED || health_is_up(change->health))
+                if (change->desired != JOB_STATE_LAUNCHED && !health_is_up(change->health))
+                        best = MAX(best, READINESS_STOPPED);
+                else if (change->is_stranded && !change->may_move)
+                        best = READINESS_ABSENT;
+                else
                         return READINESS_STARTING;
-                best = READINESS_STOPPED;
         }
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (wait_for_means(awaited, unit->name) && !changes_get(changes, unit->name) &&
@@ -66,7 +74,7 @@ static void find_hint(const Changes *changes, const Snapshot *cluster, Change *c
                 const Readiness readiness = foresee(changes, cluster, names.items[i]);
                 char text[WAIT_FOR_TEXT_BYTES];
 
-                if (readiness > READINESS_BLOCKED)
+                if (readiness > READINESS_BLOCKED && readiness != READINESS_ABSENT)
                         continue;
                 wait_for_format(WAIT_FOR_UNLIMITED, names.items[i], readiness, text);
                 if (!change_is_due(change))

@@ -177,6 +177,8 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                 if (states_find(&snapshot->states, change->name, listed->left_down.items[i]))
                         xstrlist_add_once(&change->left_down, listed->left_down.items[i]);
         change->has_state = best;
+        change->is_stranded = change->workload != WORKLOAD_JOB && change->kind != CHANGE_RESTART &&
+                              snapshot_is_stranded(snapshot, listed);
         change->is_excluded = best && best->stop_cause == STOP_CAUSE_CONFLICT;
         change->has_needs = best && change->current && best->relations.needs;
         for (size_t i = 0; i < n_states; i++) {

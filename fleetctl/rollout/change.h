@@ -52,23 +52,24 @@ typedef struct Change {
         Workload workload, former_workload;
         uint32_t since_s; /* of its state, for canaries_choose(); or 0 */
         Health health;    /* of the best copy; HEALTH_WAITING if it should run but has no state */
-        UnitChange difference;  /* what the new content requires, such as a restart */
-        bool may_move;          /* the new content may not fit its machine */
-        bool has_state;         /* a machine reports it */
-        bool has_needs;         /* systemd restarts it with another unit of fleet */
-        bool has_failed;        /* a copy has failed on some machine */
-        bool may_recover;       /* a copy is failing, but systemd runs or retries it */
-        bool is_excluded;       /* an update has stopped it by Conflicts=, so it only seems idle */
-        bool is_stopped;        /* systemd has stopped a launched copy on some machine */
-        bool is_skipped;        /* a copy is a oneshot whose former content has failed */
-        bool is_marked;         /* the last update to its present content has failed */
-        bool is_unconfirmed;    /* the last update ended without recording its result */
-        bool differs;           /* a copy runs neither the restored store's content nor `file` */
-        bool is_stale;          /* systemd does not answer on the machine of a copy */
-        bool runs;              /* it is running; for a job, it has not failed */
-        bool is_by_machine;     /* it runs as a global unit, and is replaced machine by machine */
-        bool starts_first;      /* UpdateOrder= starts the new copy before the old one stops */
-        bool interrupts_domain; /* the only copy of a Domain= stops before its replacement */
+        UnitChange difference; /* what the new content requires, such as a restart */
+        bool may_move;         /* the new content may not fit its machine */
+        bool has_state;        /* a machine reports it */
+        bool is_stranded;      /* it is no job, and waits for its machine: snapshot_is_stranded() */
+        bool has_needs;        /* systemd restarts it with another unit of fleet */
+        bool has_failed;       /* a copy has failed on some machine */
+        bool may_recover;      /* a copy is failing, but systemd runs or retries it */
+        bool is_excluded;      /* an update has stopped it by Conflicts=, so it only seems idle */
+        bool is_stopped;       /* systemd has stopped a launched copy on some machine */
+        bool is_skipped;       /* a copy is a oneshot whose former content has failed */
+        bool is_marked;        /* the last update to its present content has failed */
+        bool is_unconfirmed;   /* the last update ended without recording its result */
+        bool differs;          /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;         /* systemd does not answer on the machine of a copy */
+        bool runs;             /* it is running; for a job, it has not failed */
+        bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
+        bool starts_first;     /* UpdateOrder= starts the new copy before the old one stops */
+        bool interrupts_domain;   /* the only copy of a Domain= stops before its replacement */
         const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */

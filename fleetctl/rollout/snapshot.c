@@ -39,6 +39,12 @@ const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name) {
         return unit;
 }
 
+/* With a verdict pending, it has lost its machine during an update, and moves once that has ended. */
+bool snapshot_is_stranded(const Snapshot *snapshot, const Unit *unit) {
+        return unit && unit->machine_id && unit->why && unit->healthy_ms == 0 &&
+               !states_find(&snapshot->states, unit->name, NULL);
+}
+
 JobState unit_desired(const Unit *unit) {
         JobState state = unit && unit->desired_state ? job_state_from_string(unit->desired_state)
                                                      : JOB_STATE_INACTIVE;

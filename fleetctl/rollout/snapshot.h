@@ -32,5 +32,8 @@ static inline bool unit_may_be_held(const Unit *unit) {
         return unit && unit->machine_id && unit->why;
 }
 
+/* Is the unit, which may be NULL, on a machine that is away, and has the leader found it no other? */
+bool snapshot_is_stranded(const Snapshot *snapshot, const Unit *unit);
+
 /* The desired state of a unit; inactive for NULL, or if it is not known. */
 JobState unit_desired(const Unit *unit);

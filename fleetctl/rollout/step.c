@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/data.h"
 #include "fleetctl/rollout/users/users.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
@@ -171,10 +172,10 @@ static void locate(Step *step, bool is_global) {
                 step->question = QUESTION_MACHINES;
 }
 
-/* May the other instances proceed if this one finds no machine? */
+/* May the other units proceed if this one finds no machine? */
 static bool may_lack_machine(const Step *step) {
-        return unit_name_is_instance(step->change->name) && !step->change->is_global &&
-               !step->has_state && !is_swap(step);
+        return (unit_name_is_instance(step->change->name) || step->change->is_stranded) &&
+               !step->change->is_global && !step->has_state && !is_swap(step);
 }
 
 static bool takes_no_turn_as_loaded(const Step *step, const RolloutPolicy *policy) {
@@ -354,6 +355,10 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
                 return false;
         if (is_silent)
                 return true;
+        /* The former content had no machine either, and may keep a restore from choosing one. */
+        if (step->failure == WAIT_END_UNPLACED && !change->has_state &&
+            change_has_local_data(change))
+                return false;
         if (unit_desired(change->current) < change->desired && !change->runs &&
             !step->service->is_replaced)
                 return false;
@@ -514,7 +519,8 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy, Requests 
         else if (outcome == COPIES_PASSED)
                 step->state = passed_state(step);
         else if (failed->wait.end != WAIT_END_UNPLACED || !may_lack_machine(step) ||
-                 (!failed->wait.ends_unplaced && step->service->n_up == 0))
+                 (!failed->wait.ends_unplaced && step->service->n_up == 0 &&
+                  !step->change->is_stranded))
                 fail(step, policy, failed->wait.end);
         else if (failed->wait.ends_unplaced) {
                 failed->stage = STAGE_DEFERRED;

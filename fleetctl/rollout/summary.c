@@ -228,6 +228,9 @@ static void describe(const Step *step, const RolloutPolicy *policy, bool is_one,
                 describe_reverted(step, policy, is_one, out);
         else if (step->state == STEP_DONE)
                 xbuf_printf(out, "still %s the new version %s", has, name_new(step, policy).text);
+        else if (step->state == STEP_EXCUSED && change->is_stranded)
+                xbuf_printf(out, "%s version %s, but no machine until the lost one is back", has,
+                            name_new(step, policy).text);
         else if (step->state == STEP_DEFERRED || step->state == STEP_EXCUSED)
                 xbuf_printf(out, "%s version %s, but no machine", has, name_new(step, policy).text);
         else if (step->state != STEP_FAILED)

@@ -23,6 +23,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/release/deployment.h"
+#include "fleetctl/release/obstacles.h"
 #include "fleetctl/rollout/left-down.h"
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
@@ -54,6 +55,17 @@ static int plan(Update *update, Deployment *deployment,
         r = r ?: find(deployment, diag);
         update_beat_while_reading(update, false);
         return r;
+}
+
+/* Once it has begun, only the rollout can tell what has to be taken back. */
+static int find_goal(Deployment *deployment, Diag *diag) {
+        const UpdateRecord *record = deployment->update;
+        const int r = deployment_find_goal(deployment, diag);
+
+        if (r < 0 || record->progress.release > 0 || record->values.n_items == 0 ||
+            changes_count(&deployment->intent.changes, CHANGE_CONTENT) == 0)
+                return r;
+        return obstacles_check(deployment->client, &deployment->intent, diag);
 }
 
 /* A refused deployment still has to take back an unfinished one that it has replaced. */
@@ -198,7 +210,7 @@ static Round roll_forward(Update *update, Round last) {
         _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
         Intent *intent = &deployment.intent;
         Diag diag = { 0 };
-        int r = plan(update, &deployment, deployment_find_goal, &diag);
+        int r = plan(update, &deployment, find_goal, &diag);
 
         if (r == 0 && last == ROUND_PASSED &&
             changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
