@@ -406,7 +406,6 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                 check_assignment(findings, view, &view->assignments[i]);
         }
         check_updates(findings, view, units);
-        check_data_backups(findings, view);
         check_data_moves(findings, view);
         check_diverged_data(findings, view);
         findings_end(findings, "%zu unit%s, %zu of them to be loaded or launched",
@@ -508,6 +507,7 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         check_versions(&findings, view);
         check_access(&findings, view);
         check_backups(&findings, view);
+        check_data_backups(&findings, view);
         check_units(&findings, view, units);
         if (view->lists_alerts)
                 check_services(&findings, view);

@@ -59,7 +59,7 @@ const char *check_remedy_unmoved(const DoctorView *view);
 /* access.c: access.conf, certificates, and an open store. Adds no check if none of these exists. */
 void check_access(Findings *findings, const DoctorView *view);
 
-/* backups.c: the automatic backups. Adds a check only if it has findings, or backups are copied. */
+/* backups.c: the store's backups. Adds no check if there is nothing to tell apart or to find. */
 void check_backups(Findings *findings, const DoctorView *view);
 
 /* store.c: a static text that says where to look if the store misbehaves. */
@@ -105,5 +105,5 @@ void check_services(Findings *findings, const DoctorView *view);
 /* moves.c: reports units that are down after a move, and could not return. Part of "units". */
 void check_data_moves(Findings *findings, const DoctorView *view);
 
-/* backups.c: reports backups of data that have failed or are overdue. Part of the check "units". */
+/* backups.c: the backups of the units' data. Adds no check if no unit has local data. */
 void check_data_backups(Findings *findings, const DoctorView *view);

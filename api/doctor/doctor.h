@@ -153,7 +153,7 @@ typedef struct DoctorView {
         StrList updates;      /* a message for each unfinished update, with advice */
         StrList expiring;     /* the keys with the role deploy that expire within a month */
         StrList abandoned;    /* the status text of each update that the leader has given up */
-        DataList backups;     /* the records of data with scheduled backups */
+        DataList backups;     /* the records of the data that units have */
         TransferList moves;   /* the moves of data that have ended with a `why` */
         DataList diverged;    /* those that list a diverged copy */
         DataList moved;       /* the records of their data */

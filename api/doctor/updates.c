@@ -29,10 +29,14 @@ void check_differing(Findings *findings, const DoctorAssignment *assignment) {
 void check_diverged_data(Findings *findings, const DoctorView *view) {
         FOREACH_IN_ARRAY (const DataRecord, data, view->diverged.items, view->diverged.n_items) {
                 const DataCopy *copy = data_record_diverged(data);
+                Diag remedy;
 
+                (void)diag_set(
+                        &remedy, 0,
+                        "compare the two copies. To use the other one, fleetctl apply the unit with MachineID=%s; to keep this one, run: fleetctl data forget %s",
+                        copy->machine, data->unit);
                 findings_add(
-                        findings, data->unit,
-                        "compare the two copies. To use the other one, fleetctl apply the unit with that machine in MachineID=; to keep this one, run fleetctl data forget UNIT",
+                        findings, data->unit, remedy.message,
                         "its data is on machine %s, but machine %s has another copy, which the store had lost track of",
                         machine_name(data->machine, data->hostname, false).text,
                         machine_name(copy->machine, copy->hostname, false).text);

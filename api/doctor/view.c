@@ -483,7 +483,7 @@ static int apply_data(DoctorView *view, const Record *record) {
                 return -ENOMEM;
         if (data_record_diverged(&data) && data_list_add(&view->diverged, &data) < 0)
                 return -ENOMEM;
-        return data.backup.calendar && doctor_unit(view, data.unit)
+        return !data.is_forgotten && !data.is_dropped && doctor_unit(view, data.unit)
                        ? data_list_add(&view->backups, &data)
                        : 0;
 }

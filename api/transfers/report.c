@@ -4,6 +4,7 @@
  * revision. What the new stage means for the records of data is written in the same transaction. */
 
 #include "api/transfers/transfers.h"
+#include "lib/unit/data/data.h"
 
 static void put_data(TransferCall *self, size_t i, const DataRecord *data) {
         const RecordKey key = { RECORD_DATA, .unit = self->transfer.parts[i].unit };
@@ -39,7 +40,8 @@ static int note_backup(ApiCall *call) {
 
         next.backup.tried_s = api_call_wall_s(call);
         next.backup.fault = self->transfer.why;
-        if (self->transfer.n_snapshots > 0)
+        if (self->transfer.n_snapshots > 0 &&
+            unit_data_includes(&self->transfer.parts[0].names, &next.names))
                 next.backup.made_s = next.backup.tried_s;
         if (self->transfer.check.part > 0) {
                 next.backup.check = self->transfer.check;

@@ -475,7 +475,7 @@ static void write_home(Reason *reason, DataAffinity home, Text *out) {
         }
         if (!machine || !machine->is_present) {
                 const DataRecord *record = affinity_record(home.owner);
-                const bool has_backup = record && record->backup.made_s > 0;
+                const bool has_backup = record && data_may_have_snapshot(record);
 
                 APPENDF(out,
                         ", which is not there; it starts when the machine is back. Only if the data is lost for good: fleetctl data %s %s",

@@ -220,6 +220,9 @@ static int file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         file->shares_data = parsed && unit_data_is_shared(parsed);
         file->waives_data = parsed && unit_data_is_waived(parsed);
         strlist_done(&file->data_names);
+        free(TAKE(file->volume_name));
+        if (parsed && quadlet_get(parsed, "Volume", "VolumeName", &file->volume_name) < 0)
+                return -ENOMEM;
         return parsed && !file->waives_data ? unit_data_list(parsed, NULL, &file->data_names) : 0;
 }
 

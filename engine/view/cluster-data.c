@@ -55,6 +55,11 @@ int cluster_data_take_request(Cluster *cluster, ClusterUnit *unit, const UnitRec
 int cluster_data_take_content(Cluster *cluster, ClusterUnit *unit) {
         ClusterData *data;
 
+        /* Their records have the volume's name. */
+        if (quadlet_kind(unit->name) == QUADLET_VOLUME)
+                FOREACH_IN_LIST (ClusterData, user, &cluster->data, node)
+                        if (user->record.volumes.n_items > 0)
+                                cluster_mark_dirty(cluster, user->unit);
         if (unit->extra->data)
                 strlist_done(&unit->extra->data->names);
         if (!unit->file || !(unit->file->has_local_data || unit->extra->data))

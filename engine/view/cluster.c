@@ -37,6 +37,7 @@ static void cluster_file_free(Cluster *cluster, ClusterFile *file) {
         requirements_free(file->shared);
         free(file->shared_by);
         strlist_done(&file->data_names);
+        free(file->volume_name);
         keyed_free(&cluster->files, file);
 }
 

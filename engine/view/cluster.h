@@ -50,6 +50,7 @@ struct ClusterFile {
         bool has_secrets;    /* see lib/unit/options/secret.h */
         Feature feature;     /* the feature that a fleetd needs to run this content */
         StrList data_names;  /* unless it is waived: from unit_data_list(), not expanded */
+        char *volume_name;   /* owned: VolumeName= of a .volume file, or NULL */
         PodmanNeed podman;
         int64_t mod_revision;     /* 0 while the record is missing */
         List units;               /* ClusterUnit.file_node: units that refer to it */

@@ -57,11 +57,12 @@ static int subtract(const StrList *names, const StrList *taken, StrList *ret_res
 
 /* Adds to `next->left` what `next` does not use of this copy. */
 static int leave(DataRecord *next, DataCopy copy) {
-        _cleanup_(strlist_done) StrList rest = { 0 };
+        _cleanup_(strlist_done) StrList unnamed = { 0 }, rest = { 0 };
 
         if (!streq(copy.machine, next->machine))
                 return data_record_add_left(next, &copy);
-        if (subtract(&copy.names, &next->names, &rest) < 0)
+        if (subtract(&copy.names, &next->names, &unnamed) < 0 ||
+            subtract(&unnamed, &next->volumes, &rest) < 0)
                 return -ENOMEM;
         copy.names = rest;
         return rest.n_items > 0 ? data_record_add_left(next, &copy) : 0;
@@ -103,6 +104,42 @@ bool data_claim_is_newest(const ClusterUnit *unit, const Refusal *found) {
         return !data || found->newer_data > (data->written ?: &data->record)->claimed;
 }
 
+/* Fills in `next->volumes`. They stay as they were while a .volume file is missing. */
+static int resolve_volumes(const Cluster *cluster, const DataRecord *former, DataRecord *next) {
+        for (size_t i = 0; i < next->names.n_items; i++) {
+                _cleanup_(freep) char *resolved = NULL;
+                const ClusterUnit *volume;
+                const char *name;
+
+                if (unit_data_kind(next->names.items[i], &name) != DATA_VOLUME ||
+                    quadlet_kind(name) != QUADLET_VOLUME)
+                        continue;
+                volume = cluster_find_unit(cluster, name);
+                if (!volume || !volume->file || !volume->file->fleet) {
+                        strlist_done(&next->volumes);
+                        return former ? strlist_copy(&former->volumes, &next->volumes) : 0;
+                }
+                if (unit_data_expand_volume(volume->file->volume_name, name, &resolved) < 0 ||
+                    strlist_addf(&next->volumes, "volume:%s", resolved) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* No snapshot has a folder that is new, or a volume that has taken the place of another. */
+static int note_replacements(const DataRecord *former, DataRecord *next) {
+        if (!former || former->id != next->id)
+                return 0;
+        if (!unit_data_includes(&former->names, &next->names) ||
+            (former->volumes.n_items > 0 && !unit_data_includes(&former->volumes, &next->volumes)))
+                next->backup.made_s = 0;
+        /* Otherwise leave_all() has listed the .volume file. */
+        if (!unit_data_includes(&next->names, &former->names))
+                return 0;
+        return leave(next, (DataCopy){ former->machine, former->hostname, former->volumes,
+                                       former->id, former->use });
+}
+
 static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRecord *ret_record) {
         const ClusterData *own = unit->extra->data;
         const char *home = unit->wanted->home;
@@ -121,6 +158,7 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
                 .overruled = affinity_overrules_machine_id(unit) ? unit->requirements->machine_id
                                                                  : NULL,
         };
+        int r;
 
         if (!next.hostname && former && streq(former->machine, home))
                 next.hostname = former->hostname;
@@ -130,7 +168,10 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
                 next.backup = former->backup;
         next.claimed = former && former->id == next.id ? former->claimed : claim_of(unit, machine);
         next.may_return = may_return(unit, former, &next, machine);
-        return data_record_copy(&next, ret_record) ?: image_volumes_add_names(&next.image_volumes, &ret_record->names) ?: leave_all(ret_record, &own->record);
+        r = data_record_copy(&next, ret_record);
+        r = r ?: image_volumes_add_names(&next.image_volumes, &ret_record->names);
+        r = r ?: resolve_volumes(own->cluster, former, ret_record);
+        return r ?: leave_all(ret_record, &own->record) ?: note_replacements(former, ret_record);
 }
 
 /* Moves the source's names to the new record. The source keeps those that the unit does not have. */

@@ -7,6 +7,7 @@
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/transfer/stale.h"
 #include "fleetctl/transfer/transfer.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
@@ -137,6 +138,8 @@ static int forget(Cli *cli, const DataList *list) {
                 return cli_fail("The cluster knows no data of %s; see: fleetctl data list", name);
         if (data_record_diverged(record))
                 return dismiss(cli, record);
+        if (stale_refuse(cli->client, list, record) != EXIT_OK)
+                return EXIT_FAILED;
         r = client_forget_data(cli->client, record->unit, &diag);
         if (r < 0)
                 return cli_fail_because("Error forgetting the data", r, &diag);
@@ -260,8 +263,9 @@ const Command cmd_data = {
                        "\n"
                        "'forget' lets a unit start without its data, on any machine. Use it if\n"
                        "the data is lost for good. A running unit stays as it is, and only its\n"
-                       "stale entries go. If a copy has diverged, only that entry goes. It needs\n"
-                       "an admin, and deletes no files.\n",
+                       "stale entries go; it refuses while another machine still has such a copy\n"
+                       "in its place. If a copy has diverged, only that entry goes. It needs an\n"
+                       "admin, and deletes no files.\n",
         .examples = { { "See on which machine each unit has its data", "list" },
                       { "Move db and its data to the machine m4", "move db --to=m4" },
                       { "Let db start empty, since its disk has died", "forget db" } },

@@ -37,6 +37,7 @@ static const Flag rows[] = {
         { .name = "dry-run",
           .help = "Only show where it goes, and what would change",
           FLAG_SETS(dry_run) },
+        LEAVE_DATA_FLAG,
         UPDATE_FLAGS,
 };
 
@@ -267,6 +268,8 @@ static int roll_back_once(Update *update) {
 
         if (r < 0)
                 return cli_fail_because("Nothing was changed", r, &diag);
+        if (r == 0 && !cli->options.dry_run && intent.n_losses > 0)
+                r = data_refuse_folder(cli, &intent);
         if (r == 0 && !cli->options.dry_run)
                 r = intent_confirm_states(cli, &intent) ?: update_begin(update, &intent);
         if (r != 0)
@@ -300,7 +303,7 @@ static int run(Cli *cli) {
 const Command cmd_rollback = {
         .name = "rollback",
         .usage =
-                "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N] [--exact]",
+                "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--leave-data=UNIT] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N] [--exact]",
         .summary = "Return units, or a set, to an earlier version",
         .description = "With --set, returns all units of a set to the newest complete release\n"
                        "before the last one. If they are there already, as after an apply that\n"

@@ -31,6 +31,7 @@ typedef struct Case {
         Intent *intent;
         Change *change;
         const DataRecord *record;
+        const StrList *former; /* as in DataLoss, or NULL */
 } Case;
 
 /* After a restore of the store, the record may name older data than the user does. */
@@ -58,6 +59,8 @@ static void note_loss(const Case *c, const char *machine, const StrList *names, 
         loss.machine = xstrdup_optional(machine);
         if (names)
                 must(strlist_copy(names, &loss.names));
+        if (c->former)
+                must(strlist_copy(c->former, &loss.former));
         *XARRAY_APPEND(c->intent->losses, c->intent->n_losses) = loss;
 }
 
@@ -195,7 +198,8 @@ static void note_names(const Case *c, const Unit *old, const StrList *before,
                                 xformat("starts on older data: %s is as the unit has left it earlier",
                                         of_added));
                 else
-                        note_loss(c, c->record->machine, &added,
+                        note_loss(&(Case){ c->intent, c->change, c->record, &dropped },
+                                  c->record->machine, &added,
                                   xformat("starts on empty data, unless you have filled %s",
                                           of_added));
         }
@@ -271,7 +275,7 @@ static void note_volume(Intent *intent, Change *change) {
         FOREACH_IN_ARRAY (const DataRecord, record, intent->data.items, intent->data.n_items)
                 if (!record->is_forgotten && strlist_has(&record->names, name))
                         note_loss(
-                                &(Case){ intent, change, record }, record->machine, &after,
+                                &(Case){ intent, change, record, &before }, record->machine, &after,
                                 xformat("leaves %s on %s until its next restart, which is on empty data unless you have filled %s",
                                         record->unit, before.items[0], after.items[0]));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Refuses the files that would start a unit without its data. Only commands that submit files call
- * this: a revert or a rollback must always be possible. */
+/* Refuses the files that would start a unit without its data. Only commands that a person types call
+ * this: a revert must always be possible. */
 
 #include <stdio.h>
 
@@ -30,11 +30,12 @@ static bool is_meant(const StrList *words, const char *unit) {
 }
 
 static void check_loss(const Cli *cli, const DataLoss *loss, StrList *ret_faults) {
+        const TransferPart part = { loss->unit, loss->names, .former = loss->former };
         Diag found = { 0 };
 
         if (is_meant(&cli->options.leave_data, loss->unit) ||
             (loss->machine && loss->names.n_items > 0 &&
-             transfer_inspect(cli->client, loss->unit, loss->machine, &loss->names, &found) == 0))
+             transfer_inspect(cli->client, loss->machine, &part, &found) == 0))
                 return;
         faults_add(ret_faults, loss->unit, "it %s%s%s. If that is meant, add --leave-data=%s",
                    loss->why, *found.message ? "; " : "", found.message, loss->unit);

@@ -35,6 +35,7 @@ void intent_done(Intent *intent) {
                 free(loss->why);
                 free(loss->machine);
                 strlist_done(&loss->names);
+                strlist_done(&loss->former);
         }
         free(intent->losses);
         folder_done(&intent->folder);

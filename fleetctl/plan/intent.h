@@ -13,6 +13,7 @@ typedef struct DataLoss {
         char *why;     /* owned; a sentence without its subject */
         char *machine; /* owned; nothing is lost if `names` are filled there. NULL if that is no help */
         StrList names;
+        StrList former; /* the data there that they must be a current copy of */
 } DataLoss;
 
 /* A zeroed Intent is empty. */
@@ -61,7 +62,7 @@ typedef struct Intent {
                 .offset = offsetof(Options, prune), .kind = FLAG_OPTIONAL              \
         }
 
-/* Flag table entry for the commands that submit files. */
+/* Flag table entry for the commands that bring other contents. */
 #define LEAVE_DATA_FLAG                                                                                \
         {                                                                                              \
                 .name = "leave-data", .metavar = "UNIT",                                               \

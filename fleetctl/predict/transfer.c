@@ -54,6 +54,17 @@ static int check_machine_id(const Unit *unit, const char *machine, Diag *diag) {
                 unit->name, requirements->machine_id);
 }
 
+static int check_metadata(const ClusterUnit *unit, const ClusterMachine *machine, Diag *diag) {
+        const char *key = metadata_unmet_key(&machine->merged, unit->requirements);
+
+        if (!key)
+                return 0;
+        return diag_set(
+                diag, -ENOSPC,
+                "%s asks for another %s in MachineMetadata=. Change that line and apply the unit, which then stays with its data; and try again",
+                unit->name, key);
+}
+
 /* Units without local data have no record, but may use the same folders all the same. */
 static int check_neighbour(const Unit *unit, const TransferRecord *transfer, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -114,7 +125,10 @@ int predict_transfer(const ClusterLists *lists, const StrList *group,
         for (size_t i = 0; r == 0 && i < group->n_items; i++) {
                 const ClusterUnit *unit = cluster_find_unit(cluster, group->items[i]);
 
-                if (unit && fit_is_placeable(unit) && !(machine && fit_is_on(unit, machine)))
+                if (!unit || !fit_is_placeable(unit) || (machine && fit_is_on(unit, machine)))
+                        continue;
+                r = machine ? check_metadata(unit, machine, diag) : 0;
+                if (r == 0)
                         r = diag_set(diag, -ENOSPC, "%s would not run there: %s", unit->name,
                                      unit->wanted->why ?: "it cannot leave its machine");
         }

@@ -61,8 +61,9 @@ static int check_readable(const Request *request, Diag *diag) {
         if (!request_has_machine(request, request->home->machine))
                 return diag_set(
                         diag, -EHOSTDOWN,
-                        "the data of %s is on machine %s, which is not in the cluster; if that is lost for good, run: fleetctl data restore %s",
+                        "the data of %s is on machine %s, which is not in the cluster; if that is lost for good, run: fleetctl data %s %s",
                         request->unit, request_machine_name(request, request->home->machine).text,
+                        data_may_have_snapshot(request->home) ? "restore" : "forget",
                         request->unit);
         return check_chosen(request, request->unit, diag);
 }
@@ -168,12 +169,11 @@ int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *d
 
 /* --- inspect --- */
 
-int transfer_inspect(Client *client, const char *unit, const char *machine, const StrList *names,
-                     Diag *diag) {
-        _cleanup_(request_done) Request request = { client, .unit = xstrdup(unit) };
+int transfer_inspect(Client *client, const char *machine, const TransferPart *part, Diag *diag) {
+        _cleanup_(request_done) Request request = { client, .unit = xstrdup(part->unit) };
         int r = machines_read_all(client, &request.machines, diag);
 
-        must(transfer_add_part(&request.asked, &(TransferPart){ unit, *names }));
+        must(transfer_add_part(&request.asked, part));
         r = r ?: request_name_machine(&request, machine, diag);
         r = r ?: request_run(&request, TRANSFER_INSPECT, diag);
         if (r == -EREMOTEIO) /* the message names the machine */
@@ -270,6 +270,7 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                         "the snapshot is a dump of %s, which only the service can load; get it with: restic dump %.*s dump",
                         chosen->unit, SNAPSHOT_SHORT, chosen->id);
         part->snapshot = xstrdup(chosen->id);
+        part->made_s = part->from ? 0 : chosen->at_s;
         text_print_line(stdout, "Restoring %s on machine %s from snapshot %.*s of %s", part->unit,
                         request_machine_name(request, request->asked.machine).text, SNAPSHOT_SHORT,
                         chosen->id, date_format(chosen->at_s, date));
@@ -280,7 +281,7 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
 static int borrow_snapshot(const TransferRecord *asked, TransferPart *part, Diag *diag) {
         FOREACH_IN_ARRAY (const TransferPart, other, asked->parts, asked->n_parts)
                 if (!part->snapshot && other->snapshot &&
-                    unit_data_count_common(&part->names, &other->names) == part->names.n_items)
+                    unit_data_includes(&other->names, &part->names))
                         part->snapshot = xstrdup(other->snapshot);
         if (part->snapshot)
                 return 0;

@@ -8,6 +8,7 @@
  * of the command line; `to` is one that names a machine, or NULL for any that fits. */
 
 #include "fleetctl/cli.h"
+#include "lib/model/record/data/transfer.h"
 
 /* Make a backup now. */
 int transfer_backup(const Cli *cli, const char *unit, Diag *diag);
@@ -26,7 +27,6 @@ int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag);
 /* Move all units with local data off the machine with this ID. One failure does not stop the rest. */
 int transfer_move_all(const Cli *cli, const char *machine, Diag *diag);
 
-/* Returns 0 if the machine has files under each of the names, which are as from unit_data_list(), but
- * with podman's names of volumes. */
-int transfer_inspect(Client *client, const char *unit, const char *machine, const StrList *names,
-                     Diag *diag);
+/* Returns 0 if the part passes TRANSFER_INSPECT on the machine. Its names are as from unit_data_list(),
+ * but with podman's names of volumes. */
+int transfer_inspect(Client *client, const char *machine, const TransferPart *part, Diag *diag);

@@ -474,16 +474,30 @@ int lost_confirm_earlier(Client *client, LostFilter filter, void *userdata) {
         return r == 0 ? EXIT_OK : cli_fail("Error stopping units: %s", diag_cause(&diag, r));
 }
 
-int lost_list_names(Client *client, StrList *ret_names, Diag *diag) {
-        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
-        _cleanup_(history_page_done) HistoryPage page = { 0 };
-        _cleanup_(strlist_done) StrList gone = { 0 }, absent = { 0 };
-        int r = client_history(client, &query, &page, diag);
+static int read_lost(Client *client, const HistoryQuery *query, HistoryPage *ret_page,
+                     StrList *ret_ids, Diag *diag) {
+        _cleanup_(strlist_done) StrList gone = { 0 };
+        const int r = client_history(client, query, ret_page, diag);
 
         if (r < 0)
                 return r;
-        list_gone(&page, &gone);
-        r = list_absent(client, &gone, &absent, diag); /* the history may lag */
+        list_gone(ret_page, &gone);
+        return list_absent(client, &gone, ret_ids, diag); /* the history may lag */
+}
+
+int lost_list_ids(Client *client, StrList *ret_ids, Diag *diag) {
+        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+
+        return read_lost(client, &query, &page, ret_ids, diag);
+}
+
+int lost_list_names(Client *client, StrList *ret_names, Diag *diag) {
+        const HistoryQuery query = { .kinds = presence | HISTORY_KIND(EVENT_EVICTED) };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(strlist_done) StrList absent = { 0 };
+        const int r = read_lost(client, &query, &page, &absent, diag);
+
         FOREACH_IN_ARRAY (char *const, id, absent.items, absent.n_items)
                 must(strlist_addf(
                         ret_names, "%s (%s)",

@@ -36,6 +36,9 @@ int lost_confirm_stop(Client *client, const Found *found, const LostWatch *watch
  * removed. Returns as client_history(). */
 int lost_list_names(Client *client, StrList *ret_names, Diag *diag);
 
+/* The same with only their IDs. */
+int lost_list_ids(Client *client, StrList *ret_ids, Diag *diag);
+
 /* Would the command have taken this unit down, if an earlier one had not? */
 typedef bool (*LostFilter)(const char *name, void *userdata);
 

@@ -98,6 +98,8 @@ void update_name_rollback(Update *update, uint64_t release, const Found *found) 
                 xbuf_printf(&command, " --release=%" PRIu64, release);
         if (options->exact)
                 xbuf_append_string(&command, " --exact");
+        for (size_t i = 0; i < options->leave_data.n_items; i++)
+                append_word(&command, " --leave-data=", options->leave_data.items[i]);
         if (options->to.is_given)
                 xbuf_printf(&command, " --to=%" PRIu64, options->to.value);
         xbuf_printf(&request, "%s\n", command.data);

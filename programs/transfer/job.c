@@ -113,6 +113,8 @@ static int send_report(const Job *job, TransferStage stage, uint64_t retry_us, D
         _cleanup_(freep) char *json = NULL;
         TransferRecord next = job->record;
 
+        for (size_t i = 0; job->is_partial && i < next.n_parts; i++)
+                next.parts[i].made_s = 0;
         next.stage = stage;
         next.why = news->why;
         next.key = news->key ?: next.key;

@@ -106,6 +106,7 @@ typedef struct Job {
         Place *places;                  /* owned array */
         size_t n_places;
         uint64_t reported_us, report_pause_us;
+        bool is_partial;  /* a snapshot lacks a place, so it does not count as the data's backup */
         bool has_stopped; /* services_stop() was called */
         bool holds_down;  /* and has returned, so the units are down */
         Stall stall;
@@ -171,9 +172,6 @@ int unit_fetch(const char *name, Unit *ret_unit, Diag *diag);
 
 /* Read the parts' units and the records of data, make the places, and set up WORK_DIRECTORY. */
 int places_list(Job *job, Diag *diag);
-
-/* The work of TRANSFER_INSPECT: fail unless there are files under each name of the first part. */
-int places_inspect(const Job *job, Diag *diag);
 
 /* At the source: find the places, and mount them. Fails if data is missing or stale. */
 int places_expose(Job *job, Diag *diag);
@@ -366,6 +364,7 @@ int services_await_start(const Job *job, Diag *diag);
 /* The work of each verb, up to DONE or SWITCHED, after places_list(). */
 int backup_run(Job *job, Diag *diag);
 int snapshots_run(Job *job, Diag *diag);
+int inspect_run(const Job *job, Diag *diag);
 int restore_run(Job *job, Diag *diag);
 int move_send(Job *job, Diag *diag);
 int move_receive(Job *job, Diag *diag);

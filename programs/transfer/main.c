@@ -39,7 +39,7 @@ static int work(Job *job, Diag *diag) {
         case TRANSFER_SNAPSHOTS:
                 return snapshots_run(job, diag);
         case TRANSFER_INSPECT:
-                return places_inspect(job, diag);
+                return inspect_run(job, diag);
         case TRANSFER_RESTORE:
                 return restore_run(job, diag);
         default:

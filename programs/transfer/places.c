@@ -147,55 +147,6 @@ int places_list(Job *job, Diag *diag) {
         return r ?: enter_work_directory(diag);
 }
 
-/* With DynamicUser=, a StateDirectory= is a link into private/. A copy of that link seems filled, but
- * systemd gives the unit the folder of its own name. */
-static int check_state(const DataItem *item, const char *rest, Diag *diag) {
-        const Path hidden = path_of("%s/private/", arguments.state_root);
-        char real[PATH_MAX];
-        struct stat st;
-
-        if (item->folder.content != FOLDER_FILLED)
-                return diag_set(diag, -ENODATA,
-                                "%s is %s; stop the unit, and run there: cp -a OLD_FOLDER/. %s",
-                                item->name,
-                                item->folder.content == FOLDER_EMPTY ? "empty" : "missing",
-                                item->folder.content == FOLDER_EMPTY ? item->path : item->name);
-        if (lstat(item->name, &st) == 0 && S_ISLNK(st.st_mode) && realpath(item->name, real) &&
-            begins_with(real, hidden.text) && !streq(real + strlen(hidden.text), rest))
-                return diag_set(
-                        diag, -ENODATA,
-                        "%s is only a link to another folder; run there: rm %s && cp -a %s/. %s",
-                        item->name, item->name, real, item->name);
-        return 0;
-}
-
-int places_inspect(const Job *job, Diag *diag) {
-        _cleanup_(freep) DataUnit *unit = need_pointer(calloc(1, sizeof(*unit)));
-        const StrList *names = &job->record.parts[0].names;
-        DataItem *item = unit->items;
-
-        for (size_t i = 0; i < names->n_items; i++) {
-                const char *name = names->items[i], *rest;
-
-                unit->n_items = 0;
-                item->folder.content = FOLDER_UNCHECKED;
-                /* Without a file there is no .volume to read: the client has resolved those. */
-                if (quadlet_kind(name) != QUADLET_VOLUME)
-                        need(data_unit_add(&arguments, unit, &(UnitFile){ 0 }, name));
-                item->may_be_private = unit_data_kind(name, &rest) == DATA_STATE;
-                if (unit->n_items > 0)
-                        data_item_examine(&arguments, item);
-                if (item->folder.content == FOLDER_UNCHECKED)
-                        return diag_set(diag, -ENODATA, "fleet cannot look into %s", name);
-                if (item->may_be_private && check_state(item, rest, diag) < 0)
-                        return -ENODATA;
-                if (item->folder.content != FOLDER_FILLED)
-                        return diag_set(diag, -ENODATA, "%s is %s", item->name,
-                                        item->folder.content == FOLDER_EMPTY ? "empty" : "missing");
-        }
-        return 0;
-}
-
 /* At the source */
 
 static int check_present(const Job *job, const Place *place, Diag *diag) {

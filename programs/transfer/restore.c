@@ -192,9 +192,11 @@ static int restore_part(Restore *restore, size_t i_part, Diag *diag) {
 
                 if (r == 0 && entry)
                         r = fetch(restore, snapshot.text, place, entry, diag);
-                else if (r == 0 && place->i_part == i_part && !place_find_outer(job, place))
+                else if (r == 0 && place->i_part == i_part && !place_find_outer(job, place)) {
+                        job->is_partial |= place->item.folder.content == FOLDER_FILLED;
                         job_note(job, "The snapshot does not have %s, which stays as it is",
                                  place->item.name);
+                }
         }
         return r;
 }

@@ -153,6 +153,19 @@ static void list_entry(Tree *tree, const Entry *entry, bool is_changed) {
                 need(strlist_addf(&tree->paths, ".%s", entry->name));
 }
 
+static uint64_t ns_of(struct timespec time) {
+        return time.tv_sec < 0 ? 0
+                               : (uint64_t)time.tv_sec * US_PER_S * 1000 + (uint64_t)time.tv_nsec;
+}
+
+static void note_times(Tree *tree, const struct stat *st) {
+        const uint64_t changed_ns = ns_of(st->st_ctim), modified_ns = ns_of(st->st_mtim);
+        const uint64_t written_ns = MIN(changed_ns, modified_ns);
+
+        tree->changed_ns = MAX(tree->changed_ns, changed_ns);
+        tree->written_ns = MAX(tree->written_ns, written_ns);
+}
+
 static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
         const struct stat *st = entry->st;
         const uint64_t facts[] = { st->st_ino, (uint64_t)st->st_size, (uint64_t)st->st_ctim.tv_sec,
@@ -165,6 +178,7 @@ static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
 
         (void)diag;
         tree->digest += digest;
+        note_times(tree, st);
         numbers_add(&tree->users, st->st_uid);
         numbers_add(&tree->groups, st->st_gid);
         if (st->st_dev == scan->synced && st->st_ctime < scan->settled_s)

@@ -26,6 +26,8 @@ typedef struct Tree {
         uint64_t bytes;      /* on the disk */
         uint64_t hole_bytes; /* in the holes of sparse files */
         uint64_t digest;     /* changes with any entry */
+        /* The latest ctime of an entry; and its latest mtime, where that is not in the future. */
+        uint64_t changed_ns, written_ns;
         Numbers users, groups;
         Numbers settled; /* a digest for each entry that any later write will change */
         Numbers changed; /* digests of the paths of the files that may differ from the earlier walk */

@@ -19,7 +19,7 @@ from harness import TOP, ClusterTest, keep_journals_if_failed, let_pass, once_wa
 from joined import PKI, JoinedCluster, JoinedTest
 from ledger import Ledger
 from restic_key import weaken_key
-from transfers import FILL, PASSWORD, REPOSITORY, Gate, await_idle, back_up, data, describe, restic, set_repository, wrap
+from transfers import FILL, PASSWORD, REPOSITORY, Gate, await_idle, back_up, data, describe, forget, restic, set_repository, wrap
 
 WAIT_S = 60
 FS_IOC_SETFLAGS, FS_IMMUTABLE_FL = 0x40086602, 0x10
@@ -94,13 +94,16 @@ class Backups(TransferTest):
 
     @tiers.smoke
     def test_a_lost_machine_takes_one_command_and_its_stale_copy_stops(self):
-        self.start_db("lost", others={"side.service": service(fleet_lines=["MachineOf=lost.service"])})
+        self.start_db("lost", "MachineMetadata=hostname=m2", others={"side.service": service(fleet_lines=["MachineOf=lost.service"])})
         snapshot = back_up(self.cluster, "lost")
         self.assertEqual(restic(self.m1, "dump", snapshot, "/var/lib/lost/rows").ok(), "first")
         self.m2.cut()
         self.addCleanup(self.m2.heal)
         self.cluster.wait_for_machines([self.m1, self.m3], WAIT_S)
         self.assert_fails("fleetctl data restore lost", "move", "lost")
+        self.assert_fails("Change that line and apply", "restore", "lost")
+        self.m1.exec("sh", "-ec", "mkdir /root/lost; fleetctl cat lost | grep -v ^MachineMetadata= >/root/lost/lost.service").ok()
+        self.assertIn("until the lost one is back", self.m1.fleetctl("apply", "/root/lost").err)
         self.data("restore", "lost").ok()
         self.assertEqual(self.rows(self.m3, "lost").read_text(), "first")
         self.assertTrue(self.m3.is_active("lost.service") and self.m3.is_active("side.service"))
@@ -110,6 +113,23 @@ class Backups(TransferTest):
         self.assertRegex(self.data("list").ok(), r"lost.service\s+m3\s+current.* ago\nlost.service\s+m2\s+stale")
         wait_for(lambda: "restore of its data on m3 by" in self.cluster.fleetctl("events", "--since=-1h", "--until=now", "lost").ok(), WAIT_S, pause_s=1)
         self.assertRegex(self.m1.journal(), "restore-data.*lost.service")
+
+        self.assert_fails(f"(?s)stale copy.*MachineID={self.m2.id}.*Nothing was changed", "forget", "lost")
+        forget(self.cluster, "lost")
+        self.assertNotIn("left", self.record("lost"))
+        self.assertEqual(self.m2.exec("sh", "-c", "ls -A /var/lib/private/lost; cat /var/lib/private/lost.stale-*/rows").ok(), "first")
+
+    def test_a_backup_belongs_to_the_folders_that_it_has(self):
+        self.start_db("grown")
+        self.assertRegex(self.m1.fleetctl("doctor").out, r"data +ok.*\n +- grown.service: its data has no backup")
+        snapshot = back_up(self.cluster, "grown")
+        self.assertRegex(self.m1.fleetctl("doctor").out, "data +ok +1 unit with local data, 1 of them with a backup")
+        self.m1.exec("sh", "-ec", "fleetctl cat grown | sed 's/^StateDirectory=grown/& grown-more/' >/root/grown.service").ok()
+        self.m1.fleetctl("start", "--replace", "--healthy-for=0", "/root/grown.service").ok()
+        self.assertNotIn("backupMade", self.record("grown"))
+        (self.m2.root / "var/lib/private/grown-more/rows").write_text("more")
+        self.assertIn("does not have /var/lib/grown-more", self.data("restore", "grown", snapshot).ok())
+        self.assertNotIn("backupMade", self.record("grown"))
 
     def test_an_empty_start_costs_no_snapshot_and_demands_a_choice(self):
         self.start_db("refilled", "Backup=2199-01-01", "BackupKeep=last=1 days=0")
@@ -253,6 +273,7 @@ class Backups(TransferTest):
         set_repository(cluster)
         cluster.start({"reborn.service": self.cluster.fleetctl("cat", "reborn").ok()})
         data(cluster, "restore", "reborn").ok()
+        self.assertRegex(data(cluster, "list").ok(), "reborn.service.* ago")
         wait_for(lambda: cluster.machines[0].exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
 
     def test_the_schedule_runs_and_its_failures_are_reported(self):

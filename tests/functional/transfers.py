@@ -48,6 +48,13 @@ def back_up(cluster, unit):
     return re.search(r"as snapshot (\w+)", data(cluster, "backup", unit).ok())[1]
 
 
+def forget(cluster, unit):
+    """Forget the data, after setting its stale copies aside as the command advises."""
+    for name, command in re.findall(r"on machine (m\d): to set it aside, run there: (.*)", data(cluster, "forget", unit).err):
+        next(machine for machine in cluster.machines if machine.name == name).exec("sh", "-ec", command).ok()
+        forget(cluster, unit)
+
+
 def describe(machine, folder, owners="%u:%g"):
     """What must survive of the files of FILL. `owners` is a format of find(1)."""
     listing = machine.exec("find", f"{folder}/odd [dir]", "-printf", f"%P %y %m {owners} %l", "(", "-type", "f", "-printf", " %n %s %T@\\n",

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import wait_for
 from joined import JoinedCluster
 from ledger import import_image
-from transfers import Gate, await_idle, data, install_tools, wrap
+from transfers import Gate, await_idle, data, forget, install_tools, wrap
 
 # The arguments of rsync on m2, and how to tear the file that it writes.
 COPIES = {"sending": ("*--compare-dest*|*--only-write-batch*", ":"), "updating": ("*--inplace*", 'for to; do :; done; printf torn 1<>"$to/rows"')}
@@ -117,7 +117,7 @@ def run_story(cluster, seed):
     assert rows[len(before):].count(b"m3") >= written.count(b"m3") > 0 and b"m2\nm3" not in written, f"{rows[len(before):]} instead of {written}"
     assert before in former_files(target, folder), "the former file is lost"
     cluster.fleetctl("destroy", unit).ok()
-    data(cluster, "forget", unit).ok()
+    forget(cluster, unit)
     for each in old, target:
         assert not each.exec("find", "/srv", "-name", ".fleet-*").ok(), f"a copy is left over on {each.name}"
         each.exec("sh", "-c", "rm -rf /srv/disk/* /srv/disk.replaced-*").ok()

@@ -429,7 +429,8 @@ START_TEST(test_a_change_that_leaves_the_data_is_refused) {
         expect_file("start" LEAVE, "a.service", 0, "");
         add("a.service", GOOD, "newer", "");
         expect_file("start --replace" LEAVE, "a.service", 0, "");
-        expect("rollback a.service", 0, "");
+        expect("rollback a.service", 1, "starts on older data");
+        expect("rollback" LEAVE " a.service", 0, "");
         ck_assert_uint_eq(n_begun, 3);
         expect_file("start --replace", "a.service", 1, "add --leave-data=a.service");
         expect_file("start --replace" LEAVE, "a.service", 0, "");
@@ -641,9 +642,98 @@ START_TEST(test_only_forget_gives_a_lost_machines_data_up) {
 }
 END_TEST
 
+START_TEST(test_a_stranded_unit_keeps_its_new_content) {
+        for (int was_unloaded = 0; was_unloaded < 2; was_unloaded++) {
+                begin_with("MachineMetadata=hostname=host4\n");
+                lose_home();
+                if (was_unloaded) {
+                        expect("unload a.service", 0, "");
+                        expect("start a.service", 1, "");
+                }
+                put("a.service", NEWER, "");
+                expect("apply", 1, was_unloaded ? "is not up" : "until the lost one is back");
+                expect("cat a.service", 0, "Program=2");
+                sim_start(&site.sim, HOME);
+                rig_run_ms(&site.sim.rig, LOSS_MS);
+                ck_assert_uint_eq(site_process(&site, (Copy){ 0, 0, HOME })->program, NEWER);
+                end();
+        }
+}
+END_TEST
+
+/* The database a, the migration c and the service d have the deployed variable. */
+static void put_deployed(const char *migration_lines, const char *service_lines) {
+        static const char format[] =
+                "[Unit]\nAfter=%s\n[Service]\nExecStart=/bin/program\nEnvironment=TAG={{TAG}}\n"
+                "%s[X-Fake]\nProgram=1\n[X-Fleet]\n%s";
+        char text[512];
+
+        site_write_file(&site, "fleet.set", "site\nTAG=1\nDeploy=TAG\n");
+        (void)snprintf(text, sizeof(text), format, "c.service", "StateDirectory=db\n", "");
+        site_write_file(&site, "a.service", text);
+        (void)snprintf(text, sizeof(text), format, "", "Type=oneshot\n", migration_lines);
+        site_write_file(&site, "c.service", text);
+        (void)snprintf(text, sizeof(text), format, "c.service", "", service_lines);
+        site_write_file(&site, "d.service", text);
+        expect("apply", 0, "");
+}
+
+START_TEST(test_a_stranded_unit_blocks_no_deployment) {
+        begin_with("");
+        put_deployed(ID_1, ID_1);
+        lose_home();
+        expect("deploy --set=site TAG=2", 0, "a.service: 1 on no machine");
+        ck_assert_ptr_nonnull(strstr(ctl.output.data, "d.service: 1 running with TAG=2"));
+        sim_start(&site.sim, HOME);
+        rig_run_ms(&site.sim.rig, LOSS_MS);
+        expect("deploy --set=site TAG=2", 0, "a.service: 1 running with TAG=2");
+        end();
+}
+END_TEST
+
+START_TEST(test_a_deployment_that_must_fail_runs_no_migration) {
+        static const char *const rows[][3] = {
+                { ID_4, ID_1, "c.service fits on no machine" },
+                { ID_1, ID_1 "WaitFor=a.service\n", "d.service could not start" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                begin_with("");
+                put_deployed(rows[i][0], rows[i][1]);
+                lose_home();
+                expect("deploy --set=site TAG=2", 1, rows[i][2]);
+                ck_assert_msg(strstr(ctl.output.data, "Nothing was changed"), "%s",
+                              ctl.output.data);
+                expect("cat c.service", 0, "TAG=1");
+                end();
+        }
+}
+END_TEST
+
+START_TEST(test_a_replaced_volume_stays_in_the_list) {
+        begin_with("");
+        site_write_file(&site, "c.volume", "[Volume]\nVolumeName=first\n");
+        site_write_file(
+                &site, "c.container",
+                "[Container]\nImage=localhost/c\nVolume=c.volume:/data\n[X-Fake]\nProgram=1\n");
+        expect("apply", 0, "");
+        site_write_file(&site, "c.volume", "[Volume]\nVolumeName=second\n");
+        expect("apply --leave-data=c.volume", 0, "");
+        expect("data list", 0, "stale\tvolume:first");
+        expect("rollback --leave-data=c.volume --set=site", 0, "");
+        expect("data list", 0, "stale\tvolume:second");
+        ck_assert_ptr_null(strstr(ctl.output.data, "volume:first"));
+        end();
+}
+END_TEST
+
 int main(int argc, char **argv) {
         const TTest *const tests[] = {
                 test_a_pruned_unit_returns_to_its_data,
+                test_a_stranded_unit_keeps_its_new_content,
+                test_a_stranded_unit_blocks_no_deployment,
+                test_a_deployment_that_must_fail_runs_no_migration,
+                test_a_replaced_volume_stays_in_the_list,
                 test_a_unit_that_was_pruned_while_unloaded_returns,
                 test_a_removal_that_the_leader_has_seen_raises_no_doubt,
                 test_each_replica_keeps_its_own_data,

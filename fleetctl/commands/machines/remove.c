@@ -197,12 +197,16 @@ static int ask_another_machine(Remove *self) {
 static int refuse_for_data(Remove *self) {
         const Removal *removal = &self->removal;
         _cleanup_(freep) char *names = must_have(strlist_join(&removal->data, ", "));
+        _cleanup_(freep) char *advice =
+                removal->is_member
+                        ? xformat("Move them with 'fleetctl drain --with-data %.8s'", self->id)
+                        : xstrdup("If it is lost for good, first run 'fleetctl data restore' or 'fleetctl data forget' for each");
 
         return diag_set(
                 &self->maintenance.diag, -EBUSY,
                 "it has the local data of %" PRIu64
-                " unit%s, which can run nowhere else: %.300s. Move them with 'fleetctl drain --with-data'; --force removes it anyway",
-                removal->n_data, removal->n_data == 1 ? "" : "s", names);
+                " unit%s, which can run nowhere else: %.300s. %s; --force removes it anyway",
+                removal->n_data, removal->n_data == 1 ? "" : "s", names, advice);
 }
 
 static int check(Remove *self) {

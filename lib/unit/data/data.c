@@ -345,12 +345,17 @@ DataKind unit_data_kind(const char *name, const char **ret_rest) {
         return DATA_PATH;
 }
 
-int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume) {
-        _cleanup_(freep) char *given = NULL;
+int unit_data_expand_volume(const char *given, const char *unit, char **ret_volume) {
         const char *usual = unit_name_is_instance(unit) ? "systemd-%p_%i" : "systemd-%N";
 
+        return specifier_expand(given ?: usual, unit, ret_volume);
+}
+
+int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume) {
+        _cleanup_(freep) char *given = NULL;
+
         return quadlet_get(file, "Volume", "VolumeName", &given)
-                       ?: specifier_expand(given ?: usual, unit, ret_volume);
+                       ?: unit_data_expand_volume(given, unit, ret_volume);
 }
 
 /* The part of the name below /var/lib, or NULL. */

@@ -38,11 +38,19 @@ DataKind unit_data_kind(const char *name, const char **ret_rest);
  * caller frees it. Returns 0 or -ENOMEM. */
 int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume);
 
+/* The same from the file's VolumeName=, which may be NULL. */
+int unit_data_expand_volume(const char *given, const char *unit, char **ret_volume);
+
 /* Does the list have this data? "state:db" and "/var/lib/db" are the same. */
 bool unit_data_has(const StrList *names, const char *name);
 
 /* How many of `names` does `others` have, too? */
 size_t unit_data_count_common(const StrList *names, const StrList *others);
+
+/* Is all of `part` among `names`? */
+static inline bool unit_data_includes(const StrList *names, const StrList *part) {
+        return unit_data_count_common(part, names) == part->n_items;
+}
 
 /* Do the lists have any data in common? */
 static inline bool unit_data_overlaps(const StrList *a, const StrList *b) {

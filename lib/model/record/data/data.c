@@ -47,6 +47,7 @@ static const Field data_fields[] = {
         { "switched", MEMBER(DataRecord, is_switched) },
         { "unit", MEMBER(DataRecord, unit) },
         { "use", MEMBER_WORD(DataRecord, use) },
+        { "volumes", MEMBER(DataRecord, volumes) },
 };
 const Schema data_record_schema = { SCHEMA(DataRecord, data_fields), "the data of a unit",
                                     LINKS({ "left", .element = &data_copy_schema },

@@ -47,7 +47,7 @@ typedef struct DataCheck {
 typedef struct DataBackup {
         const char *calendar; /* the unit's Backup=; NULL if none is scheduled */
         uint64_t due_s;       /* of the next one */
-        uint64_t made_s;      /* of the last one */
+        uint64_t made_s;      /* of the last one, if that has all of the data's present names */
         uint64_t tried_s;     /* when the last attempt has ended */
         const char *fault;    /* why that has failed, or NULL */
         DataCheck check;      /* the last one by a backup of this data */
@@ -70,6 +70,8 @@ typedef struct DataRecord {
         /* From the agent: "NAME:PATH" of each volume that the file of a container does not name
          * (lib/unit/data/image-volumes.h). The leader adds them to `names`. */
         StrList image_volumes;
+        /* "volume:NAME" with podman's name, for each .volume file in `names`. */
+        StrList volumes;
         /* Identifies this copy of the data; never 0. It stays when the unit is renamed, and changes
          * when the unit moves or its data is forgotten. */
         uint32_t id;
@@ -140,6 +142,11 @@ const DataRecord *data_list_find(const DataList *list, const char *unit);
 
 /* The state of the backups at this time. It means nothing if the unit no longer exists. */
 BackupState data_backup_state(const DataRecord *record, uint64_t now_s);
+
+/* Is a restore worth a try? The repository may have only some of the present folders. */
+static inline bool data_may_have_snapshot(const DataRecord *record) {
+        return record->backup.made_s > 0 || record->backup.tried_s > 0;
+}
 
 /* Has a backup of this data made a later check than `check`? Only those of existing units count. */
 static inline bool data_check_is_later(const DataRecord *record, const DataCheck *check) {

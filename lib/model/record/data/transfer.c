@@ -27,8 +27,10 @@ static bool is_hexadecimal(const char *text, size_t n_digits) {
 }
 
 static const Field part_fields[] = {
+        { "former", MEMBER(TransferPart, former) },
         { "from", MEMBER(TransferPart, from) },
         { "id", MEMBER(TransferPart, id) },
+        { "made", MEMBER(TransferPart, made_s) },
         { "names", MEMBER(TransferPart, names) },
         { "newID", MEMBER(TransferPart, new_id) },
         { "snapshot", MEMBER(TransferPart, snapshot) },
@@ -229,6 +231,7 @@ int transfer_switch_data(const TransferPart *part, const DataRecord *former, con
                 .hostname = hostname,
                 .names = part->names,
                 .image_volumes = former->image_volumes,
+                .volumes = former->volumes,
                 .id = part->new_id,
                 .use = DATA_USED,
                 .from = former->from,
@@ -239,6 +242,8 @@ int transfer_switch_data(const TransferPart *part, const DataRecord *former, con
         };
         const int r = data_record_copy(&next, ret_record);
 
+        if (part->snapshot)
+                ret_record->backup.made_s = part->made_s;
         if (r < 0 || !former->machine || streq(former->machine, machine))
                 return r;
         return data_record_add_left(ret_record,

@@ -6,7 +6,8 @@
  * (programs/transfer).
  *
  *   backup, snapshots   ASKED -> TAKEN -> DONE
- *   inspect             the same; it fails unless the machine has files under each of the names
+ *   inspect             the same; it fails unless the machine has files under each of `names`, and none
+ *                       under `former` that are newer
  *   restore             ASKED -> TAKEN -> SWITCHED -> DONE
  *   move                every stage up to DONE; target and source take turns
  *
@@ -62,6 +63,8 @@ typedef struct TransferPart {
         uint32_t new_id;      /* from the switch on; chosen by the API */
         const char *snapshot; /* the ID of the one to restore, or NULL */
         const char *from; /* another unit, whose snapshots it gets instead of its own; or NULL */
+        uint64_t made_s;  /* of a restore: DataBackup.made_s from the switch on */
+        StrList former; /* of an inspection: the data that `names` are a copy of, or have replaced */
 } TransferPart;
 DECLARE_RECORD(TransferPart, transfer_part)
 
