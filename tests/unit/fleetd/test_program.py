@@ -112,7 +112,7 @@ class CannotStart(unittest.TestCase):
         self.refused("# a comment\nwings=2\n", unknown)
         self.refused("# a comment\nwings=2\n", unknown, option="--config=")
         self.refused("agent_ttl=fast\n", '{path}:1: agent_ttl: "fast" is not a duration such as 15s, 1m30s or 2500ms')
-        self.refused("", 'environment variable FLEET_TOKEN_LIMIT: "x" is not a whole number', FLEET_TOKEN_LIMIT="x")
+        self.refused("", 'environment variable FLEET_TOKEN_LIMIT: "x" is not a whole number from 1 to 65535', FLEET_TOKEN_LIMIT="x")
 
     def test_missing_configuration(self):
         code, _, err = run("--config", str(self.folder / "none"))
