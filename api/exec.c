@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "api/api-private.h"
+#include "api/scope.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/exec.h"
 
@@ -146,6 +147,8 @@ static int begin(ApiCall *call, bool is_copy) {
         const char *upgrade = http_exchange_header(call->exchange, "Upgrade");
         const char *here = call->api->options.machine;
 
+        if (!api_call_may_exec(call, call->name))
+                return api_call_refuse_scope(call, call->name);
         if (api_call_body_bytes(call) > EXEC_REQUEST_MAX_BYTES)
                 return api_call_error(call, 413, "the request is longer than %d bytes",
                                       EXEC_REQUEST_MAX_BYTES);

@@ -55,7 +55,7 @@ ROUTE("/evictions", "", HTTP_GET, ROLE_VIEW, api_evictions_list, API_CLASS_EVICT
       "List missing machines that keep their units", "200", .reply = { &pause_record_schema })
 ROUTE("/evictions/", "{machine}", HTTP_PUT, ROLE_ADMIN, api_eviction_put, API_CLASS_EVICTIONS, 0, "evict",
       "Give up a missing machine", "204")
-ROUTE("/exec/", "{name}", HTTP_POST, ROLE_ADMIN, api_exec, API_CLASS_LOGS, 0, "exec",
+ROUTE("/exec/", "{name}", HTTP_POST, ROLE_ADMIN, api_exec, API_CLASS_LOGS, ROUTE_BY_UNITS | ROUTE_EXEC, "exec",
       "Run a command in a unit on this machine", "101", "machineID", .request = { &exec_request_schema })
 ROUTE("/files/", "{hash}", HTTP_GET, ROLE_ADMIN, api_file_get, API_CLASS_FILES, 0, "getFile",
       "Fetch the content of an attached file", "200", .reply = BYTES)
@@ -122,7 +122,7 @@ ROUTE("/renewals", "", HTTP_POST, ROLE_ADMIN, api_renew, API_CLASS_ACCESS, ROUTE
 ROUTE("/revocations", "", HTTP_POST, ROLE_ADMIN, api_revoke, API_CLASS_ACCESS, 0, "revoke",
       "Revoke a key, or those of a person or machine", "200", .request = { &revocation_request_schema },
       .reply = { &key_list_schema })
-ROUTE("/run/", "{name}", HTTP_POST, ROLE_ADMIN, api_run, API_CLASS_LOGS, 0, "run",
+ROUTE("/run/", "{name}", HTTP_POST, ROLE_ADMIN, api_run, API_CLASS_LOGS, ROUTE_BY_UNITS | ROUTE_EXEC, "run",
       "Run a command in a copy of a unit on this machine", "101", "machineID", .request = { &exec_request_schema })
 ROUTE("/secrets", "", HTTP_GET, ROLE_VIEW, api_secrets_list, API_CLASS_SECRETS, ROUTE_BY_UNITS, "listSecrets",
       "List secrets, without their values", "200", .reply = { &secret_list_schema })

@@ -88,6 +88,38 @@ class Exec(JoinedTest):
         self.assertRegex(self.m2.journal(), r"Request of cert:anna at 10.77.9.9\S*: run web@1.service -- sh -c id -u")
         await_no_traces(self.m2)
 
+    def test_a_limited_role_never_becomes_root(self):
+        def as_eve(*words):
+            return self.fleetctl("--cluster=eve", *words)
+
+        units = {"app.service": ["DynamicUser=yes"], "plain.service": [], "hook.service": ["User=daemon", "ExecStartPre=+/bin/true"],
+                 "local.service": ["User=daemon"]}
+        folder = self.m2.root / "run/systemd/system/local.service.d"
+        folder.mkdir()
+        (folder / "own.conf").write_text("[Service]\nSupplementaryGroups=disk\n")
+        (self.m1.root / "root/staging").mkdir()
+        for name, lines in units.items():
+            (self.m1.root / "root/staging" / name).write_text(service(service_lines=lines, fleet_lines=[f"MachineID={self.m2.id}"]))
+        self.m1.fleetctl("apply", "--healthy-for=0", "--set=staging", "/root/staging").ok()
+        self.log_in("eve", "--role=view", "--set=staging", "--exec")
+        wait_for(lambda: as_eve("exec", "app", "--", "true").rc == 0)
+
+        for verb in "exec", "run":
+            self.assertEqual(as_eve(verb, "app", "--", "sh", "-c", "id -un; grep NoNewPrivs /proc/self/status").ok(), "app\nNoNewPrivs:\t1\n")
+        for name, why in ("plain", "no User= other than root"), ("hook", "ExecStartPre=+/bin/true"), ("local", "the group disk"):
+            for verb in "exec", "run":
+                done = as_eve(verb, name, "--", "touch", "/run/owned")
+                self.assertEqual((done.rc, done.err.endswith(why + "\n")), (1, True), str(done))
+        self.assertFalse((self.m2.root / "run/owned").exists())
+        self.assertRegex(self.m2.journal(), "Refused cert:eve .*plain.service counts as root on its machine")
+
+        with client(self.desk, "--cluster=eve", "exec", "app", "--", "sleep", "4711") as process:
+            wait_for(lambda: sleepers(self.m2))
+            self.m1.fleetctl("set-role", "eve", "view", "--set=staging").ok()
+            self.assertEqual(process.wait(60), 255)
+        self.assertIn("may not use exec and run", as_eve("exec", "app", "--", "true").err)
+        await_no_traces(self.m2)
+
     def test_psql_on_a_terminal(self):
         self.put("db.service", DATABASE).ok()
         with on_terminal(self.desk, "exec", "db", "--", "psql") as (process, terminal):

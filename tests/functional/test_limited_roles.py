@@ -23,6 +23,7 @@ ABSENT = {"unit": "nothing.service", "set": "nothing"}
 # status for another's.
 LIMITED = {
     "deploy": ({"ci"}, "/deployments/{set}", {}, 400, 403),
+    "exec": (EXEC, "/exec/{unit}", {"command": ["true"]}, 400, 403),  # test_exec.py switches the protocol
     "getCluster": (VIEW, "/cluster?awaited=true", None, 200, 200),
     "getDiscovery": (VIEW, "/discovery", None, 200, 200),
     "getEvictionPause": (VIEW, "/evictions", None, 200, 200),
@@ -49,6 +50,7 @@ LIMITED = {
     "listVersions": (ALL, "/versions/{unit}", None, 200, 404),
     "putUnit": (OPERATE, "/units/{unit}", {"desiredState": "launched"}, 204, 403),
     "putUnits": (OPERATE, "/units", {"units": [{"name": name, "desiredState": "launched"} for name in ("db.service", "{unit}")]}, 204, 403),
+    "run": (EXEC, "/run/{unit}", {"command": ["true"]}, 400, 403),
     "selectUnits": (VIEW, "/selection?set={set}", None, 204, 204),
     "wait": (VIEW, "/wait", {"state": "launched", "units": [{"name": "{unit}"}]}, 200, 403),
     "whoami": (ALL, "/whoami", None, 200, 200),
@@ -57,10 +59,10 @@ LIMITED = {
 # Refused to all of them, also for their own units.
 REFUSED = """
     beginUpdate cancelRebalance cancelTransfer changeMetadata checkRemoval checkRenewal createSecret createToken deleteSet destroyUnit
-    discardAccess drain endReboot evict exec forgetData forgetMachine getBackup getBackupSecret getDrain getFile getLocalMemory getMonitor getRebalance
+    discardAccess drain endReboot evict forgetData forgetMachine getBackup getBackupSecret getDrain getFile getLocalMemory getMonitor getRebalance
     getReboot getSecret getTransfer listDrains listKeys listLocalUnits listMembers listReboots listTokens listTransfers putBackupTimes putFile putMonitor
     putReleases putSet putUpdate rebalance reboot redeemToken reencryptSecret removeMember removeSecret replaceCluster reportTransfer
-    requestTransfer revertSecret revoke revokeToken run runDoctor setRole setSecret undrain
+    requestTransfer revertSecret revoke revokeToken runDoctor setRole setSecret undrain
 """.split()
 
 
