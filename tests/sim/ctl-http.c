@@ -230,3 +230,16 @@ int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
                 r = run_one(http, &requests[i], diag);
         return r;
 }
+
+/* The simulated machines run no commands. */
+int http_connect(Http *, Diag *) {
+        return -EOPNOTSUPP;
+}
+
+int http_send(Http *, const void *, size_t) {
+        return -ECONNRESET;
+}
+
+int http_receive(Http *, void *, size_t) {
+        return -ECONNRESET;
+}

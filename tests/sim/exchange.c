@@ -202,6 +202,15 @@ void http_reply_end(HttpExchange *exchange) {
         exchange_end(exchange, exchange->status);
 }
 
+/* No simulated machine has fleet-exec, which alone gets a connection. */
+int http_exchange_lend(HttpExchange *) {
+        abort();
+}
+
+void http_exchange_disconnect(HttpExchange *) {
+        abort();
+}
+
 void http_exchange_set_tag(HttpExchange *exchange, unsigned tag) {
         exchange->tag = tag;
 }
