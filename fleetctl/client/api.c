@@ -76,7 +76,23 @@ static const char *reply_text(const HttpRequest *request) {
         return request->reply.data ?: "";
 }
 
+static bool has_screen;
+
+void client_speak_plainly(void) {
+        has_screen = true;
+}
+
+/* Scripts match the words of fleet 1.0, which knew only etcd. A person gets plain ones. */
+static bool is_read_by_person(void) {
+        return has_screen || isatty(STDERR_FILENO);
+}
+
+static const char *error_prefix(void) {
+        return is_read_by_person() ? "" : "googleapi: ";
+}
+
 ApiRefusal api_refusal(const HttpRequest *request) {
+        static const char no_store[] = "fleet server unable to communicate with etcd";
         _cleanup_(freep) const char *message = NULL;
         ApiRefusal refusal = { 0 };
 
@@ -86,15 +102,18 @@ ApiRefusal api_refusal(const HttpRequest *request) {
         (void)snprintf(refusal.message, sizeof(refusal.message), "%s", message ?: "");
         /* The API has no error code for an unreachable store, only the message of fleet 1.0, which
          * does not say what to do. */
-        refusal.lacks_store = streq(refusal.message,
-                                    "fleet server unable to communicate with etcd");
+        refusal.lacks_store = streq(refusal.message, no_store);
+        if (is_read_by_person() && message && begins_with(message, no_store))
+                (void)snprintf(refusal.message, sizeof(refusal.message),
+                               "fleetd cannot reach the cluster's store%s",
+                               message + strlen(no_store));
         refusal.advice = refusal.lacks_store ? "; see: fleetctl doctor" : "";
         return refusal;
 }
 
 static int refusal_report(const ApiRefusal *refusal, int error, Diag *diag) {
-        return diag_set(diag, error, "googleapi: Error %d: %s%s", refusal->code, refusal->message,
-                        refusal->advice);
+        return diag_set(diag, error, "%sError %d: %s%s", error_prefix(), refusal->code,
+                        refusal->message, refusal->advice);
 }
 
 int api_reply_check(const HttpRequest *request, Diag *diag) {
@@ -105,7 +124,7 @@ int api_reply_check(const HttpRequest *request, Diag *diag) {
                 return 0;
         if (*refusal.message)
                 return refusal_report(&refusal, error, diag);
-        return diag_set(diag, error, "googleapi: got HTTP response code %ld with body: %s",
+        return diag_set(diag, error, "%sgot HTTP response code %ld with body: %s", error_prefix(),
                         request->status, reply_text(request));
 }
 

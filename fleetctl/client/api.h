@@ -55,6 +55,9 @@ int client_call(Client *client, ClientCall *call, Diag *diag);
 /* Decode an error reply. For a successful reply, the message is empty. */
 ApiRefusal api_refusal(const HttpRequest *request);
 
+/* From now on, word errors for a person, as if stderr were a terminal: for top and ui. */
+void client_speak_plainly(void);
+
 /* Add the request to the message of a decoder's -EBADMSG. Returns `error`. */
 int api_not_understood(const HttpRequest *request, int error, Diag *diag);
 

@@ -129,6 +129,9 @@ static void print_commands(void) {
         for (size_t i = 0; i < n_commands; i++) {
                 const char *heading = command_heading(commands[i]);
 
+                /* Only other programs run these. */
+                if (commands[i] == &cmd_fd_forward || commands[i] == &cmd_resume_update)
+                        continue;
                 if (heading)
                         (void)printf("  %s\n", heading);
                 (void)printf("    %-*s  %s\n", (int)width, commands[i]->name, commands[i]->summary);

@@ -3,6 +3,7 @@
 /* Applies a feed's events to a picture, and keeps their descriptions. */
 
 #include "fleetctl/live/live.h"
+#include "fleetctl/client/api.h"
 
 #include "fleetctl/client/data.h"
 #include "fleetctl/print/text.h"
@@ -119,6 +120,7 @@ static void on_gap(Feed *feed) {
 }
 
 void live_init(Live *live, int (*on_tick)(Feed *feed)) {
+        client_speak_plainly();
         *live = (Live){ .feed = {
                                 .query = { .back = BACK_REVISIONS, .lists = true, .follows = true },
                                 .on_event = on_event,

@@ -231,7 +231,7 @@ class Roles(LockedTest):
         self.assertIn(("DELETE", "/units/"), routes)
         self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), ("GET", "/monitor"), ("PUT", "/monitor"), *(("POST", path) for path in FOR_ROOT)})
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
-        self.assertEqual(set(commands), {row[1].split()[0] for row in COMMANDS + FRUITLESS})
+        self.assertEqual({*commands, "fd-forward", "resume-update"}, {row[1].split()[0] for row in COMMANDS + FRUITLESS})
 
     @sanitized
     def test_every_route_against_every_role(self):

@@ -435,8 +435,8 @@ static int report_error(const ListRun *run, int error, const Diag *diag) {
         }
         (void)cli_fail("Error retrieving list of active machines from fleet API (%s)",
                        diag_cause(diag, error));
-        /* fleet 1.0 adds these lines to every error; here, only if the store is unreachable. */
-        if (!client_lacks_store(run->cli->client))
+        /* fleet 1.0 adds these lines to every error; here only for scripts, if the store is away. */
+        if (!client_lacks_store(run->cli->client) || isatty(STDERR_FILENO))
                 return EXIT_FAILED;
         return cli_fail("Possible issues:\n"
                         "  etcd is unhealthy and/or lost quorum\n"

@@ -1445,7 +1445,14 @@ class Usage(CommandTest):
         """Three examples come first, then the daily commands. No empty line interrupts the list."""
         out = self.run_raw("help").stdout
         self.assertRegex(out, r"\nEXAMPLES:\n(    \S.*:\n        fleetctl .*\n){3}\nCOMMANDS:\n  Every day.*\n    apply ")
-        self.assertRegex(out, r"\nCOMMANDS:\n(  \S.*\n(    [a-z-]+  .*\n){3,10})+\nGLOBAL OPTIONS:")
+        self.assertRegex(out, r"\nCOMMANDS:\n(  \S.*\n(    [a-z-]+  .*\n){2,10})+\nGLOBAL OPTIONS:")
+        self.assertNotRegex(out, "fd-forward|resume-update")
+
+    def test_a_person_reads_of_the_store(self):
+        self.cluster.refuse["GET", "/fleet/v1/machines"] = (503, "fleet server unable to communicate with etcd")
+        said = self.run_on_terminal("--request-timeout=0.1", "list-machines")
+        self.assertIn("Error 503: fleetd cannot reach the cluster's store; see: fleetctl doctor", said)
+        self.assertNotRegex(said, "googleapi|etcd")
 
     def test_usage_bad_values(self):
         for words, err in (
