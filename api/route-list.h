@@ -66,7 +66,7 @@ ROUTE("/history", "", HTTP_GET, ROLE_VIEW, api_history, API_CLASS_EVENTS, ROUTE_
       "sinceMs untilMs unit machine author event limit nextPageToken", .reply = { &history_page_schema })
 ROUTE("/journal", "", HTTP_GET, ROLE_VIEW, api_journal, API_CLASS_LOGS, ROUTE_BY_UNITS | ROUTE_DEPLOY, "getJournal",
       "Run journalctl for units on this machine", "200",
-      "units! local machineID lines since after output fields follow previous from to", .reply = LINES(logs_piece_schema))
+      "units! local machineID lines since after output fields grep follow previous from to", .reply = LINES(logs_piece_schema))
 ROUTE("/keys", "", HTTP_GET, ROLE_VIEW, api_keys_list, API_CLASS_ACCESS, 0, "listKeys",
       "List the keys of machines and people", "200", .reply = { &key_list_schema })
 ROUTE("/local/", "memory", HTTP_GET, ROLE_VIEW, api_local, API_CLASS_STATES, ROUTE_LOCAL, "getLocalMemory",

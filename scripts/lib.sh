@@ -21,7 +21,7 @@ lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-clie
 quick_packages=(python3 python3-acme check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
 smoke_packages=("${quick_packages[@]}" git lld haproxy pebble restic rsync rclone python3-psycopg2 python3-jsonschema)
 test_packages=("${smoke_packages[@]}" redis-server "$clang" clang-tidy-22 libclang-rt-22-dev lld-22 chromium musl-tools prometheus keepalived
-        tmux postgresql openapi-specification python3-django gunicorn nginx-light strace)
+        tmux postgresql openapi-specification python3-django gunicorn nginx-light strace systemd-journal-remote)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }

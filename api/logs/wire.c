@@ -16,6 +16,7 @@ void logs_query_done(LogsQuery *query) {
         free_text(query->logs.after);
         free_text(query->logs.output);
         free_text(query->logs.fields);
+        free_text(query->logs.grep);
         free_text(query->machine);
         strlist_done(&query->units);
 }
@@ -62,6 +63,7 @@ int logs_query_parse(LogsQuery *query, const char *text, Diag *diag) {
                 { "after", &logs->after },   { "fields", &logs->fields },
                 { "lines", &logs->lines },   { "machineID", &query->machine },
                 { "output", &logs->output }, { "since", &logs->since },
+                { "grep", &logs->grep },
         };
 
         logs->units = &query->units;

@@ -110,6 +110,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "from", "integer", "With previous: begin here, in milliseconds since the epoch" },
         { "generations", "boolean", "Add the generation of the last request" },
         { "globals", "boolean", "Add the states of global units" },
+        { "grep", "string", "A regular expression that the message must match" },
         { "health", "boolean", "Show a container's last health check instead" },
         { "host", "string", "Only machines with this address, or this host name in any domain" },
         { "limit", "integer", "At most this many" },

@@ -56,6 +56,7 @@ static void make_path(const Fetch *fetch, Buf *path) {
                 { "&after=", logs->after },
                 { "&output=", logs->output },
                 { "&fields=", logs->fields },
+                { "&grep=", logs->grep },
                 { "&follow=", logs->follows ? "true" : NULL },
                 { "&health=", logs->is_health ? "true" : NULL },
         };
@@ -156,7 +157,7 @@ static int seek_end(Fetch *fetch) {
         int r;
 
         fetch->logs.lines = "1";
-        fetch->logs.since = NULL;
+        fetch->logs.since = fetch->logs.grep = NULL;
         fetch->logs.follows = false;
         fetch->is_seeking = true;
         r = ask(fetch);

@@ -159,10 +159,13 @@ static int run_journal(Cli *cli) {
                 .lines = options->since ? "all" : "10",
                 .since = options->since,
                 .output = options->output,
+                .grep = options->grep,
                 .follows = options->follow,
         };
         char lines[32];
 
+        if (cli->args.n_items == 0 && !options->set)
+                return cli_fail_arguments(cli->command);
         if (options->lines.is_given) {
                 (void)snprintf(lines, sizeof(lines), "%" PRIu64, options->lines.value);
                 logs.lines = lines;
@@ -186,6 +189,15 @@ static const Flag journal_rows[] = {
           .help = "Begin at this time of the machines, such as -10m, today or 12:30",
           FLAG_SETS(since),
           .letter = 'S' },
+        { .name = "set", .metavar = "NAME", .help = "Read all units of this set", FLAG_SETS(set) },
+        { .name = "grep",
+          .metavar = "PATTERN",
+          .help = "Only messages that match this regular expression, as in journalctl",
+          FLAG_SETS(grep),
+          .letter = 'g' },
+        { .name = "podman-events",
+          .help = "Also show podman's own events, such as 'container start'",
+          FLAG_SETS(podman_events) },
         FOLLOW_FLAG("Keep showing new lines as they arrive"),
         { .name = "sudo", .help = "Read the journal as root, with sudo", FLAG_SETS(sudo) },
         { .name = "output",
@@ -205,7 +217,7 @@ static const Flag journal_rows[] = {
 const Command cmd_journal = {
         .name = "journal",
         .usage =
-                "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] [--previous] [--local] [--ssh-port=PORT] UNIT...",
+                "[-n N] [--since=TIME] [-g PATTERN] [-f] [-o MODE] [--podman-events] [--sudo] [--machine=MACHINE] [--previous] [--local] [--ssh-port=PORT] [--set=NAME] UNIT...",
         .summary = "Show the journal of a unit, wherever it runs",
         .description = "Runs 'journalctl' on the machine of the unit: through that\n"
                        "machine's API if it has api_listen and you have a certificate, and\n"
@@ -227,10 +239,13 @@ const Command cmd_journal = {
                        "answers are found, as with --local.\n"
                        "\n"
                        "The exit code is that of journalctl, 1 for a unit that does not\n"
-                       "exist or is on no machine, or 255 if there is no SSH connection.\n",
+                       "exist or is on no machine, or if --grep finds nothing, or 255 if\n"
+                       "there is no SSH connection.\n",
         .examples = { { "Follow the journals of all instances of web", "-f 'web@*'" },
-                      { "Show what db.service has logged in the last hour", "--since=-1h db" } },
+                      { "Show what db.service has logged in the last hour", "--since=-1h db" },
+                      { "Search the journals of the set shop", "--set=shop --grep=timeout" } },
         .flags = FLAG_TABLE(journal_rows),
-        TAKES_ONE_OR_MORE(COMMAND_ARGS_UNITS, "One unit file must be provided.", EXIT_FAILED),
+        TAKES(COMMAND_ARGS_UNITS, 0, COMMAND_ARGS_ANY, "One unit file must be provided.",
+              EXIT_FAILED),
         .run = run_journal,
 };

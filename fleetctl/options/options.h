@@ -109,6 +109,8 @@ typedef struct Options {
         bool all;           /* run the command on all machines */
         bool follow;        /* keep printing new lines */
         bool local;         /* ask only the API's own machine, not the store; also for list-units */
+        const char *grep;   /* show only messages that match, or NULL */
+        bool podman_events; /* also show podman's own events */
         bool previous;      /* read the journal on machines that a unit has left */
         bool share_data;    /* run: also while the unit may use its local data */
         bool sudo;          /* read the journal as root */

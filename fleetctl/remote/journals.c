@@ -16,12 +16,17 @@
 #include "fleetctl/remote/remote.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         TIMEOUT_US = 400 * US_PER_MS,  /* journald announces new entries up to 250 ms late */
         QUEUE_MAX_BYTES = 1024 * 1024, /* stop reading a source whose queue is larger */
         TEXT_MAX_BYTES = 8 * FAN_LINE_MAX_BYTES,
         HEADING_MAX_BYTES = 1024,
+        /* journalctl cannot leave podman's events out, so more lines are read. A container's start and
+         * end make under ten events, and at least three lines of systemd. */
+        EVENTS_FACTOR = 4,
+        EVENTS_EXTRA = 20,
 };
 
 /* --- merging */
@@ -49,10 +54,17 @@ void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, u
         queue->n_bytes += line_bytes(text);
 }
 
-/* Moves all lines of `from` to the end of `to`, the last one first. */
-static void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from) {
+static void merge_queue_drop_first(MergeQueue *queue) {
+        MergeLine *line = container_of(list_pop(&queue->lines), MergeLine, node);
+
+        queue->n_bytes -= line_bytes(line->text);
+        free(line);
+}
+
+/* Moves all lines of `from` to the end of `to`. */
+static void merge_queue_move(MergeQueue *to, MergeQueue *from, bool reverses) {
         while (!list_is_empty(&from->lines)) {
-                ListNode *node = from->lines.head.prev;
+                ListNode *node = reverses ? from->lines.head.prev : list_first(&from->lines);
 
                 list_remove(node);
                 list_append(&to->lines, node);
@@ -95,7 +107,9 @@ typedef struct Source {
         StrList units;
         const char *cursor;   /* owned: journal cursor of the last entry read, or NULL */
         const Former *former; /* borrowed: read only this past stay of the unit; or NULL */
-        MergeQueue reversed;  /* its lines while they arrive newest first */
+        MergeQueue held;      /* its last lines, while it is not known which those are */
+        size_t n_kept;        /* lines of this round that were not left out */
+        bool has_complained;  /* it has written to stderr */
         int code;
 } Source;
 
@@ -109,6 +123,7 @@ typedef struct Journals {
         MergeQueue queues[FAN_PARALLEL_MAX];
         bool has_copies; /* a unit is on several machines, so headings name the machine */
         bool is_single;  /* one unit on one machine: no headings */
+        bool has_lines;  /* any entry was found */
         int unit_width, label_width;
 } Journals;
 
@@ -117,12 +132,16 @@ static void journals_done(Journals *journals) {
                 free(journals->sources[i].machine);
                 strlist_done(&journals->sources[i].units);
                 free_text(journals->sources[i].cursor);
-                merge_queue_done(&journals->sources[i].reversed);
+                merge_queue_done(&journals->sources[i].held);
                 merge_queue_done(&journals->queues[i]);
         }
 }
 
 /* --- sources */
+
+bool journals_skip_events(const Cli *cli, const char *unit) {
+        return !cli->options.podman_events && quadlet_kind(unit) != QUADLET_NONE;
+}
 
 static int add_unit(Journals *journals, const char *unit, const Place *place, const Former *former,
                     Diag *diag) {
@@ -185,7 +204,7 @@ static LogsRequest request_of(const Journals *journals, const Source *source) {
         logs.units = &source->units;
         if (source->former) {
                 former_limit(source->former, &logs);
-        } else if (source->cursor) {
+        } else if (source->cursor && logs.follows) {
                 logs.after = source->cursor;
                 logs.since = NULL;
                 logs.lines = "all";
@@ -193,12 +212,31 @@ static LogsRequest request_of(const Journals *journals, const Source *source) {
         return logs;
 }
 
+/* How many lines to keep of a source that is asked for more; SIZE_MAX if it is not. */
+static size_t lines_to_keep(const Journals *journals, const Source *source) {
+        const LogsRequest logs = request_of(journals, source);
+        const uint64_t n = logs.lines && !streq(logs.lines, "all") ? strtoull(logs.lines, NULL, 10)
+                                                                   : 0;
+
+        for (size_t i = 0; n > 0 && n < UINT16_MAX && !logs.follows && i < source->units.n_items;
+             i++)
+                if (journals_skip_events(journals->cli, source->units.items[i]))
+                        return (size_t)n;
+        return SIZE_MAX;
+}
+
 static int run_source(Fan *fan, size_t job) {
         Journals *journals = container_of(fan, Journals, fan);
         const Source *source = &journals->sources[job];
         const Place place = places_get(journals->places, source->machine);
-        const LogsRequest logs = request_of(journals, source);
+        const size_t n_lines = lines_to_keep(journals, source);
+        LogsRequest logs = request_of(journals, source);
+        char lines[32];
 
+        if (n_lines != SIZE_MAX) {
+                (void)snprintf(lines, sizeof(lines), "%zu", EVENTS_FACTOR * n_lines + EVENTS_EXTRA);
+                logs.lines = lines;
+        }
         if (source->code != 0 || (source->former && journals->logs.follows))
                 return source->code;
         return way_read(journals->cli, &place, &logs);
@@ -217,11 +255,26 @@ static int append_entry(const Journals *journals, const Source *source, const Jo
         return entry_format_append(journals->format, entry, heading, out);
 }
 
+static void keep_line(Journals *journals, size_t job, const char *text, uint64_t wall_us) {
+        const uint64_t due_us = journals->logs.follows ? env_system_us() + TIMEOUT_US : UINT64_MAX;
+        Source *source = &journals->sources[job];
+        const LogsRequest logs = request_of(journals, source);
+        const size_t n_max = lines_to_keep(journals, source);
+        const bool is_reversed = logs_is_reversed(&logs), is_extra = source->n_kept++ >= n_max;
+
+        journals->has_lines = true;
+        if (is_extra && is_reversed)
+                return;
+        merge_queue_add(is_reversed || n_max != SIZE_MAX ? &source->held : &journals->queues[job],
+                        text, wall_us, due_us);
+        if (is_extra)
+                merge_queue_drop_first(&source->held);
+}
+
 static int on_out(Fan *fan, size_t job, const Buf *line) {
         Journals *journals = container_of(fan, Journals, fan);
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
-        uint64_t due_us = journals->logs.follows ? env_system_us() + TIMEOUT_US : UINT64_MAX;
         Source *source = &journals->sources[job];
         const LogsRequest logs = request_of(journals, source);
         int r = journal_entry_decode(line->data, line->n_bytes, &source->units, &entry, NULL);
@@ -237,23 +290,31 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         if (r < 0)
                 return r;
 
-        free_text(source->cursor);
-        source->cursor = TAKE(entry.cursor);
-        merge_queue_add(logs_is_reversed(&logs) ? &source->reversed : &journals->queues[job],
-                        text.data, entry.wall_us, due_us);
+        if (!source->cursor || !logs_is_reversed(&logs)) {
+                free_text(source->cursor);
+                source->cursor = TAKE(entry.cursor);
+        }
+        if (!entry.is_podman_event || journals->cli->options.podman_events)
+                keep_line(journals, job, text.data, entry.wall_us);
         return 0;
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        fan_print(stderr, container_of(fan, Journals, fan)->sources[job].label.text, line);
+        Source *source = &container_of(fan, Journals, fan)->sources[job];
+
+        source->has_complained = true;
+        fan_print(stderr, source->label.text, line);
         return 0;
 }
 
 static void on_end(Fan *fan, size_t job, int code) {
         Journals *journals = container_of(fan, Journals, fan);
+        Source *source = &journals->sources[job];
+        const LogsRequest logs = request_of(journals, source);
 
-        journals->sources[job].code = code;
-        merge_queue_add_reversed(&journals->queues[job], &journals->sources[job].reversed);
+        /* journalctl exits with 1, silently, if nothing matches. Another machine may have a match. */
+        source->code = logs.grep && code == 1 && !source->has_complained ? 0 : code;
+        merge_queue_move(&journals->queues[job], &source->held, logs_is_reversed(&logs));
         journals->queues[job].is_open = false;
 }
 
@@ -298,6 +359,8 @@ int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t 
         Diag diag = { 0 };
         int r;
 
+        if (!journals.format && logs->grep)
+                return cli_fail("--grep works only with the formats %s.", entry_format_names);
         if (!journals.format)
                 return cli_fail(
                         "Several journals can be followed only as %s; name one unit and one machine for other formats.",
@@ -313,5 +376,5 @@ int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t 
 
         for (size_t i = 0; r == 0 && i < journals.fan.n_jobs; i++)
                 r = journals.sources[i].code;
-        return r;
+        return r == 0 && logs->grep && !journals.has_lines ? EXIT_FAILED : r;
 }

@@ -17,6 +17,9 @@
 int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t n_units,
                    Places *places);
 
+/* Does podman log events for this unit that are to be left out? Only journals_print() can do that. */
+bool journals_skip_events(const Cli *cli, const char *unit);
+
 /* --- entry-format.c: how an entry is printed: as journalctl would, after a heading. */
 
 /* One of journalctl's formats. */

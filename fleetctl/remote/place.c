@@ -70,6 +70,7 @@ static Place place_of(const Places *places, const Machine *machine) {
         Place place = { .id = machine->id,
                         .name = machine_hostname(machine),
                         .api = machine->api,
+                        .level = machine->level,
                         .label = machine_name_among(places->machines.machines,
                                                     places->machines.n_machines, machine->id) };
 

@@ -50,6 +50,7 @@ typedef struct Place {
         const char *api;     /* URL of its API, or NULL */
         MachineName label;   /* for messages */
         size_t n_others;     /* other machines that report the same address */
+        FeatureLevel level;  /* of its fleetd, or 0 */
 } Place;
 
 /* The machines of the cluster, and those selected from them. A zeroed one is empty. */

@@ -59,6 +59,11 @@ static bool needs_cursors(const Cli *cli, const Place *place, const LogsRequest 
         return logs->follows && entry_format_find(logs->output) && way_is_api(cli, place);
 }
 
+static bool needs_filter(const Cli *cli, const LogsRequest *logs, const char *unit) {
+        return logs->kind == LOGS_JOURNAL &&
+               (logs->grep || (journals_skip_events(cli, unit) && entry_format_find(logs->output)));
+}
+
 /* Prints the journal or status from each machine of the unit. Returns the first nonzero exit code. */
 static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is_first,
                     Places *places) {
@@ -72,7 +77,7 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
         if (places->n_items == 0 || (cli->options.local && logs->kind == LOGS_STATUS &&
                                      streq_optional(unit->current_state, "inactive")))
                 return fail_not_there(cli, logs, unit);
-        if (places->n_items > 1 && logs->follows)
+        if ((places->n_items > 1 && logs->follows) || needs_filter(cli, logs, unit->name))
                 return journals_print(cli, logs, unit, 1, places);
 
         own.units = &names;
@@ -140,7 +145,7 @@ static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolv
 
 static bool is_merged(const LogsRequest *logs, size_t n_units) {
         return logs->kind == LOGS_JOURNAL && n_units > 1 &&
-               (logs->follows || entry_format_find(logs->output));
+               (logs->follows || logs->grep || entry_format_find(logs->output));
 }
 
 /* --- machines that the units have left */
@@ -244,8 +249,9 @@ static int run_previous(Cli *cli, const LogsRequest *logs) {
                 return cli_fail("The history does not show that %s has left %s%s.",
                                 cli->args.items[0], cli->options.machine ?: "a machine",
                                 logs->since ? " since then" : "");
-        return entry_format_find(logs->output) ? journals_print(cli, logs, NULL, 0, &places)
-                                               : print_formers(cli, logs, &places);
+        return logs->grep || entry_format_find(logs->output)
+                       ? journals_print(cli, logs, NULL, 0, &places)
+                       : print_formers(cli, logs, &places);
 }
 
 /* Returns the exit code, or -ENOENT if no unit is known to have left the machine of --machine. */
@@ -261,7 +267,7 @@ static int run_left(Cli *cli, const LogsRequest *logs, const Resolved *resolved)
         formers_drop(&places.formers, &present);
         if (places.formers.n_items == 0)
                 return -ENOENT;
-        if (entry_format_find(logs->output))
+        if (logs->grep || entry_format_find(logs->output))
                 return journals_print(cli, logs, resolved->units, resolved->names.n_items, &places);
         return present.n_items > 0 ? -ENOENT : print_formers(cli, logs, &places);
 }
@@ -331,15 +337,53 @@ static int resolve_services(Cli *cli, Resolved *resolved) {
         return r;
 }
 
+/* An instance that was added later has no set, and follows its template. */
+static bool is_in_set(const Page *units, const Unit *unit, const char *set) {
+        const Unit *model = unit->set ? unit : page_find_unit(units, service_name(unit->name).text);
+
+        return model && streq_optional(model->set, set);
+}
+
+/* Adds the units of --set to the arguments, and to `added`. Returns 0, or prints an error. */
+static int add_set(Cli *cli, StrList *added) {
+        _cleanup_(page_done) Page page = { 0 };
+        Diag diag = { 0 };
+        int r = cli_connect(cli);
+
+        if (r < 0)
+                return r;
+        r = client_list(cli->client, LIST_UNITS_AND_SETS, (ListScope){ 0 }, &page, &diag);
+        if (r < 0)
+                return cli_fail_because("Error retrieving units", r, &diag);
+        for (size_t i = 0; i < page.n_units; i++) {
+                const Unit *unit = &page.units[i];
+
+                if (unit_name_is_template(unit->name) || !is_in_set(&page, unit, cli->options.set))
+                        continue;
+                xstrlist_add(added, unit->name);
+                xstrlist_add_once(&cli->args, unit->name);
+        }
+        if (added->n_items == 0)
+                return cli_fail("The set %s has no units; see: fleetctl list-services",
+                                cli->options.set);
+        return 0;
+}
+
 int remote_run_all(Cli *cli, const LogsRequest *logs) {
+        _cleanup_(strlist_done) StrList of_set = { 0 };
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r, code;
 
+        if (logs->kind == LOGS_JOURNAL && cli->options.set && add_set(cli, &of_set) != 0)
+                return EXIT_FAILED;
         if (cli->options.previous)
                 return run_previous(cli, logs);
         if (remote_resolve(cli, false, &resolved) < 0 ||
             (logs->kind == LOGS_JOURNAL && resolve_services(cli, &resolved) < 0))
                 return EXIT_FAILED;
+        /* As with a pattern, it is no error if some of them are on no machine. */
+        for (size_t i = 0; i < resolved.names.n_items; i++)
+                resolved.is_match[i] |= strlist_has(&of_set, resolved.names.items[i]);
         if (logs->kind == LOGS_JOURNAL && cli->options.machine && *cli->options.machine &&
             !cli->options.local) {
                 code = run_left(cli, logs, &resolved);

@@ -113,6 +113,11 @@ static int ask_api(Cli *cli, const Place *place, const LogsRequest *logs, Diag *
         if (!options.endpoint || !logs_is_text(logs) || strlist_has(&cli->unreached, place->id))
                 return -EHOSTUNREACH;
 
+        /* An older fleetd would ignore the pattern. */
+        if (logs->grep && place->level > 0 && place->level < LEVEL_3_0)
+                return diag_set(diag, -EOPNOTSUPP,
+                                "its fleetd is too old for --grep: it needs fleet %s",
+                                level_release(LEVEL_3_0));
         r = logs_fetch(&options, place->id, logs, diag);
         if (r == -EHOSTUNREACH && !machine_is_local(place->id)) {
                 (void)cli_fail_because("Using SSH instead of the machine's API", r, diag);

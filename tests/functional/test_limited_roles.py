@@ -185,6 +185,9 @@ class Limited(UpdateTest):
                 self.assertIn(expected, said)
                 self.assertNotIn("No machine leads", said)
         self.assertIn("web@2.service", self.said("ci", "journal web"))
+        found = self.said("vic", "journal --set=staging --grep=^Started")
+        self.assertEqual(sorted(line.split()[0] for line in found.splitlines()), ["db.service", "each.service", "web@1.service", "web@2.service"])
+        self.assertEqual(self.said("vic", "journal --set=staging --grep=nowhere", code=1), "")
         for command in "restart web@*", "restart db each", "stop db", "start db", "unload each", "start each", "scale web@=3", "start web@7", "stop web@7":
             with self.subTest(command=command):
                 self.said("kim", command)

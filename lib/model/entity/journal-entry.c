@@ -11,7 +11,7 @@ const char journal_entry_fields[] = "MESSAGE,SYSLOG_IDENTIFIER,_COMM,_HOSTNAME,_
                                     "_SYSTEMD_UNIT,_SYSTEMD_USER_UNIT,UNIT,USER_UNIT,"
                                     "OBJECT_SYSTEMD_UNIT,COREDUMP_UNIT,"
                                     "OBJECT_SYSTEMD_USER_UNIT,COREDUMP_USER_UNIT,"
-                                    "_SYSTEMD_SLICE,_SYSTEMD_USER_SLICE";
+                                    "_SYSTEMD_SLICE,_SYSTEMD_USER_SLICE,PODMAN_EVENT";
 
 void journal_entry_done(JournalEntry *entry) {
         free_text(entry->cursor);
@@ -123,6 +123,7 @@ int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
         entry.wall_us = strtoull(stamp, NULL, 10);
         entry.unit = find_unit(root, units);
         entry.is_of_supervisor = is_of_supervisor(root, &entry);
+        entry.is_podman_event = json_object_get(root, "PODMAN_EVENT");
         *ret_entry = entry;
         entry = (JournalEntry){ 0 };
         return 0;

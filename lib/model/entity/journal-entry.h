@@ -21,6 +21,7 @@ typedef struct JournalEntry {
         const char *pid;
         const char *message;
         bool is_of_supervisor; /* written by systemd, podman or fleet, not by the unit's program */
+        bool is_podman_event;  /* such as "container start", with all its labels */
 } JournalEntry;
 
 /* Free the members and zero them. */

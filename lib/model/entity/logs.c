@@ -16,7 +16,8 @@ static const char *stamp(uint64_t at_ms, char text[static STAMP_BYTES]) {
 }
 
 bool logs_is_reversed(const LogsRequest *logs) {
-        return logs->to_ms > 0 && logs->lines && !streq(logs->lines, "all");
+        return (logs->to_ms > 0 || (logs->grep && !logs->follows)) && logs->lines &&
+               !streq(logs->lines, "all");
 }
 
 static int journal_words(const LogsRequest *logs, StrList *words) {
@@ -29,6 +30,7 @@ static int journal_words(const LogsRequest *logs, StrList *words) {
                 { "--since=", logs->to_ms > 0 ? stamp(logs->from_ms, from) : logs->since },
                 { "--until=", logs->to_ms > 0 ? stamp(logs->to_ms, to) : NULL },
                 { "--reverse", logs_is_reversed(logs) ? "" : NULL },
+                { "--grep=", logs->grep },
                 { "--after-cursor=", logs->after },
                 { "--output=", logs->output },
                 { "--output-fields=", logs->fields },

@@ -32,6 +32,7 @@ typedef struct LogsRequest {
         const char *after;  /* the cursor of an entry */
         const char *output; /* a format of journalctl */
         const char *fields; /* for formats that show fields: only these, at full length */
+        const char *grep;   /* only entries whose message matches this pattern */
         bool follows;
         /* Unless `to_ms` is 0, show only this time range, which is part of a stay (lib/model/stays.h).
          * Not combined with `since`, `after` or `follows`. Both times are inclusive, and since the
@@ -45,8 +46,8 @@ typedef struct LogsRequest {
 /* Append the command line. No value can become a flag. Returns 0 or -ENOMEM. */
 int logs_words(const LogsRequest *logs, StrList *words);
 
-/* Do the entries come newest first? They do for the last lines of a time range: with --since but
- * without --reverse, journalctl of systemd 252 would print the first lines. */
+/* Do the entries come newest first? They do for the last lines of a time range, or of the matches:
+ * without --reverse, systemd 252 would print the first lines, or search only the last ones. */
 bool logs_is_reversed(const LogsRequest *logs);
 
 /* Is the requested output format text? The API cannot carry any other. */

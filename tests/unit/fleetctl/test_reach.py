@@ -60,6 +60,22 @@ class Merged(Named):
         self.assertEqual(self.run_raw("journal", "-f", "-o", "cat", "web@*").stdout.split()[2::3], list("abcd"))
         self.assertRegex(self.run_raw("journal", "-f", "-o", "verbose", "web@*").stderr, "^Several journals can be followed only as short, ")
 
+    def test_podmans_events_do_not_count_as_lines(self):
+        self.place("app.container", M1, "[Container]\nImage=app\n")
+        self.file("app.service.log", "".join(entry(i, 1, text, **({"PODMAN_EVENT": text} if text == "died" else {}))
+                                             for i, text in enumerate(["a", "b", "died", "c", "died"])))
+        self.check("journal -o cat -n 2 app.container", out="b\nc\n")
+        self.assertIn("--lines=28", self.call()["command"][0])
+        self.assertIn('"died"', self.run_raw("journal", "--podman-events", "app.container").stdout)
+
+    def test_matches_arrive_newest_first(self):
+        self.file("web@1.service.log", entry(3, 10, "c") + entry(1, 1, "a"))
+        self.file("c3", entry(4, 1, "d"))
+        self.file("c2", "")
+        self.assertEqual(self.run_raw("journal", "-f", "-g", ".", "-o", "cat", "web@*").stdout.split()[2::3], list("abcd"))
+        self.assertIn("--reverse --grep=.", self.calls()[0]["command"][0])
+        self.assertRegex(self.run_raw("journal", "-g", ".", "-o", "verbose", "web@1").stderr, "^--grep works only with")
+
     def test_copies_are_headed_by_their_machines(self):
         self.cluster.add("web@2.service", GLOBAL, "launched")
         self.report("web@2.service", M1, M2)
