@@ -83,20 +83,21 @@ static bool is_unready(const Change *change, const Snapshot *cluster) {
 static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
         const char *word = change->current->current_state;
 
-        if (change->is_unconfirmed || (change->has_state && change->health == HEALTH_WAITING) ||
+        if (change->is_unconfirmed ||
+            (change_has_state(change) && change->health == HEALTH_WAITING) ||
             (change->desired == JOB_STATE_LAUNCHED &&
              (change->health == HEALTH_STARTING || change->health == HEALTH_STOPPING)))
                 return true;
         if (is_unready(change, cluster))
                 return true;
-        if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
+        if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change_has_failed(change))
                 return true;
         /* The copy that failed the last update may never have been reported. Only a wait finds it. */
         if (change->is_global && change->is_marked && change->desired == JOB_STATE_LAUNCHED)
                 return true;
         /* The list of units has no `current_state` for a global unit. */
         if (change->is_global)
-                return change->desired == JOB_STATE_LAUNCHED && !change->has_state &&
+                return change->desired == JOB_STATE_LAUNCHED && !change_has_state(change) &&
                        !change->current->why;
         return lags(change, cluster) ||
                (word ? job_state_from_string(word) : JOB_STATE_INACTIVE) < change->desired;
@@ -105,14 +106,14 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
 /* Must the unit be started again? After a failed update, yes even if it ended cleanly or recovered. */
 static bool is_down(const Change *change, const ChangesOptions *options) {
         if (change->workload == WORKLOAD_ON_DEMAND)
-                return change->has_failed && (change->is_marked || change->is_unconfirmed);
+                return change_has_failed(change) && (change->is_marked || change->is_unconfirmed);
         if (change->desired != JOB_STATE_LAUNCHED ||
             (change->workload == WORKLOAD_JOB && options->leaves_jobs))
                 return false;
         if ((change->health == HEALTH_ENDED && options->starts_ended) ||
             (change->is_stopped && change->workload == WORKLOAD_SERVICE))
                 return true;
-        return change->has_failed ||
+        return change_has_failed(change) ||
                (change->is_marked &&
                 (change->health == HEALTH_ENDED ||
                  (change->health == HEALTH_RECOVERED && change->workload == WORKLOAD_SERVICE)));
@@ -455,7 +456,7 @@ static Merit merit_of(const Change *change) {
                 return MERIT_NEW;
         if (change->kind != CHANGE_CONTENT)
                 return MERIT_HAS_IT;
-        if (!change->has_state || change->health == HEALTH_IDLE)
+        if (!change_has_state(change) || change->health == HEALTH_IDLE)
                 return MERIT_IDLE;
         if (!health_is_up(change->health))
                 return MERIT_DOWN;

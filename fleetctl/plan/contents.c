@@ -162,8 +162,8 @@ int contents_spare_jobs(Client *client, Intent *intent, Diag *diag) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 const UnitFile *job = contents_get_job(&contents, change->name);
 
-                change->has_run |= job && is_changed_job(change) &&
-                                   secret_equals_unpinned(job, change->file);
+                if (job && is_changed_job(change) && secret_equals_unpinned(job, change->file))
+                        change->run = JOB_RUN_WAIVED;
         }
         return r == -ENOENT ? 0 : r;
 }

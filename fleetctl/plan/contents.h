@@ -37,7 +37,7 @@ const UnitFile *contents_get(const Folder *release, const char *name);
  * mismatch only if `is_strict`. */
 bool contents_match(const Folder *release, const Folder *units, bool is_strict);
 
-/* After a failed update, set `has_run` for the jobs that the intent returns to the last complete
+/* After a failed update, set JOB_RUN_WAIVED for the jobs that the intent returns to the last complete
  * release. They have succeeded there, and may refuse a schema that is newer now. */
 int contents_spare_jobs(Client *client, Intent *intent, Diag *diag);
 

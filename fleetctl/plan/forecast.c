@@ -312,7 +312,7 @@ static int sample_fits_all(Client *client, const Intent *intent, Prediction *ite
 static bool needs_machine(const Change *change) {
         if (!change_is_due(change) || change->desired == JOB_STATE_INACTIVE)
                 return false;
-        return change->may_move || !change->has_state ||
+        return change->may_move || !change_has_state(change) ||
                change->desired > unit_desired(change->current);
 }
 
@@ -366,7 +366,7 @@ static int predict(Client *client, Intent *intent, bool needs_podman, Diag *diag
                         items[n_items++] = (Prediction){ change->name,
                                                          change->file,
                                                          change->desired,
-                                                         change->starts_first,
+                                                         change_starts_first(change),
                                                          .data_of = change->data_of,
                                                          .home = change->home };
 
@@ -424,7 +424,8 @@ void forecast_placement(Client *client, Intent *intent) {
         int r;
 
         for (size_t i = 0; i < changes->n_items; i++) {
-                is_needed |= needs_machine(&changes->items[i]) || changes->items[i].starts_first;
+                is_needed |= needs_machine(&changes->items[i]) ||
+                             change_starts_first(&changes->items[i]);
                 needs_podman |= need_of(&changes->items[i]).version != NULL;
         }
         r = data_find_renames(client, intent, &diag);
@@ -442,8 +443,8 @@ void forecast_placement(Client *client, Intent *intent) {
 /* The rollout of a global unit keeps the old copies by itself. */
 int forecast_check_stops(const Changes *changes, Diag *diag) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->kind == CHANGE_CONTENT && change->why_unplaced && change->has_state &&
-                    change->runs && !change->is_by_machine)
+                if (change->kind == CHANGE_CONTENT && change->why_unplaced &&
+                    change_has_state(change) && change->runs && !change->is_by_machine)
                         return diag_set(
                                 diag, -EBUSY,
                                 "%s would be stopped for a version that no machine can take. Correct its file, or make room for it",

@@ -57,8 +57,7 @@ static bool is_alike(const Row *row, const Change *change, const Difference *dif
                 other->workload == change->workload &&
                 streq_optional(other->why_unplaced, change->why_unplaced) &&
                 streq_optional(other->why_waits, change->why_waits) &&
-                other->starts_first == change->starts_first &&
-                other->interrupts_domain == change->interrupts_domain &&
+                other->replacement == change->replacement &&
                 other->why_in_place == change->why_in_place &&
                 other->repeated_job == change->repeated_job &&
                 other->is_stopped == change->is_stopped &&
@@ -102,7 +101,7 @@ static void rows_add(Rows *rows, const Change *change) {
 /* --- words --- */
 
 static const char *describe_new(const Change *change) {
-        if (change->has_run)
+        if (change_has_run(change))
                 return "new, not run";
         if (change->desired == JOB_STATE_INACTIVE)
                 return "new";
@@ -135,7 +134,7 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
         if (change->workload != WORKLOAD_ON_DEMAND && change_keeps_running(change, runs_jobs))
                 return "changed, for its next run";
         if (change->workload == WORKLOAD_JOB)
-                return change->has_run ? "changed, not run" : "changed, run";
+                return change_has_run(change) ? "changed, not run" : "changed, run";
         if (change->desired == JOB_STATE_LOADED &&
             (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs)) {
                 if (!change->runs)
@@ -149,7 +148,7 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                 return "changed, started";
         if (change->current->former)
                 return "changed on some machines: continues machine by machine";
-        if (change->starts_first && !change->why_in_place)
+        if (change_starts_first(change) && !change->why_in_place)
                 return "changed, started on another machine before the old copy stops";
         if (change->difference == UNIT_CHANGE_RESTART && change->is_global)
                 return "changed, restarted machine by machine";
@@ -178,7 +177,7 @@ static const char *describe_differing(const Change *change) {
 }
 
 static const char *describe_state(const Change *change) {
-        if (change->has_run)
+        if (change_has_run(change))
                 return "counts as having succeeded, not run";
         if (change->desired == JOB_STATE_INACTIVE)
                 return "to be unloaded";
@@ -192,8 +191,9 @@ static const char *describe_state(const Change *change) {
                 return describe_differing(change);
         if (unit_desired(change->current) != change->desired)
                 return "does not run, started";
-        return change->is_stopped && !change->has_failed ? "was stopped by systemd, started again"
-                                                         : "has failed, started again";
+        return change->is_stopped && !change_has_failed(change)
+                       ? "was stopped by systemd, started again"
+                       : "has failed, started again";
 }
 
 static bool stays_with_data(const Change *change) {
@@ -278,7 +278,7 @@ static void print_obstacles(const Change *change, const char *indent, Buf *out) 
                             change->unfinished_job);
         if (change->why_waits)
                 xbuf_printf(out, "%s%s\n", indent, change->why_waits);
-        if (change->interrupts_domain)
+        if (change->replacement == REPLACEMENT_INTERRUPTS_DOMAIN)
                 xbuf_printf(
                         out,
                         "%sits domain has no other endpoint meanwhile; with UpdateOrder=start-first, the new copy starts first\n",

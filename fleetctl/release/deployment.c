@@ -542,7 +542,7 @@ static int want_values(Deployment *deployment, Diag *diag) {
         return 0;
 }
 
-/* Sets `has_run` for the jobs that have succeeded before. Refuses to repeat a run that was stopped. */
+/* Waives the runs of the jobs that have succeeded before. Refuses to repeat a run that was stopped. */
 static int decide_jobs(const Deployment *deployment, Diag *diag) {
         const Changes *changes = &deployment->intent.changes;
         const UpdateRecord *update = deployment->update;
@@ -551,9 +551,10 @@ static int decide_jobs(const Deployment *deployment, Diag *diag) {
                 if (change->workload != WORKLOAD_JOB ||
                     (change->kind != CHANGE_STATE && change->kind != CHANGE_CONTENT))
                         continue;
-                change->has_run = update->is_rollback ||
-                                  is_as_in_base(deployment, change->name, change->file);
-                if (!change->has_run && update->progress.release > 0 &&
+                change_set_has_run(change,
+                                   update->is_rollback ||
+                                           is_as_in_base(deployment, change->name, change->file));
+                if (!change_has_run(change) && update->progress.release > 0 &&
                     change->kind == CHANGE_STATE && change->former_workload != WORKLOAD_JOB)
                         return diag_set(diag, -EBUSY, "somebody has stopped %s meanwhile",
                                         change->name);

@@ -8,7 +8,7 @@
 
 static bool has_placed_replica(const Changes *changes, const Change *change) {
         FOREACH_IN_ARRAY (const Change, other, changes->items, changes->n_items)
-                if (other->has_state &&
+                if (change_has_state(other) &&
                     streq(service_name(other->name).text, service_name(change->name).text))
                         return true;
         return false;
@@ -17,15 +17,16 @@ static bool has_placed_replica(const Changes *changes, const Change *change) {
 /* Will the rollout excuse the unit if it finds no machine? */
 static bool may_lack_machine(const Changes *changes, const Change *change) {
         if (change->is_global)
-                return !change->has_state;
-        return change->is_stranded || (change->workload != WORKLOAD_JOB && !change->has_state &&
-                                       has_placed_replica(changes, change));
+                return !change_has_state(change);
+        return change->is_stranded ||
+               (change->workload != WORKLOAD_JOB && !change_has_state(change) &&
+                has_placed_replica(changes, change));
 }
 
 /* Only the first start of a version waits for WaitFor= without a limit. */
 static bool starts_new_version(const Change *change) {
         return change->kind == CHANGE_CONTENT && change->desired == JOB_STATE_LAUNCHED &&
-               change->difference == UNIT_CHANGE_RESTART && !change->has_run &&
+               change->difference == UNIT_CHANGE_RESTART && !change_has_run(change) &&
                !change->why_unplaced;
 }
 

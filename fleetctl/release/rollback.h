@@ -30,5 +30,6 @@ static inline void rollback_want(Intent *intent, const Unit *unit, const UnitFil
 static inline bool rollback_counts_as_run(const Change *change, bool is_complete) {
         if (change->workload != WORKLOAD_JOB || !change_needs_request(change))
                 return false;
-        return change->former_workload != WORKLOAD_JOB || (is_complete && change->has_failed);
+        return change->former_workload != WORKLOAD_JOB ||
+               (is_complete && change_has_failed(change));
 }

@@ -163,6 +163,12 @@ bool unit_state_is_skipped(const UnitState *state) {
         return streq_optional(state->sub, ONESHOT_SUB_SKIPPED);
 }
 
+Presence presence_of(const UnitState *state) {
+        if (!state)
+                return PRESENCE_NONE;
+        return state->stop_cause == STOP_CAUSE_CONFLICT ? PRESENCE_EXCLUDED : PRESENCE_REPORTED;
+}
+
 static void examine_health(Change *change, const Snapshot *snapshot) {
         const Expectation expectation = change_expectation(change);
         const UnitState *best = states_find(&snapshot->states, change->name, change->machine);
@@ -176,10 +182,9 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         for (size_t i = 0; listed && i < listed->left_down.n_items; i++)
                 if (states_find(&snapshot->states, change->name, listed->left_down.items[i]))
                         xstrlist_add_once(&change->left_down, listed->left_down.items[i]);
-        change->has_state = best;
+        change->presence = presence_of(best);
         change->is_stranded = change->workload != WORKLOAD_JOB && change->kind != CHANGE_RESTART &&
                               snapshot_is_stranded(snapshot, listed);
-        change->is_excluded = best && best->stop_cause == STOP_CAUSE_CONFLICT;
         change->has_needs = best && change->current && best->relations.needs;
         for (size_t i = 0; i < n_states; i++) {
                 change->differs |= unit_state_is_newer(&states[i]) &&
@@ -195,8 +200,9 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         for (size_t i = 0; !change->machine && i < n_states; i++) {
                 if (!health_is_failing(unit_state_health(&states[i], expectation).health))
                         continue;
-                change->has_failed = true;
-                change->may_recover |= !active_state_is_down(states[i].active);
+                if (change->trouble != TROUBLE_MAY_END)
+                        change->trouble = active_state_is_down(states[i].active) ? TROUBLE_DOWN
+                                                                                 : TROUBLE_MAY_END;
         }
 }
 
@@ -211,10 +217,10 @@ static bool does_its_work(const Change *change, bool was_global) {
             change->former_workload == WORKLOAD_SERVICE)
                 return true;
         /* The unit has not started yet, because of WaitFor=. */
-        if (change->has_state && change->health == HEALTH_WAITING)
+        if (change_has_state(change) && change->health == HEALTH_WAITING)
                 return false;
         return health_is_up(change->health) ||
-               (!change->has_failed && change->health != HEALTH_ENDED);
+               (!change_has_failed(change) && change->health != HEALTH_ENDED);
 }
 
 /* A unit's reason is that of its placement, or else that of its state. */
@@ -299,9 +305,9 @@ static void examine_order(Change *change, const Snapshot *snapshot) {
         if (!is_replaced || !health_is_up(change->health))
                 return;
         if (!change->options.starts_first) {
-                change->interrupts_domain = domain_is_used(change->current->options) &&
-                                            !change->is_global &&
-                                            !has_replica(change, &snapshot->states);
+                if (domain_is_used(change->current->options) && !change->is_global &&
+                    !has_replica(change, &snapshot->states))
+                        change->replacement = REPLACEMENT_INTERRUPTS_DOMAIN;
                 return;
         }
         if (change->is_global || found_is_global(change->current))
@@ -310,7 +316,8 @@ static void examine_order(Change *change, const Snapshot *snapshot) {
                 change->why_in_place = "it is not a launched service";
         else if (has_local_user(change, snapshot))
                 change->why_in_place = "another unit on its machine depends on it";
-        change->starts_first = !change->why_in_place;
+        else
+                change->replacement = REPLACEMENT_STARTS_FIRST;
 }
 
 Health change_pod_health(const Change *change, Health own, const Page *states) {
@@ -377,7 +384,8 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
 }
 
 bool change_keeps_running(const Change *change, bool runs_jobs) {
-        if ((change->kind != CHANGE_CONTENT && change->kind != CHANGE_STATE) || change->has_run)
+        if ((change->kind != CHANGE_CONTENT && change->kind != CHANGE_STATE) ||
+            change_has_run(change))
                 return false;
 
         switch (change->workload) {

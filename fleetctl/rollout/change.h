@@ -29,6 +29,34 @@ typedef enum Workload {
         WORKLOAD_ON_DEMAND, /* it is loaded, and a socket or path starts it to keep running */
 } Workload;
 
+/* What the machines report of a unit. */
+typedef enum Presence {
+        PRESENCE_NONE,
+        PRESENCE_REPORTED,
+        PRESENCE_EXCLUDED, /* an update has stopped it by Conflicts=, so it only seems idle */
+} Presence;
+
+/* Whether copies of a unit are failing. The highest value counts. */
+typedef enum Trouble {
+        TROUBLE_NONE,
+        TROUBLE_DOWN,
+        TROUBLE_MAY_END, /* systemd runs or retries such a copy */
+} Trouble;
+
+/* How a running copy is replaced. */
+typedef enum Replacement {
+        REPLACEMENT_STOPS_FIRST,
+        REPLACEMENT_INTERRUPTS_DOMAIN, /* likewise, and it is the only copy of a Domain= */
+        REPLACEMENT_STARTS_FIRST,
+} Replacement;
+
+/* Whether a job counts as run without being started. */
+typedef enum JobRun {
+        JOB_RUN_AS_USUAL,
+        JOB_RUN_WAIVED,
+        JOB_RUN_ENDED, /* likewise; a run in progress has had its time, and is ended */
+} JobRun;
+
 /* The change to one unit. Unless noted, pointers are borrowed from the command and the snapshot. */
 typedef struct Change {
         const char *name;
@@ -54,22 +82,19 @@ typedef struct Change {
         Health health;    /* of the best copy; HEALTH_WAITING if it should run but has no state */
         UnitChange difference; /* what the new content requires, such as a restart */
         bool may_move;         /* the new content may not fit its machine */
-        bool has_state;        /* a machine reports it */
-        bool is_stranded;      /* it is no job, and waits for its machine: snapshot_is_stranded() */
-        bool has_needs;        /* systemd restarts it with another unit of fleet */
-        bool has_failed;       /* a copy has failed on some machine */
-        bool may_recover;      /* a copy is failing, but systemd runs or retries it */
-        bool is_excluded;      /* an update has stopped it by Conflicts=, so it only seems idle */
-        bool is_stopped;       /* systemd has stopped a launched copy on some machine */
-        bool is_skipped;       /* a copy is a oneshot whose former content has failed */
-        bool is_marked;        /* the last update to its present content has failed */
-        bool is_unconfirmed;   /* the last update ended without recording its result */
-        bool differs;          /* a copy runs neither the restored store's content nor `file` */
-        bool is_stale;         /* systemd does not answer on the machine of a copy */
-        bool runs;             /* it is running; for a job, it has not failed */
-        bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
-        bool starts_first;     /* UpdateOrder= starts the new copy before the old one stops */
-        bool interrupts_domain;   /* the only copy of a Domain= stops before its replacement */
+        Presence presence;
+        bool is_stranded; /* it is no job, and waits for its machine: snapshot_is_stranded() */
+        bool has_needs;   /* systemd restarts it with another unit of fleet */
+        Trouble trouble;
+        bool is_stopped;     /* systemd has stopped a launched copy on some machine */
+        bool is_skipped;     /* a copy is a oneshot whose former content has failed */
+        bool is_marked;      /* the last update to its present content has failed */
+        bool is_unconfirmed; /* the last update ended without recording its result */
+        bool differs;        /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;       /* systemd does not answer on the machine of a copy */
+        bool runs;           /* it is running; for a job, it has not failed */
+        bool is_by_machine;  /* it runs as a global unit, and is replaced machine by machine */
+        Replacement replacement;
         const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */
@@ -88,10 +113,9 @@ typedef struct Change {
 
         /* Set for a stored update. */
         uint64_t seen_generation; /* the unit's generation when the update began */
-        bool is_begun;    /* the change or its revert was sent before we took the update over */
-        bool is_placed;   /* it had no machine before the update, and gets one */
-        bool has_run;     /* the unit is a job that counts as run without being started */
-        bool ends_run;    /* with `has_run`: a run in progress has had its time, and is ended */
+        bool is_begun;  /* the change or its revert was sent before we took the update over */
+        bool is_placed; /* it had no machine before the update, and gets one */
+        JobRun run;
         bool is_tried;    /* an on-demand service is started and watched even if it is idle */
         bool is_proven;   /* as in Unit */
         const char *home; /* a new unit's local data is on this machine; or NULL */
@@ -130,6 +154,34 @@ size_t changes_count(const Changes *changes, ChangeKind kind);
 /* Find the change for a unit by linear search. Returns NULL if there is none. */
 const Change *changes_search(const Changes *changes, const char *name);
 
+/* The presence of a copy with this state, which may be NULL. */
+Presence presence_of(const UnitState *state);
+
+/* Does a machine report the unit? */
+static inline bool change_has_state(const Change *change) {
+        return change->presence != PRESENCE_NONE;
+}
+
+/* Has a copy failed on some machine? */
+static inline bool change_has_failed(const Change *change) {
+        return change->trouble != TROUBLE_NONE;
+}
+
+/* Does UpdateOrder= start the new copy before the old one stops? */
+static inline bool change_starts_first(const Change *change) {
+        return change->replacement == REPLACEMENT_STARTS_FIRST;
+}
+
+/* Is it a job that counts as run without being started? */
+static inline bool change_has_run(const Change *change) {
+        return change->run != JOB_RUN_AS_USUAL;
+}
+
+/* Set whether it does. */
+static inline void change_set_has_run(Change *change, bool has_run) {
+        change->run = has_run ? JOB_RUN_WAIVED : JOB_RUN_AS_USUAL;
+}
+
 /* Does the unit get another state or content, or a restart, or is it destroyed? */
 static inline bool change_needs_request(const Change *change) {
         return change->kind >= CHANGE_STATE;
@@ -153,7 +205,7 @@ static inline bool change_places(const Change *change) {
 
 /* Is the unit's only problem that a copy runs other content than the restored store has? */
 static inline bool change_only_differs(const Change *change) {
-        return change->kind == CHANGE_STATE && change->differs && !change->has_failed &&
+        return change->kind == CHANGE_STATE && change->differs && !change_has_failed(change) &&
                unit_desired(change->current) == change->desired;
 }
 
@@ -173,7 +225,7 @@ static inline bool change_is_swapped_out(const Change *change) {
 
 /* Does the change replace content that has failed, and has never passed an update? */
 static inline bool change_leaves_bad_version(const Change *change) {
-        return change->kind == CHANGE_CONTENT && change->has_failed && !change->is_global &&
+        return change->kind == CHANGE_CONTENT && change_has_failed(change) && !change->is_global &&
                (change->is_marked || change->is_unconfirmed);
 }
 

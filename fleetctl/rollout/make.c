@@ -51,10 +51,7 @@ static Service *find_service(Rollout *rollout, const char *unit) {
 }
 
 static Step step_make(const Change *change, const RolloutPolicy *policy) {
-        Step step = { .change = change,
-                      .health = change->health,
-                      .has_state = change->has_state,
-                      .is_excluded = change->is_excluded };
+        Step step = { .change = change, .health = change->health, .presence = change->presence };
 
         if (policy->runs != RUNS_MAY_END || change->workload == WORKLOAD_ON_DEMAND)
                 step.keeps_running = change_keeps_running(change, policy->runs == RUNS_GATE);
@@ -86,8 +83,8 @@ static bool raises_stakes(const Change *change) {
         /* A unit that failed before gets a healthy period, or a retry would pass unchecked. */
         return change_is_due(change) &&
                (change->is_marked || change->is_unconfirmed ||
-                (change->has_failed && (change_expectation(change) != EXPECT_NOTHING ||
-                                        change->workload == WORKLOAD_ON_DEMAND)));
+                (change_has_failed(change) && (change_expectation(change) != EXPECT_NOTHING ||
+                                               change->workload == WORKLOAD_ON_DEMAND)));
 }
 
 UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options,

@@ -175,10 +175,9 @@ static void observe_step(Observer *observer, Step *step) {
                 if (state)
                         step->health = change_pod_health(change, change_health(change, state),
                                                          observer->states);
-                else if (step->has_state)
+                else if (step->presence != PRESENCE_NONE)
                         step->health = HEALTH_WAITING;
-                step->has_state = state;
-                step->is_excluded = state && state->stop_cause == STOP_CAUSE_CONFLICT;
+                step->presence = presence_of(state);
         }
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (is_watched(step, &step->copies.items[i]))

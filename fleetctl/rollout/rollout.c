@@ -263,7 +263,7 @@ static void revert_under_way(Rollout *rollout, Requests *requests) {
                         continue;
                 if (step->global.phase != GLOBAL_NONE)
                         global_revert(step, policy, requests);
-                else if (!step->change->starts_first && step_can_revert(step, policy))
+                else if (!change_starts_first(step->change) && step_can_revert(step, policy))
                         step_revert(step);
         }
 }

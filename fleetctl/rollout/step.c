@@ -73,7 +73,7 @@ static bool has_several_commands(const UnitFile *file) {
 static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
         const Change *change = step->change;
 
-        return policy->runs != RUNS_MAY_END && !change->ends_run &&
+        return policy->runs != RUNS_MAY_END && change->run != JOB_RUN_ENDED &&
                (change->kind == CHANGE_CONTENT || change->kind == CHANGE_STATE) &&
                (change->former_workload == WORKLOAD_JOB ||
                 change->former_workload == WORKLOAD_TRIGGERED) &&
@@ -103,7 +103,7 @@ static bool starts_once(const Step *step, Health health) {
         return change->workload == WORKLOAD_ON_DEMAND &&
                change->former_workload == WORKLOAD_ON_DEMAND && !step->keeps_running &&
                (change->is_tried || health_is_up(health) || health_is_failing(health) ||
-                health == HEALTH_STARTING || step->is_excluded);
+                health == HEALTH_STARTING || step->presence == PRESENCE_EXCLUDED);
 }
 
 /* The leader plans without states, so each further request must say that there is a copy to keep. */
@@ -116,7 +116,8 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
         const bool has_content = change_brings_content(change) &&
                                  !(step->is_staged && step_is_requested(step));
         /* If the unit's machine is lost, send no healthy period: that would delay the failover. */
-        const bool is_stranded = change->current && change->current->machine_id && !step->has_state;
+        const bool is_stranded = change->current && change->current->machine_id &&
+                                 step->presence == PRESENCE_NONE;
         Unit unit = {
                 .name = change->name,
                 .options = has_content ? change->file : NULL,
@@ -127,9 +128,9 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, health),
                 .starts_first = keeps_waiting(change) ||
-                                (change->starts_first && health_is_up(health)),
+                                (change_starts_first(change) && health_is_up(health)),
                 .seen_generation = change->seen_generation,
-                .has_run = change->has_run,
+                .has_run = change_has_run(change),
                 .is_proven = change->is_proven,
                 .home = change->home,
                 .data_of = change->data_of,
@@ -175,7 +176,7 @@ static void locate(Step *step, bool is_global) {
 /* May the other units proceed if this one finds no machine? */
 static bool may_lack_machine(const Step *step) {
         return (unit_name_is_instance(step->change->name) || step->change->is_stranded) &&
-               !step->change->is_global && !step->has_state && !is_swap(step);
+               !step->change->is_global && step->presence == PRESENCE_NONE && !is_swap(step);
 }
 
 static bool takes_no_turn_as_loaded(const Step *step, const RolloutPolicy *policy) {
@@ -214,7 +215,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
                 return;
 
         step_await(step, policy, 0, 1);
-        step_copy(step, 0)->was_seen = step->has_state;
+        step_copy(step, 0)->was_seen = step->presence != PRESENCE_NONE;
         step_copy(step, 0)->wait.ends_unplaced = may_lack_machine(step) &&
                                                  step->service->is_replaced;
         /* A copy of a global unit that had failed before must not block the other copies. */
@@ -314,7 +315,7 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
         /* Another command has run the failed job again, and it has succeeded. */
         if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
             step->change->workload == WORKLOAD_JOB && step->change->current->machine_id &&
-            !step->change->has_run)
+            !change_has_run(step->change))
                 step->state = STEP_DONE;
         /* A global job that only differs from a restored store is not run again: its machines install
          * the stored content by themselves. */
@@ -323,7 +324,7 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
                 step->state = STEP_DONE;
         /* On a deployment's way back, a late run is ended: it would hold up other units. */
         else if (run->wait.end == WAIT_END_TIMEOUT &&
-                 !(policy->is_deployment && step->change->has_run)) {
+                 !(policy->is_deployment && change_has_run(step->change))) {
                 step->service->has_failed |= policy->is_deployment;
                 step->failure = WAIT_END_TIMEOUT;
                 step->state = STEP_LEFT;
@@ -356,7 +357,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
         if (is_silent)
                 return true;
         /* The former content had no machine either, and may keep a restore from choosing one. */
-        if (step->failure == WAIT_END_UNPLACED && !change->has_state &&
+        if (step->failure == WAIT_END_UNPLACED && !change_has_state(change) &&
             change_has_local_data(change))
                 return false;
         if (unit_desired(change->current) < change->desired && !change->runs &&
@@ -368,7 +369,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
             !change->is_unconfirmed)
                 return is_wanted;
         /* The former content might have worked again. A copy that has passed is better than that. */
-        if (change->may_recover && step->failure != WAIT_END_NONE)
+        if (change->trouble == TROUBLE_MAY_END && step->failure != WAIT_END_NONE)
                 return is_wanted;
         return is_wanted && (step->service->is_replaced || step->is_early || change->runs ||
                              change->is_stopped || change->desired == JOB_STATE_LOADED);
@@ -441,7 +442,7 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 .starts_once = starts_once(step, step->health) && step->revert != REVERT_CONTENT,
                 /* If this copy has not failed, it serves clients, so start the old version first. */
                 .starts_first = (keeps_waiting(change) && step->failure == WAIT_END_TIMEOUT) ||
-                                (change->starts_first && step->failure == WAIT_END_NONE),
+                                (change_starts_first(change) && step->failure == WAIT_END_NONE),
         };
 
         if (!step->former && (!is_swap(step) || step->revert == REVERT_CONTENT)) {

@@ -104,6 +104,13 @@ typedef enum StepQuestion {
         QUESTION_FORMER,   /* its former content: step_take_former() */
 } StepQuestion;
 
+/* What has been told of a step. */
+typedef enum StepReport {
+        REPORT_NOTHING,
+        REPORT_START,   /* its start has been printed */
+        REPORT_VERDICT, /* its result has been recorded in the cluster */
+} StepReport;
+
 /* Another step that a step waits for. */
 typedef struct Dependency {
         Step *step;
@@ -178,6 +185,7 @@ struct Step {
         StepRequest request;
         StepRevert revert;
         StepQuestion question;
+        StepReport report;
         Copies copies; /* for each machine: the unit, then its containers */
         Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING, or users */
         UserList users;
@@ -199,8 +207,7 @@ struct Step {
         uint32_t healthy_ms;
         uint64_t timeout_ms; /* 0 = none */
         size_t n_parallel;   /* at least 1 */
-        bool is_excluded;    /* as in Change, when `health` was last read */
-        bool has_state;      /* a machine reported the unit when `health` was last read */
+        Presence presence;   /* when `health` was last read */
         bool is_down;        /* it was down when the states were last read, with whatever content */
         bool is_unsteady;    /* it has RANK_UNSTEADY if it is at stake */
         bool keeps_running;  /* change_keeps_running(), if the policy allows */
@@ -208,15 +215,13 @@ struct Step {
         bool is_beginning;   /* its change goes into the request that is being built */
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* running units of other steps need this unit */
-        bool is_needed;    /* at the beginning, a running unit needed it, with or without a step */
-        bool went_along;   /* it began in one request with a step that it depends on */
-        bool is_early;     /* it begins before a step that it needs has ended (users/early.c) */
-        bool awaits_job;   /* it is an unfinished job, or waits for one, even indirectly */
-        bool is_trial;     /* it has the deployment's best kind of check (trial.c) */
-        bool is_visited;   /* scratch of a search */
-        bool is_announced; /* its start has been printed */
-        bool is_unlisted;  /* it has passed, and has left the stored list of left-down.h */
-        bool has_verdict;  /* its result has been recorded in the cluster */
+        bool is_needed;   /* at the beginning, a running unit needed it, with or without a step */
+        bool went_along;  /* it began in one request with a step that it depends on */
+        bool is_early;    /* it begins before a step that it needs has ended (users/early.c) */
+        bool awaits_job;  /* it is an unfinished job, or waits for one, even indirectly */
+        bool is_trial;    /* it has the deployment's best kind of check (trial.c) */
+        bool is_visited;  /* scratch of a search */
+        bool is_unlisted; /* it has passed, and has left the stored list of left-down.h */
 };
 
 /* The order of the steps within a service: each waits until all of earlier ranks have ended. */

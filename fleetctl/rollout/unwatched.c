@@ -136,7 +136,7 @@ void rollout_list_activators(const Rollout *rollout, StrList *ret_names) {
                 const Change *change = step->change;
                 const bool has_recovered = step->state == STEP_REVERTED ||
                                            (step->state == STEP_DONE &&
-                                            (change->has_failed || change->is_marked));
+                                            (change_has_failed(change) || change->is_marked));
                 /* The socket follows its service, and may fail on the new machine. */
                 const bool may_have_moved = step->state == STEP_DONE && change->may_move;
 

@@ -168,14 +168,14 @@ static void review_sets(const Update *update, const Intent *intent) {
                                                   .is_alone = update->has_stopped_other });
 }
 
-/* Sets `has_run` and `home`, which only a cluster that stores updates understands. */
+/* Sets `run` and `home`, which only a cluster that stores updates understands. */
 static void complete_changes(const ReleasesRecord *releases, bool is_complete, Changes *changes) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                change->has_run = rollback_counts_as_run(change, is_complete);
+                change_set_has_run(change, rollback_counts_as_run(change, is_complete));
                 /* So that later starts of the units that require the job skip it, too. */
-                change->has_run |= change->workload == WORKLOAD_JOB &&
-                                   change->kind == CHANGE_CONTENT &&
-                                   change->health == HEALTH_FINISHED;
+                if (change->workload == WORKLOAD_JOB && change->kind == CHANGE_CONTENT &&
+                    change->health == HEALTH_FINISHED)
+                        change->run = JOB_RUN_WAIVED;
                 if (change->kind == CHANGE_CREATE)
                         change->home = releases_home(releases, change->name);
         }

@@ -92,7 +92,7 @@ static Round judge(const Update *update, const Changes *changes) {
         if (!result->has_failed && (result->error == -EREMOTEIO || result->error == -ESTALE))
                 return ROUND_AGAIN;
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->workload == WORKLOAD_JOB && !change->has_run &&
+                if (change->workload == WORKLOAD_JOB && !change_has_run(change) &&
                     strlist_has(&result->unfinished, service_name(change->name).text))
                         return ROUND_FAILED;
         return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
@@ -103,7 +103,8 @@ static bool is_failing_service(const Change *change) {
                 return true;
         /* Each connection starts it again, so being up does not outweigh its verdict. */
         if (change->workload == WORKLOAD_ON_DEMAND)
-                return change->has_failed || (change->is_marked && change->health != HEALTH_IDLE);
+                return change_has_failed(change) ||
+                       (change->is_marked && change->health != HEALTH_IDLE);
         return change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
                (health_is_failing(change->health) || change_is_skipped_oneshot(change));
 }
@@ -164,7 +165,7 @@ static int recover(Update *update, RecoveryScope scope, Diag *diag) {
 static bool is_still_pending(const Update *update, const Change *change) {
         return strlist_has(&update->record.progress.pending, service_name(change->name).text) &&
                change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
-               !unit_is_remaining_oneshot(change->file) && change->has_state &&
+               !unit_is_remaining_oneshot(change->file) && change_has_state(change) &&
                (change->is_marked || change->is_unconfirmed || change->health == HEALTH_STARTING ||
                 change->health == HEALTH_STOPPING || change->is_stopped);
 }

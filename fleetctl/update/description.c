@@ -182,7 +182,7 @@ static Unit describe_unit(const Intent *intent, const Change *change, const Chan
         if (!wanted)
                 return unit;
         unit.desired_state = job_state_to_string(change->desired);
-        unit.has_run = change->has_run;
+        unit.has_run = change_has_run(change);
         unit.set = wanted->keeps_set ? NULL : intent->set;
         if (!before || !streq(before->becomes, change->becomes))
                 unit.options = change->file;
@@ -302,7 +302,7 @@ static void check_later_requests(Update *update, Changes *changes) {
 
                 if (before) {
                         change->seen_generation = before->generation ?: 1;
-                        change->has_run = before->has_run;
+                        change_set_has_run(change, before->has_run);
                 }
                 if (!what || record->state != UPDATE_RUNNING)
                         continue;

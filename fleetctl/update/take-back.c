@@ -56,7 +56,7 @@ static bool is_left_down(const Update *update, const Change *change) {
         if (health_is_failing(change->health) || change->is_stopped)
                 return true;
         return (was_left || change->is_marked) &&
-               (change->has_failed ||
+               (change_has_failed(change) ||
                 (change->health != HEALTH_UP && change->health != HEALTH_WAITING));
 }
 
@@ -111,9 +111,10 @@ static void adapt(const Update *update, Changes *changes) {
                                          change_has_left_down(change);
                 change->seen_generation = change->current->generation;
                 change->is_tried = is_down || has_run_newer(update, changes->states, change);
-                change->has_run = change->workload == WORKLOAD_JOB;
-                change->ends_run = change->has_run && (has_failed_in(update, change->name) ||
-                                                       change->health == HEALTH_WAITING);
+                change_set_has_run(change, change->workload == WORKLOAD_JOB);
+                if (change_has_run(change) &&
+                    (has_failed_in(update, change->name) || change->health == HEALTH_WAITING))
+                        change->run = JOB_RUN_ENDED;
         }
 }
 

@@ -146,7 +146,7 @@ int update_begin(Update *update, Intent *intent) {
                 if (is_stored(update))
                         change->seen_generation = change->current ? change->current->generation : 1;
                 else if (record->kind == UPDATE_APPLY)
-                        change->has_run = false; /* the cluster may be too old for that */
+                        change_set_has_run(change, false); /* the cluster may be too old for that */
         update_adapt_changes(update, &intent->changes);
         return EXIT_OK;
 }

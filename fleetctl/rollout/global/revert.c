@@ -167,7 +167,7 @@ void global_require_pass(Step *step) {
 
 void global_fail_everywhere(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global_require_pass(step);
-        if (step->state == STEP_FAILED && step->change->may_recover &&
+        if (step->state == STEP_FAILED && step->change->trouble == TROUBLE_MAY_END &&
             step->change->workload != WORKLOAD_JOB)
                 revert_all(step, policy, requests);
 }

@@ -164,7 +164,8 @@ int run_read_states(const Run *run, Selection selection, Page *ret_states, Diag 
 
         FOREACH_STEP (step, &run->rollout)
                 selection.wants_globals |= step->change->is_global ||
-                                           (step->change->current && step->change->has_state &&
+                                           (step->change->current &&
+                                            change_has_state(step->change) &&
                                             !step->change->current->current_state);
         FOREACH_IN_MAP (const UserUnit, unit, &run->rollout.users.units, node)
                 selection.wants_globals |= unit->is_global;

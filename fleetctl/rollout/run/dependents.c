@@ -93,7 +93,7 @@ static bool is_taken_over(const Step *step, const RolloutPolicy *policy) {
 /* A job's run restarts nothing, but its stop or restart does. */
 static bool stops_dependents(const Step *step, const RolloutPolicy *policy) {
         if (step->change->workload == WORKLOAD_JOB && policy->runs != RUNS_MAY_END)
-                return step->change->ends_run;
+                return step->change->run == JOB_RUN_ENDED;
         return step_restarts(step) && !step->keeps_running;
 }
 

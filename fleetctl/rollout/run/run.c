@@ -156,9 +156,10 @@ static void print_triggered(Run *run) {
         FOREACH_STEP (step, &run->rollout) {
                 const Change *change = step->change;
 
-                if (step->is_announced || step->state == STEP_WAITING || step->state == STEP_LEFT)
+                if (step->report != REPORT_NOTHING || step->state == STEP_WAITING ||
+                    step->state == STEP_LEFT)
                         continue;
-                step->is_announced = true;
+                step->report = REPORT_START;
                 if (!policy->words || !change->is_triggered || streq(change->name, last))
                         continue;
                 last = change->name;
@@ -232,7 +233,7 @@ static void note_jobs(const Run *run) {
                 return;
         FOREACH_STEP (step, &run->rollout)
                 if (step_is_gate(step, policy) && step->state == STEP_DONE &&
-                    !step->change->has_run)
+                    !change_has_run(step->change))
                         xstrlist_add_once(&policy->update->ran, step->change->name);
 }
 

@@ -272,9 +272,9 @@ void run_send_verdicts(Run *run, bool is_final) {
         FOREACH_STEP (step, &run->rollout) {
                 const StepVerdict verdict = rollout_verdict(&run->rollout, step, is_final);
 
-                if (verdict == VERDICT_NONE || step->has_verdict)
+                if (verdict == VERDICT_NONE || step->report == REPORT_VERDICT)
                         continue;
-                step->has_verdict = true;
+                step->report = REPORT_VERDICT;
                 /* Restarts of a global unit's copies are adjacent steps; send one verdict for them. */
                 if (names.n_items > 0 && streq(names.items[names.n_items - 1], step->change->name))
                         continue;
