@@ -92,11 +92,28 @@ static void begin_third(Step *step, const RolloutPolicy *policy, Requests *reque
         global_begin(step, policy, requests);
 }
 
+/* Fails a copy that an earlier turn has taken back, and that has crashed since it passed. */
+static void fail_crashed(const Step *step) {
+        for (size_t i = step->global.n_reached; i < step_count_machines(step); i++) {
+                Copy *copy = step_copy(step, i);
+
+                if (copy->is_started && copy->stage == STAGE_UNTOUCHED &&
+                    health_is_failing(copy->health) &&
+                    !left_down_has(step, global_machine_id(step, i))) {
+                        copy->stage = STAGE_FAILED;
+                        copy->wait.end = WAIT_END_FAILED;
+                }
+        }
+}
+
 void global_make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
         const Global *global = &step->global;
-        const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         const size_t n_first = MAX(global->n_reached, 1);
+        const Copy *failed;
 
+        if (policy->n_canaries > 0)
+                fail_crashed(step);
+        failed = copies_find(&step->copies, STAGE_FAILED);
         /* Give up: a silent machine does not show which content is bad, and an update of canaries would
          * not reach the failed copy. */
         if (failed && (failed->wait.end == WAIT_END_SILENT || policy->n_canaries > 0)) {
