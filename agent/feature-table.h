@@ -62,6 +62,9 @@ AgentConflict agent_check_start(AgentUnit *unit);
  * reason, which may be empty, and is borrowed until the next decision; else NULL (order/wait-for.c). */
 const char *agent_wait_for_reason(const AgentUnit *unit);
 
+/* The cause of that reason, if it is not empty. */
+WaitCause agent_wait_for_cause(const AgentUnit *unit);
+
 /* Does any unit here have such a reason? */
 bool agent_wait_for_holds_any(const Agent *agent);
 

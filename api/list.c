@@ -190,6 +190,8 @@ UnitState list_state_of(const Record *record) {
                 .active = record->state.active,
                 .sub = record->state.sub,
                 .why = state_record_reason(&record->state),
+                .wait_cause = record->state.why ? WAIT_CAUSE_NONE
+                                                : state_record_wait_cause(&record->state),
                 .fell = record->state.fell,
                 .is_differing = record->state.is_differing,
                 .is_stale = record->state.is_stale,

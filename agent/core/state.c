@@ -32,8 +32,6 @@
 #include "lib/base/text.h"
 #include "lib/host/facts.h"
 #include "lib/store/load.h"
-#include "lib/unit/options/health-check.h"
-#include "lib/unit/options/names.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -63,8 +61,7 @@ enum {
         DIGEST_FACTS_BITS = 24,        /* the low bits of a state's digest cover its UnitFacts */
 };
 
-/* What a unit with AGENT_FAILURE_LACK waits for. The next run of the daemon recognises this text
- * and keeps retrying. */
+/* What a unit with AGENT_FAILURE_LACK waits for. */
 static const char *lack_text(const AgentUnit *unit) {
         return quadlet_kind(unit->name) == QUADLET_NONE
                        ? "its machine lacks room, memory or descriptors for it"
@@ -75,11 +72,17 @@ static const char *lack_text(const AgentUnit *unit) {
  * known. It is reported even when the unit is up again. */
 static const char restarted_text[] = "it did not keep running: systemd had to start it again";
 
-/* What the unit waits for if no feature makes it wait; or NULL. */
-static const char *unit_waits(const AgentUnit *unit) {
+/* Adds what the unit waits for, if no feature makes it wait. */
+static void report_own_wait(const AgentUnit *unit, StateRecord *state) {
+        if (state->waits)
+                return;
         if (agent_is_refused(unit))
-                return "waits for another machine, because this one has a unit of its own of this name";
-        return unit->failure == AGENT_FAILURE_LACK ? lack_text(unit) : NULL;
+                state->waits =
+                        "waits for another machine, because this one has a unit of its own of this name";
+        else if (unit->failure == AGENT_FAILURE_LACK) {
+                state->waits = lack_text(unit);
+                state->wait_cause = WAIT_CAUSE_RESOURCE;
+        }
 }
 
 static unsigned unit_uses(const AgentUnit *unit) {
@@ -185,13 +188,13 @@ static StateRecord unit_state(const AgentUnit *unit) {
                         state.state = agent_is_running(state.active) ? JOB_STATE_LAUNCHED
                                                                      : JOB_STATE_LOADED;
         }
+        state.is_observed = state.why && !unit->why;
         state.facts.pull_ms = host_pull_ms(unit->agent->host, unit->name);
         state.facts.is_unprepared = unit->why && unit->is_unprepared;
 
         FOREACH_FEATURE (feature, unit->agent, report)
                 (*feature)->report(unit, &state);
-        if (!state.waits)
-                state.waits = unit_waits(unit);
+        report_own_wait(unit, &state);
         /* As systemd shows it since version 254. "inactive" would say that the unit has ended. */
         if (agent_unit_is_present(unit) && host_unit->is_restart_queued && !unit->op &&
             !state.waits) {
@@ -220,7 +223,9 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->sub);
         digest = digest_string(digest, state->hash);
         digest = digest_string(digest, state->waits);
+        digest = text_digest(digest, &state->wait_cause, sizeof(state->wait_cause));
         digest = digest_string(digest, state->why);
+        digest = text_digest(digest, &state->is_observed, state->is_observed);
         digest = digest_string(digest, state->data_warning);
         digest = digest_string(digest, state->excluded);
         digest = digest_string(digest, state->relations.needs);
@@ -271,14 +276,11 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         if (stop_cause_lasts(state->stop_cause) || state->stop_cause == STOP_CAUSE_PENDING)
                 unit->stop_cause = STOP_CAUSE_OUTSIDE;
         free(TAKE(unit->why));
-        if (state->why && !state->is_data_missing &&
-            !begins_with(state->why, HEALTH_CHECK_REASON) &&
-            !begins_with(state->why, ENDPOINT_PORT_REASON) &&
-            !begins_with(state->why, ENDPOINT_REASON) && !begins_with(state->why, NAMES_REASON))
+        if (state->why && !state->is_data_missing && !state->is_observed)
                 unit->why = strdup(state->why);
         unit->is_unprepared = state->facts.is_unprepared;
-        unit->failure = streq_optional(state->waits, lack_text(unit)) ? AGENT_FAILURE_LACK
-                                                                      : AGENT_FAILURE_REQUEST;
+        unit->failure = state->wait_cause == WAIT_CAUSE_RESOURCE ? AGENT_FAILURE_LACK
+                                                                 : AGENT_FAILURE_REQUEST;
         return true;
 }
 

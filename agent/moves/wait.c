@@ -114,8 +114,10 @@ static AgentStep wait_filter(AgentUnit *unit, AgentStep step) {
 }
 
 static void wait_report(const AgentUnit *unit, StateRecord *state) {
-        if (!state->waits && agent_wait(unit))
-                state->waits = agent_wait(unit)->text;
+        if (state->waits || !agent_wait(unit))
+                return;
+        state->waits = agent_wait(unit)->text;
+        state->wait_cause = agent_assignment(unit) ? WAIT_CAUSE_NONE : WAIT_CAUSE_SUCCESSOR;
 }
 
 const AgentFeature wait_feature = {

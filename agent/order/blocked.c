@@ -25,6 +25,7 @@ typedef struct Blocked {
         AssignedFile assigned;
         char *held;                     /* owned; the name of the unit that it waits for, or NULL */
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
+        WaitCause cause;                /* of that */
         AgentObject object;
 } Blocked;
 
@@ -178,9 +179,11 @@ static bool ends_process_for_start(const AgentUnit *unit, AgentStep step) {
 static int note_held(Blocked *blocked, const AgentUnit *held) {
         char text[sizeof(blocked->text)] = "";
 
-        if (held && *agent_wait_for_reason(held))
+        blocked->cause = WAIT_CAUSE_NONE;
+        if (held && *agent_wait_for_reason(held)) {
                 (void)snprintf(text, sizeof(text), "%s", agent_wait_for_reason(held));
-        else if (held)
+                blocked->cause = agent_wait_for_cause(held);
+        } else if (held)
                 (void)snprintf(text, sizeof(text), "waits for %s, which starts before it",
                                held->name);
         if (!streq(text, blocked->text))
@@ -253,8 +256,10 @@ static void blocked_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void blocked_report(const AgentUnit *unit, StateRecord *state) {
-        if (!state->waits && blocked_of(unit) && *blocked_of(unit)->text)
-                state->waits = blocked_of(unit)->text;
+        if (state->waits || !blocked_of(unit) || !*blocked_of(unit)->text)
+                return;
+        state->waits = blocked_of(unit)->text;
+        state->wait_cause = blocked_of(unit)->cause;
 }
 
 static unsigned blocked_uses(const AgentUnit *unit) {

@@ -224,8 +224,10 @@ static int conflicts_begin(AgentOp *op) {
 }
 
 static void conflicts_report(const AgentUnit *unit, StateRecord *state) {
-        if (!state->waits && check_of(unit) && check_of(unit)->stage == STAGE_WAITING)
-                state->waits = check_of(unit)->text;
+        if (state->waits || !check_of(unit) || check_of(unit)->stage != STAGE_WAITING)
+                return;
+        state->waits = check_of(unit)->text;
+        state->wait_cause = state->waits ? WAIT_CAUSE_CONFLICT : WAIT_CAUSE_NONE;
 }
 
 static unsigned conflicts_uses(const AgentUnit *unit) {

@@ -78,6 +78,7 @@ typedef struct Gate {
         LoopTimer timer;
         Started started;
         char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
+        WaitCause cause;                /* of that */
         AgentObject object;
 } Gate;
 
@@ -214,7 +215,8 @@ static Gate *gate_get(AgentUnit *unit) {
         return gate;
 }
 
-static void gate_say(Gate *gate, const char *text) {
+static void gate_say(Gate *gate, WaitCause cause, const char *text) {
+        gate->cause = cause;
         if (streq(gate->text, text))
                 return;
         memcpy(gate->text, text, strlen(text) + 1);
@@ -222,7 +224,7 @@ static void gate_say(Gate *gate, const char *text) {
 }
 
 static bool has_expired(const Gate *gate) {
-        return wait_for_is_at(gate->text, WAIT_FOR_EXPIRED);
+        return gate->cause == WAIT_CAUSE_EXPIRED;
 }
 
 /* Ends the gate's reads and watches, and enters `phase`. */
@@ -236,7 +238,7 @@ static void gate_leave(Gate *gate, GatePhase phase) {
         list_remove(&gate->node);
         gate->phase = phase;
         if (!has_expired(gate))
-                gate_say(gate, "");
+                gate_say(gate, WAIT_CAUSE_NONE, "");
 }
 
 /* A write in flight is not cancelled here: closing Agent.scope does that. */
@@ -246,6 +248,7 @@ static void gate_close(AgentUnit *unit) {
         if (!gate)
                 return;
         *gate->text = '\0';
+        gate->cause = WAIT_CAUSE_NONE;
         gate_leave(gate, GATE_IDLE);
         registry_follow_stop(&gate->started.follow);
         timer_clear(&gate->started.retry);
@@ -433,15 +436,16 @@ static void gate_explain(Gate *gate, size_t i, WaitForStage stage) {
         const Readiness readiness = gate->items[i].last;
         const char *name = gate->unit->name;
         char text[WAIT_FOR_TEXT_BYTES];
+        WaitCause cause;
 
         if (stage != WAIT_FOR_EXPIRED &&
             (readiness == READINESS_UNKNOWN || readiness == READINESS_READY))
                 return;
-        wait_for_format(stage, gate->names.items[i], readiness, text);
+        cause = wait_for_format(stage, gate->names.items[i], readiness, text);
         if (stage == WAIT_FOR_EXPIRED || !*gate->text || has_expired(gate))
                 log_unit(stage == WAIT_FOR_EXPIRED ? LOG_WARNING : LOG_INFO, name, "%s %s", name,
                          text);
-        gate_say(gate, text);
+        gate_say(gate, cause, text);
 }
 
 /* An update starts a global unit everywhere before it stops those that wait for it. A machine that was
@@ -469,7 +473,7 @@ static void gate_check(Gate *gate) {
         if (i == gate->names.n_items && awaits_own_copy(gate))
                 timer_set_in(gate->unit->agent->loop, &gate->timer, ALONE_POLL_US);
         else if (i == gate->names.n_items) {
-                gate_say(gate, "");
+                gate_say(gate, WAIT_CAUSE_NONE, "");
                 gate_leave(gate, GATE_PASSED);
         } else if (gate_is_overdue(gate)) {
                 gate_explain(gate, i, WAIT_FOR_EXPIRED);
@@ -501,6 +505,10 @@ const char *agent_wait_for_reason(const AgentUnit *unit) {
         if (gate && gate->phase == GATE_PASSED)
                 return NULL;
         return unit->op || list_node_is_linked(&unit->work_node) ? "" : NULL;
+}
+
+WaitCause agent_wait_for_cause(const AgentUnit *unit) {
+        return gate_of(unit) ? gate_of(unit)->cause : WAIT_CAUSE_NONE;
 }
 
 bool agent_wait_for_holds_any(const Agent *agent) {
@@ -546,6 +554,7 @@ static void alone_check(Gate *gate) {
         const uint64_t now_us = loop_now_us(agent->loop);
         Readiness worst = READINESS_READY;
         char text[WAIT_FOR_TEXT_BYTES] = "";
+        WaitCause cause = WAIT_CAUSE_NONE;
         const char *name = NULL;
         bool is_overdue;
 
@@ -561,12 +570,12 @@ static void alone_check(Gate *gate) {
         }
         is_overdue = now_us >= gate->progress_us + LIMIT_US;
         if (name)
-                wait_for_format(is_overdue ? WAIT_FOR_EXPIRED : WAIT_FOR_LIMITED, name, worst,
-                                text);
+                cause = wait_for_format(is_overdue ? WAIT_FOR_EXPIRED : WAIT_FOR_LIMITED, name,
+                                        worst, text);
         if (name && (is_overdue || !*gate->text))
                 log_unit(is_overdue ? LOG_WARNING : LOG_INFO, gate->unit->name, "%s %s",
                          gate->unit->name, text);
-        gate_say(gate, text);
+        gate_say(gate, cause, text);
         if (!name || is_overdue)
                 gate_leave(gate, GATE_PASSED);
         else
@@ -636,7 +645,7 @@ static void wait_for_on_assignment(AgentUnit *unit, const ScheduleRecord *former
         if (gate_of(unit) &&
             (assignment->generation != former->generation ||
              assignment->restart != former->restart || !streq(assignment->file, former->file))) {
-                gate_say(gate_of(unit), "");
+                gate_say(gate_of(unit), WAIT_CAUSE_NONE, "");
                 gate_leave(gate_of(unit), GATE_IDLE);
         }
 }
@@ -676,8 +685,10 @@ static void wait_for_report(const AgentUnit *unit, StateRecord *state) {
 
         if (!state->waits && gate && *gate->text &&
             (!has_expired(gate) || gate->phase == GATE_PASSED ||
-             agent_progress(agent_unit_active(unit)) == 2))
+             agent_progress(agent_unit_active(unit)) == 2)) {
                 state->waits = gate->text;
+                state->wait_cause = gate->cause;
+        }
 }
 
 /* Most waits end with the first read of the records, so delay the report until then. */

@@ -320,6 +320,7 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
         state->is_differing = agent_is_found_differing(unit);
         state->waits = why_differs(found_of(unit)->state)
                                ?: "runs on: whether it stays here is not decided yet";
+        state->wait_cause = state->is_differing ? WAIT_CAUSE_NONE : WAIT_CAUSE_SUCCESSOR;
 }
 
 /* ---- the list for the machine's record */

@@ -162,6 +162,7 @@ static void data_report(const AgentUnit *unit, StateRecord *state) {
                 return;
         state->is_differing = true;
         state->waits = agent_unit_is_present(unit) ? health_why_differs : health_why_data_in_doubt;
+        state->wait_cause = WAIT_CAUSE_NONE;
 }
 
 const AgentFeature local_data_feature = {

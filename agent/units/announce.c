@@ -790,6 +790,7 @@ static AgentStep announce_filter(AgentUnit *unit, AgentStep step) {
 
 static void announce_report(const AgentUnit *unit, StateRecord *state) {
         const Announcement *announcement = announcement_of(unit), *awaited;
+        const bool had_failed = state->why;
 
         if (!state->waits && announcement && announcement->withdrawal >= WITHDRAWAL_WRITING &&
             is_waiting(announcement->withdrawal))
@@ -808,6 +809,7 @@ static void announce_report(const AgentUnit *unit, StateRecord *state) {
                 state->why = state->why ?: announcement->reason;
         else if (announcement && agent_unit_is_done(unit))
                 state->waits = state->waits ?: announcement->reason;
+        state->is_observed |= state->why && !had_failed;
 }
 
 static unsigned announce_uses(const AgentUnit *unit) {

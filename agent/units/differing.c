@@ -153,8 +153,10 @@ static bool differing_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcom
 /* This overrides any other reason to wait: nothing happens to the unit until the next request. */
 static void differing_report(const AgentUnit *unit, StateRecord *state) {
         state->is_differing = is_differing(unit);
-        if (state->is_differing)
-                state->waits = health_why_differs;
+        if (!state->is_differing)
+                return;
+        state->waits = health_why_differs;
+        state->wait_cause = WAIT_CAUSE_NONE;
 }
 
 const AgentFeature differing_feature = {

@@ -6,7 +6,6 @@
 #include "api/doctor/checks.h"
 #include "lib/base/text.h"
 #include "lib/model/health.h"
-#include "lib/model/readiness.h"
 
 /* The leader */
 
@@ -370,12 +369,12 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                              machine, state->why, state->fell ? "; " : "", state->fell ?: "");
         else if (state->is_differing)
                 check_differing(findings, assignment);
-        else if (wait_for_is_blocked(state->waits))
+        else if (state->wait_cause == WAIT_CAUSE_BLOCKED)
                 findings_add(
                         findings, name,
                         "start or repair that unit, or take it out of WaitFor=; this one then starts by itself",
                         "on machine %s it %s", machine, state->waits);
-        else if (wait_for_is_reason(state->waits))
+        else if (wait_cause_is_of_units(state->wait_cause))
                 findings_add(findings, name, NULL, "on machine %s it %s", machine, state->waits);
         else if (state->waits && state->is_unready && !state->is_provisional)
                 findings_add(findings, name,

@@ -78,6 +78,7 @@ static const char *name_of(const WaitUnit *unit, const char *id, MachineName *ro
 static void wait_report(WaitUnit *unit, const char *id, const char *outcome, const char *why) {
         WaitCall *wait = unit->wait;
         const WaitMachine *machine = wait_machine(wait, id);
+        const StateRecord *state = wait_unit_state(unit);
         _cleanup_(buf_done) Buf line = buf_make(WAIT_LINE_MAX_BYTES);
         MachineName name;
         WaitResult result = {
@@ -88,6 +89,8 @@ static void wait_report(WaitUnit *unit, const char *id, const char *outcome, con
                 .primary_ip = machine ? machine->address : NULL,
                 .machine_name = why ? name_of(unit, id, &name) : NULL,
                 .why = why == unit->placement.why ? api_call_hide_placement(&wait->call, why) : why,
+                .wait_cause = state && why == state->waits ? state_record_wait_cause(state)
+                                                           : WAIT_CAUSE_NONE,
                 .is_silent = wait_why_is_silence(why),
         };
         int r;

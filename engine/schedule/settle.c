@@ -72,9 +72,9 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
 
         assign_stop_waiting(unit);
         if (!current->machine->is_retained)
-                return cluster_want_placement(cluster, unit, id, cluster_why_awaits_update);
+                return cluster_want_awaiting_update(cluster, unit, id);
         if (known->generation == unit->record.generation && streq_optional(known->machine, id) &&
-            !streq_optional(known->why, cluster_why_awaits_update))
+            !known->awaits_update)
                 return cluster_want_placement(cluster, unit, id, known->why);
         (void)snprintf(
                 why, sizeof(why),

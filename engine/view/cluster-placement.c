@@ -90,9 +90,6 @@ static void forget_left(Cluster *cluster, ClusterUnit *unit, bool is_somewhere) 
         }
 }
 
-const char cluster_why_awaits_update[] =
-        "its machine was lost during an update; it moves when the update has ended, in 10 s at the latest";
-
 /* A placement with any other reason was written after the machine was lost, for a later request or
  * because the machine left cleanly. Such a unit does not wait. */
 bool cluster_awaits_update(const ClusterAssignment *assignment) {
@@ -101,7 +98,7 @@ bool cluster_awaits_update(const ClusterAssignment *assignment) {
 
         return assignment->machine->is_just_lost && unit->record.healthy_ms > 0 &&
                known->generation == unit->record.generation &&
-               (!known->why || streq(known->why, cluster_why_awaits_update));
+               (!known->why || known->awaits_update);
 }
 
 const char *cluster_why_held(const ClusterAssignment *assignment) {
@@ -194,11 +191,12 @@ static int note_data(Cluster *cluster, ClusterUnit *unit) {
         return rename_claim(unit);
 }
 
-int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
-                           const char *why) {
+static int place(Cluster *cluster, ClusterUnit *unit, const char *machine, const char *why,
+                 bool awaits_update) {
         PlacementRecord record = {
                 .machine = machine,
                 .why = why,
+                .awaits_update = awaits_update,
                 .home = affinity_to_keep(cluster, unit, machine),
                 .generation = unit->record.generation,
         };
@@ -217,6 +215,18 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
 
         note_placement(cluster, unit);
         return unit->extra->data ? note_data(cluster, unit) : 0;
+}
+
+int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
+                           const char *why) {
+        return place(cluster, unit, machine, why, false);
+}
+
+int cluster_want_awaiting_update(Cluster *cluster, ClusterUnit *unit, const char *machine) {
+        return place(
+                cluster, unit, machine,
+                "its machine was lost during an update; it moves when the update has ended, in 10 s at the latest",
+                true);
 }
 
 int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine *machine) {

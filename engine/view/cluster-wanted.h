@@ -74,8 +74,8 @@ const char *cluster_why_held(const ClusterAssignment *assignment);
 /* The unit's placement: the wanted one, or the stored one if there is none. */
 const ClusterPlacement *cluster_placement(const ClusterUnit *unit);
 
-/* The reason shown in a unit's placement while cluster_awaits_update() is true. */
-extern const char cluster_why_awaits_update[];
+/* As cluster_want_placement(), with the reason for a unit for which cluster_awaits_update() is true. */
+int cluster_want_awaiting_update(Cluster *cluster, ClusterUnit *unit, const char *machine);
 
 /* Must this wanted assignment stay for now, because its machine was just lost during an update of the
  * unit? See engine/failure/failover.h. */

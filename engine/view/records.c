@@ -178,6 +178,7 @@ int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
                                              .moved_s = record->moved_s & ((UINT64_C(1) << 34) - 1),
                                              .found = record->found & ((1U << 28) - 1),
                                              .is_restart_due = record->is_restart_due,
+                                             .awaits_update = record->awaits_update,
                                              .is_return = record->is_return };
         if (shared_text_get(texts, record->machine, &ret_placement->machine) < 0 ||
             shared_text_get(texts, record->why, &ret_placement->why) < 0 ||
@@ -199,6 +200,7 @@ int cluster_placement_to_record(const ClusterPlacement *placement, PlacementReco
                                          .generation = placement->generation,
                                          .moved_s = placement->moved_s,
                                          .is_restart_due = placement->is_restart_due,
+                                         .awaits_update = placement->awaits_update,
                                          .is_return = placement->is_return };
         return placement->from ? 0 : shared_text_split(placement->left, &ret_record->left);
 }
@@ -216,7 +218,8 @@ bool cluster_placement_equals(const ClusterPlacement *a, const ClusterPlacement 
         return a->machine == b->machine && a->why == b->why && a->home == b->home &&
                a->found == b->found && a->from == b->from && a->left == b->left &&
                a->generation == b->generation && a->moved_s == b->moved_s &&
-               a->is_return == b->is_return && a->is_restart_due == b->is_restart_due;
+               a->is_return == b->is_return && a->is_restart_due == b->is_restart_due &&
+               a->awaits_update == b->awaits_update;
 }
 
 void cluster_placement_done(ClusterPlacement *placement) {

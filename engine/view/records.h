@@ -104,6 +104,7 @@ typedef struct ClusterPlacement {
         uint64_t found : 28;
         bool is_return : 1;
         bool is_restart_due : 1;
+        bool awaits_update : 1;
 } ClusterPlacement;
 
 /* PlacementRecord.former, or NULL. */

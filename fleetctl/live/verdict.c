@@ -6,7 +6,6 @@
 
 #include <assert.h>
 
-#include "lib/model/readiness.h"
 #include "lib/model/record/record.h"
 
 const char *health_group_to_string(HealthGroup health) {
@@ -56,7 +55,7 @@ static Expectation expectation_of(const Picture *picture, const Event *state) {
 }
 
 static Verdict verdict_of_up(const Event *state, HealthVerdict health) {
-        if (wait_for_is_at(state->waits, WAIT_FOR_EXPIRED))
+        if (state->wait_cause == WAIT_CAUSE_EXPIRED)
                 return (Verdict){ GROUP_ACTIVE, "running", state->waits };
         if (state->waits)
                 return (Verdict){ GROUP_UNSETTLED, "waiting", state->waits };

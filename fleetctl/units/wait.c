@@ -21,7 +21,6 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/env.h"
 #include "lib/model/machine-name.h"
-#include "lib/model/readiness.h"
 
 enum { WAIT_OVER = 1 }; /* positive result of a callback: stop waiting */
 
@@ -182,13 +181,9 @@ static void on_failed(Wait *wait, Awaited *unit, const WaitResult *result) {
         settle(wait, unit, result->is_silent ? WAIT_END_SILENT : WAIT_END_FAILED);
 }
 
-static bool is_waiting_for_others(const char *why) {
-        return wait_for_is_at(why, WAIT_FOR_UNLIMITED) || wait_for_is_at(why, WAIT_FOR_LIMITED);
-}
-
 static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
         WaitItem *item = unit->item;
-        const bool waits = is_waiting_for_others(result->why);
+        const bool waits = wait_cause_awaits_units(result->wait_cause);
 
         /* Time spent on WaitFor= earns more time, unless the user has set --block-attempts. */
         item->has_more_time = !item->outlasts_wait && item->has_waited && !waits &&
@@ -205,7 +200,7 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
                 result->why ?: "");
         if (!waits)
                 pass_on_failure(wait, result);
-        item->awaits_run = wait_for_is_conflict(result->why);
+        item->awaits_run = result->wait_cause == WAIT_CAUSE_CONFLICT;
         settle(wait, unit, waits ? WAIT_END_WAITING : WAIT_END_TIMEOUT);
 }
 
@@ -243,8 +238,9 @@ static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
         if (is_news(unit->item, why))
                 text_print_line(stderr, "Unit %s%s %s%s", result->name, where(result, &place), verb,
                                 why);
-        unit->item->has_waited |= is_waiting_for_others(result->why);
-        set_state(wait, unit, wait_for_is_blocked(result->why) ? AWAITED_BLOCKED : AWAITED_OPEN);
+        unit->item->has_waited |= wait_cause_awaits_units(result->wait_cause);
+        set_state(wait, unit,
+                  result->wait_cause == WAIT_CAUSE_BLOCKED ? AWAITED_BLOCKED : AWAITED_OPEN);
 }
 
 /* Adds the machine only once: the server names it again after a reply broke off. */
@@ -283,20 +279,18 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
         return wait->n_done == wait->n_units ? WAIT_OVER : 0;
 }
 
-/* Asks the cluster, because no outcome reports that a unit is no longer blocked. A global unit has its
- * reasons in its states, not in `entity`. */
-static bool is_still_blocked(const Wait *wait, const Awaited *unit, const Unit *entity) {
+/* Asks the cluster, because no outcome reports that a unit is no longer blocked. */
+static bool is_still_blocked(const Wait *wait, const Awaited *unit) {
         _cleanup_(page_done) Page states = { 0 };
         char *name = (char *)unit->node.key;
         const StrList names = { &name, 1 };
 
-        if (entity->machine_id)
-                return wait_for_is_blocked(entity->why);
         if (client_list(wait->client, LIST_STATES, (ListScope){ .units = &names }, &states,
                         &(Diag){ 0 }) < 0)
                 return false;
         for (size_t i = 0; i < states.n_states; i++)
-                if (streq(states.states[i].name, name) && wait_for_is_blocked(states.states[i].why))
+                if (streq(states.states[i].name, name) &&
+                    states.states[i].wait_cause == WAIT_CAUSE_BLOCKED)
                         return true;
         return false;
 }
@@ -320,7 +314,7 @@ static int find_placed(Wait *wait) {
                 /* The unit's outcome may have arrived during the request. A unit that is retained
                  * for a missing machine has a machine too, but also a reason. */
                 if (r == 0 && is_stuck(unit) &&
-                    (unit->state == AWAITED_BLOCKED ? !is_still_blocked(wait, unit, &units[i])
+                    (unit->state == AWAITED_BLOCKED ? !is_still_blocked(wait, unit)
                                                     : units[i].machine_id && !units[i].why)) {
                         set_state(wait, unit, AWAITED_OPEN);
                         result = 0;

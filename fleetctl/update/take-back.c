@@ -13,7 +13,6 @@
 #include "fleetctl/update/update.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/model/readiness.h"
 #include "lib/unit/options/secret.h"
 
 void take_back_mark(const Update *update, const Changes *changes) {
@@ -209,7 +208,7 @@ static int read_complete(Rest *rest, Diag *diag) {
 static bool is_about_to_run(const UnitState *state) {
         if (!state->why)
                 return !state->hash || !*state->hash;
-        return begins_with(state->why, "waits ") && !wait_for_is_reason(state->why);
+        return state->wait_cause == WAIT_CAUSE_OTHER && !state->is_differing;
 }
 
 /* A machine that has just booted, or taken the job over, begins the run before it reports that. */

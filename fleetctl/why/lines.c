@@ -9,7 +9,6 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
-#include "lib/model/readiness.h"
 
 enum { WORDS_MAX = 16 };
 
@@ -111,12 +110,6 @@ const char *lines_event(Lines *lines, const Event *event) {
 
 /* --- states */
 
-/* A state's `why` holds either a failure or what the unit waits for. Is it the latter? */
-static bool is_wait(const char *reason) {
-        return reason && (begins_with(reason, "waits ") || wait_for_is_reason(reason) ||
-                          health_reason_is_differs(reason));
-}
-
 static StateVerdict judge_health(const UnitState *state, Expectation expectation) {
         static const StateKind kinds[] = {
                 [HEALTH_IDLE] = STATE_STOPPED,   [HEALTH_WAITING] = STATE_WAITING,
@@ -124,10 +117,11 @@ static StateVerdict judge_health(const UnitState *state, Expectation expectation
                 [HEALTH_RECOVERED] = STATE_UP,   [HEALTH_ENDED] = STATE_ENDED,
                 [HEALTH_FAILED] = STATE_ENDED,
         };
+        const bool waits = state->wait_cause != WAIT_CAUSE_NONE;
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
-                                     .waits = is_wait(state->why) ? state->why : NULL,
-                                     .why = is_wait(state->why) ? NULL : state->why,
+                                     .waits = waits ? state->why : NULL,
+                                     .why = waits ? NULL : state->why,
                                      .fell = state->fell,
                                      .is_unready = state->is_unready };
         const HealthVerdict health = health_judge(&record, expectation);

@@ -7,7 +7,6 @@
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/model/readiness.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
@@ -424,7 +423,7 @@ static void advise_waiting(Story *story) {
         for (size_t i = 0; why && i < awaited.n_items; i++)
                 if (strstr(why, lines_format(&story->lines, " %s", awaited.items[i])))
                         lines_add(&story->lines, "Try", "fleetctl why %s", awaited.items[i]);
-        if (!wait_for_is_reason(why))
+        if (!wait_cause_is_of_units(story->state->wait_cause))
                 lines_add(&story->lines, "Try", "fleetctl doctor, if it keeps waiting");
 }
 

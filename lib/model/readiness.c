@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Daemons and clients of different versions compare these texts, so they must not change. */
+/* Daemons and clients before 3.0.0 compare these texts, so they must not change yet. */
 
 #include "lib/model/readiness.h"
 
@@ -34,10 +34,14 @@ static const char endings[][64] = {
         [READINESS_READY] = "is ready",
 };
 
-void wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
-                     char ret_text[WAIT_FOR_TEXT_BYTES]) {
+WaitCause wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
+                          char ret_text[WAIT_FOR_TEXT_BYTES]) {
         (void)snprintf(ret_text, WAIT_FOR_TEXT_BYTES, "%s%s%s%s", beginnings[stage], awaited,
                        middle, stage == WAIT_FOR_EXPIRED ? "was not ready" : endings[readiness]);
+        if (stage != WAIT_FOR_UNLIMITED)
+                return stage == WAIT_FOR_EXPIRED ? WAIT_CAUSE_EXPIRED : WAIT_CAUSE_LIMITED;
+        return readiness >= READINESS_MISSING && readiness <= READINESS_BLOCKED ? WAIT_CAUSE_BLOCKED
+                                                                                : WAIT_CAUSE_UNITS;
 }
 
 void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]) {
@@ -45,48 +49,13 @@ void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES
                        run, conflict_middle, endings[READINESS_UNFINISHED]);
 }
 
-/* Returns the part of `reason` after the unit's name and `after`, or NULL if it is another text. */
-static const char *find_after(const char *reason, WaitForStage stage, const char *after) {
-        if (!reason || !begins_with(reason, beginnings[stage]))
-                return NULL;
-        reason += strlen(beginnings[stage]);
-        reason += strcspn(reason, " ");
-        return begins_with(reason, after) ? reason + strlen(after) : NULL;
-}
-
-static const char *find_ending(const char *reason, WaitForStage stage) {
-        return find_after(reason, stage, middle) ?: find_after(reason, stage, conflict_middle);
-}
-
-bool wait_for_is_conflict(const char *reason) {
-        return find_after(reason, WAIT_FOR_UNLIMITED, conflict_middle);
-}
-
-bool wait_for_is_at(const char *reason, WaitForStage stage) {
-        return find_ending(reason, stage);
-}
-
-bool wait_for_is_reason(const char *reason) {
-        return find_ending(reason, WAIT_FOR_UNLIMITED) || find_ending(reason, WAIT_FOR_LIMITED) ||
-               find_ending(reason, WAIT_FOR_EXPIRED);
-}
-
-bool wait_for_is_blocked(const char *reason) {
-        const char *ending = find_ending(reason, WAIT_FOR_UNLIMITED);
-
-        for (Readiness i = READINESS_MISSING; ending && i <= READINESS_BLOCKED; i++)
-                if (streq(ending, endings[i]))
-                        return true;
-        return false;
-}
-
 /* Judges a copy whose machine has not carried out the last request yet. */
 static Readiness judge_pending(const StateRecord *state, bool is_job) {
-        if (wait_for_is_blocked(state->waits))
+        if (state->wait_cause == WAIT_CAUSE_BLOCKED)
                 return READINESS_BLOCKED;
-        if (wait_for_is_at(state->waits, WAIT_FOR_LIMITED))
+        if (state->wait_cause == WAIT_CAUSE_LIMITED)
                 return READINESS_DELAYED;
-        if (state->waits && !wait_for_is_at(state->waits, WAIT_FOR_EXPIRED))
+        if (state->waits && state->wait_cause != WAIT_CAUSE_EXPIRED)
                 return READINESS_WAITING;
         /* A unit that is loaded but not started may still turn out to wait. */
         if (streq(state->active, "inactive"))
@@ -106,9 +75,8 @@ Readiness readiness_of_copy(const UnitRecord *unit, bool is_job, bool is_global,
         /* A copy that is up but has not carried out the last request is about to be stopped, so it is
          * ready only while that request waits. An exited oneshot service is not ready even then: its
          * work is that of the old version. */
-        if (health_is_up(health) &&
-            (is_current || (state->waits && !streq(state->sub, "exited") &&
-                            !wait_for_is_at(state->waits, WAIT_FOR_EXPIRED))))
+        if (health_is_up(health) && (is_current || (state->waits && !streq(state->sub, "exited") &&
+                                                    state->wait_cause != WAIT_CAUSE_EXPIRED)))
                 return READINESS_READY;
         if (unit->desired != JOB_STATE_LAUNCHED)
                 return READINESS_STOPPED;

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Decides whether a unit that WaitFor= names is ready, and makes the texts for StateRecord.waits of the
- * waiting unit. Clients get these texts as `why`, and recognize them with this header. Pure. */
+ * waiting unit. Pure. */
 
 #include "lib/model/record/record.h"
 
@@ -46,22 +46,9 @@ typedef enum WaitForStage {
         WAIT_FOR_EXPIRED, /* the time limit has passed, and it has started anyway */
 } WaitForStage;
 
-/* Write the text for StateRecord.waits of a unit that waits for `awaited`. */
-void wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
-                     char ret_text[WAIT_FOR_TEXT_BYTES]);
+/* Write the text for StateRecord.waits of a unit that waits for `awaited`. Returns its cause. */
+WaitCause wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
+                          char ret_text[WAIT_FOR_TEXT_BYTES]);
 
-/* Write the text of a unit whose start would end the run of the unit `run`, and so waits for that. Its
- * stage is WAIT_FOR_UNLIMITED. */
+/* Write the text of a unit whose start would end the run of the unit `run`, and so waits for that. */
 void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]);
-
-/* Is `reason` a text of these two functions? Here and below, it may be NULL. */
-bool wait_for_is_reason(const char *reason);
-
-/* Is it such a text for this stage? */
-bool wait_for_is_at(const char *reason, WaitForStage stage);
-
-/* Is it a text of wait_for_format_conflict()? */
-bool wait_for_is_conflict(const char *reason);
-
-/* Does `reason` say that the unit will wait until someone intervenes? */
-bool wait_for_is_blocked(const char *reason);

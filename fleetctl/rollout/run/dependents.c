@@ -15,7 +15,6 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
-#include "lib/model/readiness.h"
 
 static void take_word(const char **rest, char *word, size_t n_room) {
         const size_t n_bytes = strcspn(*rest, " ");
@@ -376,7 +375,7 @@ static void warn_of_stopped(Run *run, Neighbours *neighbours) {
         const Page *states = neighbours->states;
 
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
-                const bool waits = wait_for_is_conflict(state->why);
+                const bool waits = state->wait_cause == WAIT_CAUSE_CONFLICT;
 
                 if (!streq_optional(state->active, "inactive") ||
                     !(state->is_stopped || state->why) ||

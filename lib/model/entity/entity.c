@@ -190,9 +190,11 @@ static const Field result_fields[] = {
         { "primaryIP", MEMBER(WaitResult, primary_ip) },
         { "silent", MEMBER(WaitResult, is_silent) },
         { "state", MEMBER(WaitResult, state) },
+        { "waitCause", MEMBER_WORD(WaitResult, wait_cause) },
         { "why", MEMBER(WaitResult, why) },
 };
-const Schema wait_result_schema = { SCHEMA(WaitResult, result_fields) };
+const Schema wait_result_schema = { SCHEMA(WaitResult, result_fields),
+                                    LINKS({ "waitCause", .words = &wait_cause_words }) };
 
 /* GET doctor */
 

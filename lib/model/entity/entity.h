@@ -18,6 +18,7 @@
 #include "lib/model/metadata.h"
 #include "lib/model/record/monitor.h"
 #include "lib/model/record/secret.h"
+#include "lib/model/wait-cause.h"
 #include "lib/unit/unit-file.h"
 
 /* The API's entity Unit. Strings are owned; a zeroed one is empty. */
@@ -152,6 +153,8 @@ typedef struct UnitState {
         bool is_stopped;      /* our addition ("stopped"): as in StateRecord */
         bool is_unready;      /* our addition ("unready"): as in StateRecord */
         StopCause stop_cause; /* our addition ("stopCause"): as in StateRecord */
+        WaitCause
+                wait_cause; /* our addition ("waitCause"): set if `why` is no failure, but a wait */
         const char *excluded; /* our addition ("excluded"): as in StateRecord */
         /* our addition ("dataWarning"): as in StateRecord */
         const char *data_warning;
@@ -250,6 +253,7 @@ typedef struct WaitResult {
         const char *machine_name; /* the machine's name for messages; NULL if reached, or unknown */
         bool is_silent;  /* "silent": it has failed because its machine has stopped answering */
         const char *why; /* reason for anything but "reached", or NULL */
+        WaitCause wait_cause; /* set if `why` is what the unit waits for on its machine */
 } WaitResult;
 DECLARE_ENTITY(WaitResult, wait_result)
 

@@ -125,9 +125,11 @@ static const Field event_fields[] = {
         { "storeFull", MEMBER(Event, is_store_full) },
         { "systemdActiveState", MEMBER(Event, active) },
         { "systemdSubState", MEMBER(Event, sub) },
+        { "waitCause", MEMBER_WORD(Event, wait_cause) },
         { "waits", MEMBER(Event, waits) },
         { "why", MEMBER(Event, why) },
 };
 const Schema event_schema = { SCHEMA(Event, event_fields), .finish = event_finish,
                               LINKS({ "event", .ops = &kind_ops },
-                                    { "since", .ops = &unit_facts_ops }) };
+                                    { "since", .ops = &unit_facts_ops },
+                                    { "waitCause", .words = &wait_cause_words }) };

@@ -7,6 +7,7 @@
 
 #include "lib/model/facts.h"
 #include "lib/model/json/schema.h"
+#include "lib/model/wait-cause.h"
 
 enum { EVENTS_HEARTBEAT_S = 5 /* the longest gap between lines on a healthy stream */ };
 
@@ -78,10 +79,11 @@ typedef struct Event {
          * clients compare that member between daemons of different versions. */
         const char *content;
         const char *by;     /* who made the request */
-        const char *active; /* this and the next five members are as in StateRecord */
+        const char *active; /* this and the next six members are as in StateRecord */
         const char *sub;
         const char *why;
         const char *waits;
+        WaitCause wait_cause;
         const char *fell;
         UnitFacts facts;
         /* REQUESTED: "created", "updated" (new content) or "reverted" (the content before). */

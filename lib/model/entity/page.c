@@ -20,6 +20,14 @@ static const FieldWord stop_causes[_STOP_CAUSE_MAX] = {
 };
 const FieldWords stop_cause_words = { stop_causes, _STOP_CAUSE_MAX };
 
+static const FieldWord wait_causes[_WAIT_CAUSE_MAX] = {
+        [WAIT_CAUSE_OTHER] = "other",         [WAIT_CAUSE_RESOURCE] = "resource",
+        [WAIT_CAUSE_SUCCESSOR] = "successor", [WAIT_CAUSE_UNITS] = "units",
+        [WAIT_CAUSE_BLOCKED] = "blocked",     [WAIT_CAUSE_LIMITED] = "limited",
+        [WAIT_CAUSE_CONFLICT] = "conflict",   [WAIT_CAUSE_EXPIRED] = "expired",
+};
+const FieldWords wait_cause_words = { wait_causes, _WAIT_CAUSE_MAX, .other = WAIT_CAUSE_OTHER };
+
 static const Field state_fields[] = {
         { "currentState", MEMBER(UnitState, current) },
         { "fell", MEMBER(UnitState, fell) },
@@ -41,11 +49,13 @@ static const Field state_fields[] = {
         { "stopped", MEMBER(UnitState, is_stopped) },
         { "unready", MEMBER(UnitState, is_unready) },
         { "stopCause", MEMBER_WORD(UnitState, stop_cause) },
+        { "waitCause", MEMBER_WORD(UnitState, wait_cause) },
         { "excluded", MEMBER(UnitState, excluded) },
         { "since", offsetof(UnitState, facts) },
 };
 const Schema unit_state_schema = { SCHEMA(UnitState, state_fields), "a state",
                                    LINKS({ "stopCause", .words = &stop_cause_words },
+                                         { "waitCause", .words = &wait_cause_words },
                                          { "since", .ops = &unit_facts_ops }) };
 
 static const char **text_slot(const UnitState *state, const Field *field) {

@@ -25,6 +25,7 @@ static Event of_state(const StateRecord *state) {
                         .content = *state->hash ? state->hash : NULL,
                         .why = state->why,
                         .waits = state->waits,
+                        .wait_cause = state->wait_cause,
                         .fell = state->fell,
                         .facts = state->facts,
                         .is_differing = state->is_differing };

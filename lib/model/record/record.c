@@ -111,6 +111,7 @@ static int placement_finish(void *value, Diag *diag) {
 }
 
 static const Field placement_fields[] = {
+        { "awaitsUpdate", MEMBER(PlacementRecord, awaits_update) },
         { "former", MEMBER(PlacementRecord, former) },
         { "found", MEMBER(PlacementRecord, found) },
         { "from", MEMBER(PlacementRecord, from) },
@@ -165,6 +166,7 @@ static const Field state_fields[] = {
         { "hash", MEMBER(StateRecord, hash) },
         { "load", MEMBER(StateRecord, load), FIELD_NOT_NULL },
         { "needs", MEMBER(StateRecord, relations.needs) },
+        { "observed", MEMBER(StateRecord, is_observed) },
         { "provisional", MEMBER(StateRecord, is_provisional) },
         { "secrets", MEMBER(StateRecord, secrets.pins) },
         { "secretsAt", MEMBER(StateRecord, secrets.at_s) },
@@ -176,12 +178,20 @@ static const Field state_fields[] = {
         { "stuck", MEMBER(StateRecord, is_stuck) },
         { "sub", MEMBER(StateRecord, sub), FIELD_NOT_NULL },
         { "unready", MEMBER(StateRecord, is_unready) },
+        { "waitCause", MEMBER_WORD(StateRecord, wait_cause) },
         { "waits", MEMBER(StateRecord, waits) },
         { "why", MEMBER(StateRecord, why) },
 };
 const Schema state_record_schema = { SCHEMA(StateRecord, state_fields), .finish = state_finish,
                                      LINKS({ "since", .ops = &unit_facts_ops },
-                                           { "stopCause", .words = &stop_cause_words }) };
+                                           { "stopCause", .words = &stop_cause_words },
+                                           { "waitCause", .words = &wait_cause_words }) };
+
+WaitCause state_record_wait_cause(const StateRecord *record) {
+        if (!record->waits)
+                return WAIT_CAUSE_NONE;
+        return record->wait_cause ?: WAIT_CAUSE_OTHER;
+}
 
 const char *state_record_reason(const StateRecord *record) {
         return record->why ? record->why : record->waits;

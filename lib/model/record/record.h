@@ -103,7 +103,8 @@ typedef struct PlacementRecord {
         uint64_t moved_s; /* time of its last move, since the epoch; 0 = never */
         /* With `former`: the old copy has missed a restart, which a return would carry out. */
         bool is_restart_due;
-        bool is_return; /* it is moving back, because it failed on `from` */
+        bool awaits_update; /* `why` says that its machine was lost during an update */
+        bool is_return;     /* it is moving back, because it failed on `from` */
         /* For the history, and only in the write that changes `machine`: why the new machine was
          * chosen, and the ID of the previous one. Else NULL. */
         const char *reason, *previous;
@@ -133,6 +134,8 @@ typedef struct StateRecord {
         bool is_stale;        /* its systemd does not answer: this is the last known state */
         bool is_stopped;      /* it is launched, but was stopped by hand or with another unit */
         bool is_data_missing; /* its start waits for its local data; `why` says for which */
+        bool is_observed; /* `why` is no failed request, but a fault that holds now, as of a check */
+        WaitCause wait_cause; /* of `waits`; may be none, see state_record_wait_cause() */
         StopCause stop_cause;
         const char
                 *excluded; /* the units that its update has stopped, separated by spaces; or NULL */
@@ -147,6 +150,9 @@ DECLARE_RECORD(StateRecord, state_record)
 
 /* Returns why the unit is not in its desired state: `why`, else `waits`, else NULL. Borrowed. */
 const char *state_record_reason(const StateRecord *record);
+
+/* Returns the cause of `waits`, which is WAIT_CAUSE_NONE only if the unit does not wait. */
+WaitCause state_record_wait_cause(const StateRecord *record);
 
 /* hold/<unit>: the lock that names the only machine that may have an Exclusive unit, running or not.
  * Not on a lease. The machine's agent creates it before the unit is loaded there and deletes it after

@@ -12,8 +12,7 @@
 #define ENDPOINT_DOMAIN   "fleet.internal"
 #define ENDPOINT_MACHINES "machine" /* HOST.machine.fleet.internal; no unit has this name */
 
-/* Prefix of the reason that is reported for a unit whose ports cannot be reached. After a restart, the
- * daemon recognises such a reason by this prefix. */
+/* Prefix of the reason that is reported for a unit whose ports cannot be reached. */
 #define ENDPOINT_REASON "it is not announced"
 
 /* The same for a unit that has not opened a port in time; the port's number follows. */

@@ -9,8 +9,7 @@
 #include "lib/unit/options/domain.h"
 #include "lib/unit/unit-file.h"
 
-/* Prefix of the reason that is reported for a unit while its check fails. After a restart, the daemon
- * recognises such a reason by this prefix. */
+/* Prefix of the reason that is reported for a unit while its check fails. */
 #define HEALTH_CHECK_REASON "its health check fails: "
 
 enum {

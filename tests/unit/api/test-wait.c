@@ -93,13 +93,14 @@ START_TEST(test_held_up) {
             "\"inactive\","
             "\"sub\":\"dead\",\"waits\":\"waits for machine m2 to end it\"}");
         client = wait_open(f, LAUNCH);
-        expect_line(&client, "{\"machineID\":\"m1\",\"name\":\"a.service\",\"outcome\":\"waiting\","
-                             "\"primaryIP\":\"10.0.0.1\",\"state\":\"inactive\","
-                             "\"why\":\"waits for machine m2 to end it\"}\n");
+        expect_line(&client,
+                    "{\"machineID\":\"m1\",\"name\":\"a.service\",\"outcome\":\"waiting\","
+                    "\"primaryIP\":\"10.0.0.1\",\"state\":\"inactive\","
+                    "\"waitCause\":\"other\",\"why\":\"waits for machine m2 to end it\"}\n");
         expect(f, "GET", "/fleet/v1/state/a.service", NULL, 200,
                "{\"machineID\":\"m1\",\"name\":\"a.service\",\"systemdActiveState\":\"inactive\","
                "\"systemdLoadState\":\"not-found\",\"systemdSubState\":\"dead\","
-               "\"why\":\"waits for machine m2 to end it\"}");
+               "\"why\":\"waits for machine m2 to end it\",\"waitCause\":\"other\"}");
         ck_assert(!client.is_closed);
         put_state(f, "a.service", "launched", "active", 7, NULL);
         fixture_settle(f, &client);
@@ -115,8 +116,10 @@ START_TEST(test_held_up) {
         client = wait_open(f, "{\"state\":\"launched\",\"timeoutMs\":100,"
                               "\"units\":[{\"name\":\"a.service\"}]}");
         fixture_advance(f, &client, 200000);
-        expect_line(&client, "\"outcome\":\"timeout\",\"primaryIP\":\"10.0.0.1\","
-                             "\"state\":\"inactive\",\"why\":\"waits for machine m2 to end it\"}");
+        expect_line(
+                &client,
+                "\"outcome\":\"timeout\",\"primaryIP\":\"10.0.0.1\","
+                "\"state\":\"inactive\",\"waitCause\":\"other\",\"why\":\"waits for machine m2 to end it\"}");
         client_close(&client);
         fixture_free(f);
 }

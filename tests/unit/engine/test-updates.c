@@ -127,7 +127,7 @@ START_TEST(test_failover_waits_for_the_verdict) {
                 EXPECT(&cluster, "a=m1 b=m1");
                 lose(&cluster, "m1");
                 EXPECT(&cluster, "a=m1 b=m1");
-                ck_assert_str_eq(view_why(&cluster, "a"), cluster_why_awaits_update);
+                ck_assert(strstr(view_why(&cluster, "a"), "was lost during an update"));
                 view_mark_all_dirty(&cluster);
                 EXPECT(&cluster, "a=m1 b=m1");
 

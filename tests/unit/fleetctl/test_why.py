@@ -132,7 +132,7 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
 
     def test_why_a_unit_waits(self):
         self.place("a.service", M1, PLAIN + "[X-Fleet]\nExclusive=true\nWaitFor=cache.service db.service\n")
-        self.state("a.service", M1, "inactive", "dead", why="waits for db.service, which has failed")
+        self.state("a.service", M1, "inactive", "dead", why="waits for db.service, which has failed", waitCause="other")
         self.says("a", "a.service: waiting on m1", "Waits: for db.service, which has failed", "Try: fleetctl why db.service", "can still run it")
 
     def test_why_of_a_timer_and_its_job(self):

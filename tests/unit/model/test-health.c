@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "lib/model/entity/state-health.h"
 #include "lib/model/health.h"
 
 #include "tests/unit/fault.h"
@@ -54,6 +55,21 @@ static const struct {
         { { .active = NULL }, ALWAYS(HEALTH_STARTING) },
 };
 
+/* Only the cause tells a wait from a failure. Without one, as from an older daemon, it is a failure. */
+START_TEST(test_a_wait_is_known_by_its_cause) {
+        UnitState state = { .active = "inactive",
+                            .why = "waits for db.service (WaitFor=), which is starting" };
+
+        ck_assert_int_eq(unit_state_health(&state, EXPECT_START).health, HEALTH_FAILED);
+        state.why = "any other words";
+        state.wait_cause = WAIT_CAUSE_UNITS;
+        ck_assert_int_eq(unit_state_health(&state, EXPECT_START).health, HEALTH_WAITING);
+        state.active = "active";
+        state.wait_cause = WAIT_CAUSE_EXPIRED;
+        ck_assert_int_eq(unit_state_health(&state, EXPECT_START).health, HEALTH_UP);
+}
+END_TEST
+
 START_TEST(test_health_rows) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 for (Expectation expectation = 0; expectation < _EXPECT_MAX; expectation++) {
@@ -81,7 +97,8 @@ START_TEST(test_up_and_failing) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_health_rows, test_up_and_failing };
+        const TTest *const tests[] = { test_a_wait_is_known_by_its_cause, test_health_rows,
+                                       test_up_and_failing };
 
         return tests_run("health", tests, ELEMENTSOF(tests));
 }
