@@ -333,8 +333,18 @@ static bool is_missing(const char *name, void *userdata) {
         return is_meant;
 }
 
+static bool sees_only_some_sets(const Cli *cli) {
+        _cleanup_(whoami_done) Whoami whoami = { 0 };
+
+        return client_whoami(cli->client, &whoami, &(Diag){ 0 }) == 0 &&
+               role_is_limited(whoami.role);
+}
+
 /* A word that names no unit is no error, unless something that it means may still run. */
 static int check_missing(const Cli *cli, const Found *found, const char *verb, int code) {
+        if (found->missing.n_items > 0 && sees_only_some_sets(cli))
+                return cli_fail(
+                        "Your role is limited to sets, so it cannot %s a unit outside them.", verb);
         if (found->missing.n_items + found->unmatched.n_items > 0 && !cli->options.no_block)
                 code = lost_confirm_earlier(cli->client, is_missing, (void *)found) ?: code;
         return check_meant(cli, &found->missing, verb, check_restored(cli, found, code));

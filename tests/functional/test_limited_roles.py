@@ -195,6 +195,7 @@ class Limited(UpdateTest):
         self.assertIn("only for some sets", self.run_as("vic", "restart", "db").err)
         self.assertIn("only for some sets", self.run_as("kim", "drain", "m1").err)
         self.assertIn("does not exist", self.run_as("kim", "journal", "private").err)
+        self.assertEqual([self.run_as("kim", "stop", name).rc for name in ("private", "none")], [1, 1])
         self.said("kim", "start --no-block web@9")
         wait_for(lambda: "private-neighbour" in self.fleetctl("why", "web@9"))
         self.assertIn("cannot place it", self.run_as("kim", "why", "web@9").out)
