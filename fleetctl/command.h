@@ -76,6 +76,9 @@ typedef struct Command {
 extern const Command *const commands[];
 extern const size_t n_commands;
 
+/* Do help and completion offer it? Not if only other programs run it. */
+bool command_is_listed(const Command *command);
+
 /* The heading of the group that begins with this command in `commands`; NULL if none does. */
 const char *command_heading(const Command *command);
 

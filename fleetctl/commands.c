@@ -80,6 +80,10 @@ const Command *const commands[] = {
 };
 const size_t n_commands = ELEMENTSOF(commands);
 
+bool command_is_listed(const Command *command) {
+        return command != &cmd_fd_forward && command != &cmd_resume_update;
+}
+
 const char *command_heading(const Command *command) {
         static const struct {
                 const Command *first;

@@ -9,7 +9,8 @@
 
 void completion_commands(FILE *out) {
         for (size_t i = 0; i < n_commands; i++)
-                (void)fprintf(out, "%s%s", i > 0 ? " " : "", commands[i]->name);
+                if (command_is_listed(commands[i]))
+                        (void)fprintf(out, "%s%s", i > 0 ? " " : "", commands[i]->name);
 }
 
 /* Prints the flags as the user types them; a flag with a value ends in "=". */

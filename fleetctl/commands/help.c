@@ -129,8 +129,7 @@ static void print_commands(void) {
         for (size_t i = 0; i < n_commands; i++) {
                 const char *heading = command_heading(commands[i]);
 
-                /* Only other programs run these. */
-                if (commands[i] == &cmd_fd_forward || commands[i] == &cmd_resume_update)
+                if (!command_is_listed(commands[i]))
                         continue;
                 if (heading)
                         (void)printf("  %s\n", heading);
