@@ -18,8 +18,8 @@
 #include "api/scope.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/loop/program.h"
+#include "lib/model/entity/stays.h"
 #include "lib/model/record/history.h"
-#include "lib/model/stays.h"
 
 enum {
         KEEP_ALIVE_US = 15 * US_PER_S,

@@ -10,7 +10,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/fan.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/model/stays.h"
+#include "lib/model/entity/stays.h"
 
 enum { NAMES_CHECKED_MAX = 16 };
 

@@ -12,7 +12,7 @@ model = static_library('model', [
     'registry-login.c',
     'image-check.c',
     'routes.c',
-    'stays.c',
+    'entity/stays.c',
     'usage.c',
     'entity/access.c',
     'entity/endpoint.c',

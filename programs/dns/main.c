@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-dns serve ASKED ANSWERS RESOLV_CONF: the resolver for fleet.internal (docs/reference/names.md), on
- * the sockets that systemd passes. It has no connection to the store; it talks to fleetd through the
+/* fleet-dns serve ASKED ANSWERS RESOLV_CONF: the resolver for fleet.internal (docs/reference/names.md),
+ * on the sockets that systemd passes. It has no connection to the store; it talks to fleetd through the
  * two directories (machine/dns-answer.h).
  *
  * fleet-dns add-route|remove-route ADDRESS: lets containers reach it, or no longer (bridge.h).

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/stays.h"
+#include "lib/model/entity/stays.h"
 
 #include <inttypes.h>
 

@@ -4,7 +4,7 @@
  * machine no longer reports the unit. A placement elsewhere ends it too, unless this machine reports
  * further states: the old copy runs until the new one does. */
 
-#include "lib/model/stays.h"
+#include "lib/model/entity/stays.h"
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
