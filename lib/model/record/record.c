@@ -13,6 +13,8 @@
 #include "lib/model/health.h"
 #include "lib/model/json/fields.h"
 #include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
@@ -149,6 +151,10 @@ static int state_finish(void *value, Diag *diag) {
 
         (void)diag;
         record->is_differing |= health_reason_is_differs(record->waits);
+        /* A state that 2.4.0 has stored says this only by its words. */
+        record->is_observed |= record->why && (begins_with(record->why, HEALTH_CHECK_REASON) ||
+                                               begins_with(record->why, ENDPOINT_REASON) ||
+                                               begins_with(record->why, NAMES_REASON));
         return 0;
 }
 

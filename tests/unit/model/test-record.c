@@ -401,6 +401,17 @@ START_TEST(test_record_survives_oom) {
 }
 END_TEST
 
+/* Otherwise a unit whose check fails during the upgrade would count as failed for good. */
+START_TEST(test_a_failing_check_that_a_release_has_stored_is_observed) {
+        static const char json[] =
+                "{\"generation\":1,\"state\":\"launched\",\"why\":\"its health check fails: 503\"}";
+        _cleanup_(state_record_done) StateRecord record = { 0 };
+
+        ck_assert_int_eq(state_record_decode(json, strlen(json), &record, NULL), 0);
+        ck_assert(record.is_observed);
+}
+END_TEST
+
 START_TEST(test_custom_fields_are_compared) {
         MetadataEntry entry = { "a", "1" };
         Machine with_level = { .id = "m", .has_level = true }, without = { .id = "m" };
@@ -416,10 +427,15 @@ START_TEST(test_custom_fields_are_compared) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_record_recode,       test_state_fields,
-                                       test_encode_refuses,      test_generations,
-                                       test_two_contents,        test_failed_decode_changes_nothing,
-                                       test_record_survives_oom, test_custom_fields_are_compared };
+        const TTest *const tests[] = { test_record_recode,
+                                       test_state_fields,
+                                       test_encode_refuses,
+                                       test_generations,
+                                       test_two_contents,
+                                       test_failed_decode_changes_nothing,
+                                       test_record_survives_oom,
+                                       test_custom_fields_are_compared,
+                                       test_a_failing_check_that_a_release_has_stored_is_observed };
 
         return tests_run("record", tests, ELEMENTSOF(tests));
 }
