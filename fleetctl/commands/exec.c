@@ -170,7 +170,7 @@ const Command cmd_exec = {
 
 static const Flag run_rows[] = {
         { .name = "share-data",
-          .help = "Use the unit's local data although the unit is not stopped",
+          .help = "Use the unit's local data even while it or a command does",
           FLAG_SETS(share_data) },
         COMMON_FLAGS,
 };

@@ -113,7 +113,7 @@ static int check_state(const Target *target, Diag *diag) {
                 return diag_set(diag, -EBUSY,
                                 "%s is not running; for a copy of it: fleetctl run %s -- /bin/sh",
                                 unit, unit);
-        if (target->has_data && !target_is_stopped(target) && !target->order.request.shares_data)
+        if (target_is_sole_user(target) && !target_is_stopped(target))
                 return diag_set(
                         diag, -EBUSY,
                         "%s is not stopped, and a copy would use its local data at the same time. Use exec, or stop the unit; if the program can share its data, add --share-data",

@@ -4,9 +4,9 @@
  * can clear away what a killed one has left. After a boot, nothing of it remains. */
 
 #include <fcntl.h>
-#include <glob.h>
 #include <pty.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -15,11 +15,9 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 #include "machine/podman.h"
+#include "programs/exec/files.h"
 #include "programs/exec/private.h"
 #include "programs/health/companion.h"
-
-#define UNITS_FOLDER "/run/systemd/system/"
-#define PREFIX       "fleet-command-"
 
 enum { PIPE_BYTES = 1024 * 1024 };
 
@@ -57,6 +55,25 @@ void command_resize(const Command *command, uint16_t rows, uint16_t columns) {
                             &(struct winsize){ .ws_row = rows, .ws_col = columns });
 }
 
+/* The lock makes one step of looking for other commands, and adding this one. */
+static int write_sole(const Target *target, const char *file, const Buf *text, Diag *diag) {
+        _cleanup_(strlist_done) StrList others = { 0 };
+        _cleanup_(fd_closep) int lock_fd = -1;
+        int r;
+
+        (void)mkdir(DATA_DIRECTORY, 0700);
+        lock_fd = open(DATA_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0)
+                return -errno;
+        r = commands_list(target->service.text, &others);
+        if (r == 0 && others.n_items > 0)
+                return diag_set(
+                        diag, -EBUSY,
+                        "another command uses the local data of %s, as %s. Wait for its end; if both can share the data, add --share-data",
+                        target->order.unit, others.items[0]);
+        return r ?: file_write(file, text->data, text->n_bytes, 0644);
+}
+
 int command_prepare(Command *ret_command, const Target *target, const char *id, Diag *diag) {
         const ExecRequest *request = &target->order.request;
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
@@ -65,12 +82,13 @@ int command_prepare(Command *ret_command, const Target *target, const char *id, 
         Command *command = ret_command;
         int r = 0;
 
-        *command = (Command){ .has_terminal = request->terminal,
+        *command = (Command){ .id = id,
+                              .has_terminal = request->terminal,
                               .fds = { -1, -1, -1 },
                               .far_fds = { -1, -1, -1 },
                               .starter_fd = -1 };
         /* The name ends as the unit's does, so %i means the same. */
-        if (snprintf(command->service, sizeof(command->service), PREFIX "%s-%s", id,
+        if (snprintf(command->service, sizeof(command->service), COMMAND_PREFIX "%s-%s", id,
                      target->service.text) >= (int)sizeof(command->service))
                 return diag_set(diag, -EBUSY, "the name of the unit is too long for a command");
         if (command->has_terminal)
@@ -83,7 +101,9 @@ int command_prepare(Command *ret_command, const Target *target, const char *id, 
         if (r == -EINVAL)
                 return diag_set(diag, -EBUSY, "%s does not start with `podman run`",
                                 target->order.unit);
-        r = r ?: path_format(file, UNITS_FOLDER "%s", command->service);
+        r = r ?: path_format(file, COMMAND_FOLDER "%s", command->service);
+        if (r == 0 && target_is_sole_user(target))
+                return write_sole(target, file, &text, diag);
         return r ?: file_write(file, text.data, text.n_bytes, 0644);
 }
 
@@ -103,13 +123,16 @@ int command_start(Command *command) {
 }
 
 int command_finish(Command *command) {
-        int status = -1;
+        int status = -1, result;
 
         (void)waitpid(command->starter, &status, 0);
         (void)close(command->starter_fd);
         command->starter = 0;
         command->starter_fd = -1;
-        return status == 0 ? 0 : manager_exit_code(command->service);
+        result = status == 0 ? 0 : manager_exit_code(command->service);
+        /* Before the client learns of the end, since its next command may need the data. */
+        command_tidy(command->id, result == 0);
+        return result;
 }
 
 /* Ends what the service with this text has started in a container, if anything. */
@@ -122,7 +145,7 @@ static void tidy_container(const char *id, const char *service, const char *text
         (void)path_format(copy, COPY_PREFIX "%s", id);
         (void)path_format(limit, "--time=%d", COMMAND_STOP_S);
         if (strstr(text, variable))
-                strays_end(id, service);
+                strays_end(id, service, strstr(text, COMMAND_TERMINAL_LINE) != NULL);
         else if (strstr(text, copy) && !has_succeeded)
                 (void)podman_ask((const char *[]){ "podman", "rm", "--force", limit, "--volumes",
                                                    "--ignore", copy, NULL },
@@ -131,7 +154,7 @@ static void tidy_container(const char *id, const char *service, const char *text
 
 static void tidy_service(const char *id, const char *path, bool has_succeeded) {
         _cleanup_(freep) char *text = NULL;
-        const char *service = path + strlen(UNITS_FOLDER);
+        const char *service = path + strlen(COMMAND_FOLDER);
 
         (void)file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL);
         tidy_container(id, service, text ?: "", has_succeeded);
@@ -148,7 +171,7 @@ void command_tidy(const char *id, bool has_succeeded) {
         _cleanup_(globfree) glob_t found = { 0 };
         char pattern[PATH_MAX];
 
-        if (path_format(pattern, UNITS_FOLDER PREFIX "%s-*.service", id) == 0 &&
+        if (path_format(pattern, COMMAND_FOLDER COMMAND_PREFIX "%s-*.service", id) == 0 &&
             glob(pattern, 0, NULL, &found) == 0)
                 tidy_service(id, *found.gl_pathv, has_succeeded);
 }

@@ -8,9 +8,8 @@
 #include <unistd.h>
 
 #include "lib/model/entity/entity.h"
+#include "programs/exec/files.h"
 #include "programs/exec/private.h"
-
-enum { ID_DIGITS = 12 };
 
 static int read_order(ExecOrder *ret_order, Diag *diag) {
         static char text[EXEC_ORDER_MAX_BYTES];
@@ -50,8 +49,8 @@ static int receive_client(void) {
         return fd;
 }
 
-/* Returns whether the command has succeeded. Its streams stay open until this process exits. */
-static bool serve(const char *id) {
+/* The command's streams stay open until this process exits. */
+static void serve(const char *id) {
         _cleanup_(target_done) Target target = { 0 };
         Command command = { 0 };
         Diag diag = { 0 };
@@ -60,20 +59,23 @@ static bool serve(const char *id) {
         r = r ?: target_admit(&target, &diag) ?: command_prepare(&command, &target, id, &diag);
         send_verdict(r, &diag);
         client_fd = r == 0 ? receive_client() : -1;
-        return client_fd >= 0 && session_run(&command, client_fd, STDIN_FILENO);
+        if (client_fd >= 0)
+                session_run(&command, client_fd, STDIN_FILENO);
 }
 
 int main(int argc, char **argv) {
         const char *invocation = getenv("INVOCATION_ID");
         const bool tidies = argc == 2 && streq(argv[1], "tidy");
-        char id[ID_DIGITS + 1];
+        char id[COMMAND_ID_DIGITS + 1];
 
         if (!invocation || (argc > 1 && !tidies)) {
                 (void)fputs("fleet-exec is run by fleet-exec@.service; see: fleetctl help exec\n",
                             stderr);
                 return EXIT_FAILURE;
         }
-        (void)snprintf(id, sizeof(id), "%.*s", ID_DIGITS, invocation);
-        command_tidy(id, !tidies && serve(id));
+        (void)snprintf(id, sizeof(id), "%.*s", COMMAND_ID_DIGITS, invocation);
+        if (!tidies)
+                serve(id);
+        command_tidy(id, false);
         return EXIT_SUCCESS;
 }

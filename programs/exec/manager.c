@@ -70,9 +70,13 @@ static int read_data(Target *target, const char *path) {
         _cleanup_(unit_file_freep) UnitFile *source = NULL;
         _cleanup_(freep) char *text = NULL;
         DataExpectation expected = { 0 };
-        int r = data_expectation_read(DATA_DIRECTORY, target->service.text, &expected)
-                        ?: file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL);
+        int r = data_expectation_read(DATA_DIRECTORY, target->service.text, &expected);
 
+        if (expected.id != 0)
+                (void)data_hold_path(DATA_DIRECTORY, expected.id, target->hold);
+        if (r != 0 || !target->order.is_copy)
+                return r;
+        r = file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL);
         if (r != 0)
                 return r;
         (void)generated_unseal(text);
@@ -96,9 +100,7 @@ int target_read(Target *target, Diag *diag) {
         r = r ?: get_text(&object, SERVICE, "Slice", &target->slice);
         r = r ?: companion_add_settings(target->settings, path, diag);
         r = r ?: add_drop_ins(&object, target->settings, diag);
-        if (r == 0 && target->order.is_copy)
-                r = read_data(target, path);
-        return r;
+        return r ?: read_data(target, path);
 }
 
 void target_done(Target *target) {

@@ -42,6 +42,7 @@ enum { STREAM_INPUT, STREAM_OUTPUT, STREAM_ERRORS, _STREAM_MAX };
 
 /* A command's service, and its streams. Descriptors are owned, or -1. */
 typedef struct Command {
+        const char *id; /* borrowed */
         char service[NAME_MAX + 1];
         bool has_terminal;
         int fds[_STREAM_MAX];     /* our ends, which do not block; a terminal has no errors */
@@ -50,13 +51,14 @@ typedef struct Command {
         int starter_fd;           /* ends when that does */
 } Command;
 
-/* Make the streams, and write the service. After an error, too, the caller calls command_tidy(). */
+/* Make the streams, and write the service. -EBUSY: not now. After an error, too, the caller calls
+ * command_tidy(). */
 int command_prepare(Command *ret_command, const Target *target, const char *id, Diag *diag);
 
 /* Have systemd start it. Returns 0 or a negative errno. */
 int command_start(Command *command);
 
-/* Once `starter_fd` has ended: returns as manager_exit_code(), or 0. */
+/* Once `starter_fd` has ended: calls command_tidy(), and returns as manager_exit_code(), or 0. */
 int command_finish(Command *command);
 
 /* Set the size of the terminal, if there is one. */
@@ -69,11 +71,10 @@ void command_tidy(const char *id, bool has_succeeded);
 /* strays.c */
 
 /* End the processes that the exec with this ID and service has started in a container. */
-void strays_end(const char *id, const char *service);
+void strays_end(const char *id, const char *service, bool has_terminal);
 
 /* session.c */
 
 /* Start the command, and carry its streams until the client has its exit code and has closed. Ends
- * earlier if the client is lost, `daemon_fd` is closed, or SIGTERM arrives. Returns whether the command
- * has succeeded. */
-bool session_run(Command *command, int client_fd, int daemon_fd);
+ * earlier if the client is lost, `daemon_fd` is closed, or SIGTERM arrives. */
+void session_run(Command *command, int client_fd, int daemon_fd);

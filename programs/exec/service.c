@@ -81,10 +81,13 @@ static int print_unit_section(const Target *target, Buf *out) {
                            "StartLimitIntervalSec=infinity\nStartLimitBurst=1\n",
                            is_copy ? "run" : "exec", is_copy ? "in a copy of" : "in", service);
 
+        /* A transfer ends the commands that it finds after making its hold. This bars later ones. */
+        if (r == 0 && *target->hold)
+                r = buf_printf(out, "AssertPathExists=!%s\n", target->hold);
         if (r == 0 && !is_copy)
                 return buf_printf(out, "JoinsNamespaceOf=%s\nStopPropagatedFrom=%s\n", service,
                                   service);
-        if (r == 0 && target->has_data && !target->order.request.shares_data)
+        if (r == 0 && target_is_sole_user(target))
                 r = buf_printf(out, "Before=%s\nStopPropagatedFrom=%s\n", service, service);
         return r ?: print_needs(target, out);
 }
@@ -135,7 +138,7 @@ static int print_streams(const Target *target, const Wiring *wiring, Buf *out) {
 
         if (terminal)
                 return buf_printf(out,
-                                  "TTYPath=%s\nStandardInput=tty\nStandardOutput=inherit\n"
+                                  "TTYPath=%s" COMMAND_TERMINAL_LINE "StandardOutput=inherit\n"
                                   "StandardError=inherit\nEnvironment=TERM=%s\n",
                                   wiring->paths[0], terminal);
         return buf_printf(out,
@@ -153,9 +156,10 @@ static int print_own(const Target *target, Buf *out) {
         int r = buf_printf(out,
                            "Type=oneshot\nSlice=%s\nTimeoutStartSec=infinity\nTimeoutStopSec=%d\n"
                            "IgnoreSIGPIPE=no\n%s",
-                           target->slice, COMMAND_STOP_S,
-                           is_container ? podman_settings : "SendSIGHUP=yes\n");
+                           target->slice, COMMAND_STOP_S, is_container ? podman_settings : "");
 
+        if (r == 0 && !is_container && target->order.request.terminal)
+                r = buf_append_string(out, "SendSIGHUP=yes\n");
         if (r == 0 && *target->user)
                 r = buf_printf(out, "User=%s\n", target->user);
         if (r == 0 && !is_container && !target->order.is_admin)

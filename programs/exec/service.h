@@ -4,6 +4,8 @@
 /* The oneshot service that runs a command. Like that of a health check, it has the settings of its
  * unit, so systemd gives the command the unit's user, sandbox, limits and environment. Pure. */
 
+#include <limits.h>
+
 #include "lib/model/entity/exec.h"
 #include "lib/unit/quadlet.h"
 
@@ -12,6 +14,10 @@
 
 /* The name of a copy's container is this, and the command's ID. */
 #define COPY_PREFIX "fleet-run-"
+
+/* In the service of a command with a terminal. Only that gets SIGHUP: an interactive shell ignores
+ * SIGTERM, but SIGHUP would cut short another program's handler for it. */
+#define COMMAND_TERMINAL_LINE "\nStandardInput=tty\n"
 
 enum { COMMAND_STOP_S = 5 /* from the request to end until SIGKILL */ };
 
@@ -25,6 +31,7 @@ typedef struct Target {
         char *slice;      /* owned */
         char *state;      /* owned: its ActiveState */
         bool has_data;    /* local data, to which it is tied */
+        char hold[PATH_MAX]; /* exists while a transfer keeps the unit off its data; may be empty */
 } Target;
 
 /* Is the unit a container? */
@@ -35,6 +42,11 @@ static inline bool target_is_container(const Target *target) {
 /* Is the unit neither running nor about to be restarted? */
 static inline bool target_is_stopped(const Target *target) {
         return STREQ_ANY(target->state, "inactive", "failed");
+}
+
+/* Does the command have the unit's local data to itself? */
+static inline bool target_is_sole_user(const Target *target) {
+        return target->has_data && !target->order.request.shares_data;
 }
 
 /* What a command's service is connected to. Strings are borrowed. */

@@ -211,7 +211,7 @@ static int watch_signal(void) {
         return signalfd(-1, &mask, SFD_CLOEXEC);
 }
 
-bool session_run(Command *command, int client_fd, int daemon_fd) {
+void session_run(Command *command, int client_fd, int daemon_fd) {
         static const char reply[] = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n"
                                     "Upgrade: " EXEC_PROTOCOL "\r\n\r\n";
         static uint8_t received[QUEUE_BYTES], to_send[QUEUE_BYTES], input[2 * EXEC_WINDOW_BYTES];
@@ -238,5 +238,4 @@ bool session_run(Command *command, int client_fd, int daemon_fd) {
         /* Otherwise its request could reach systemd after the one to stop. */
         if (command->starter > 0 && kill(command->starter, SIGKILL) == 0)
                 (void)command_finish(command);
-        return session.phase != PHASE_RUNNING && session.result == 0;
 }

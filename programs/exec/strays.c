@@ -85,14 +85,15 @@ static bool signal_all(Search *search, int signal_number) {
         return has_found;
 }
 
-void strays_end(const char *id, const char *service) {
+void strays_end(const char *id, const char *service, bool has_terminal) {
         Search search = { .service = service };
 
         (void)path_format(search.variable, COMMAND_VARIABLE "=%s", id);
         if (!signal_all(&search, 0))
                 return;
         (void)signal_all(&search, SIGTERM);
-        (void)signal_all(&search, SIGHUP);
+        if (has_terminal)
+                (void)signal_all(&search, SIGHUP);
         for (int i = 0;
              i < GRACE_PAUSES + KILL_PAUSES && signal_all(&search, i < GRACE_PAUSES ? 0 : SIGKILL);
              i++)

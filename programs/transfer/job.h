@@ -332,7 +332,7 @@ void origin_drop_former(const Job *job);
  * data. */
 void origin_pass_on(const Job *job);
 
-/* services.c: the units of this machine that use the parts' data */
+/* services.c: the units of this machine that use the parts' data, and their commands */
 
 /* Freeze those that run, and get the time by which they must be thawed. Thaw them also after an error.
  * services_thaw() works in any process, and does nothing unless some are frozen. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Freezes, stops and holds the units that use the data of a transfer. */
+/* Freezes, stops and holds the units that use the data of a transfer. Their commands, from
+ * `fleetctl exec` and `fleetctl run`, can write to it too, and so are frozen and stopped with them. */
 
 #include <fcntl.h>
 #include <sys/param.h>
@@ -12,6 +13,7 @@
 #include "lib/base/timespan.h"
 #include "lib/host/data.h"
 #include "lib/unit/options/exclusive.h"
+#include "programs/exec/files.h"
 #include "programs/transfer/checks.h"
 #include "programs/transfer/job.h"
 
@@ -59,6 +61,12 @@ static Path frozen_list_path(const char *id) {
         return path_of(RUNTIME_DIRECTORY "/frozen-%s", id);
 }
 
+/* A command has no health check, and nobody would remove its excuse. */
+static void excuse(const char *service, uint64_t until_us) {
+        if (!begins_with(service, COMMAND_PREFIX))
+                checks_excuse(service, until_us);
+}
+
 static int set_frozen(const char *cgroup, bool is_frozen) {
         _cleanup_(fd_closep)
                 const int fd = open(path_of("%s/cgroup.freeze", cgroup).text, O_WRONLY | O_CLOEXEC);
@@ -90,7 +98,7 @@ static int freeze(const char *service, const char *cgroup, uint64_t deadline_us,
         const Retry retry = { deadline_us, FREEZE_POLL_MS };
         int r;
 
-        checks_excuse(service, deadline_us);
+        excuse(service, deadline_us);
         r = set_frozen(cgroup, true);
         while (r == 0) {
                 _cleanup_(freep) char *events = NULL;
@@ -101,6 +109,9 @@ static int freeze(const char *service, const char *cgroup, uint64_t deadline_us,
                 if (r == 0 && !retry_pause(&retry))
                         r = -ETIME;
         }
+        /* A command may end at any moment. */
+        if (begins_with(service, COMMAND_PREFIX) && access(cgroup, F_OK) < 0)
+                return 0;
         return diag_set(diag, r,
                         "cannot pause %s by %s/cgroup.freeze: %s; BackupCommand= needs no pause",
                         service, cgroup, strerror(-r));
@@ -112,6 +123,8 @@ int services_freeze(const Job *job, uint64_t *ret_deadline_us, Diag *diag) {
         uint64_t limit_us = FREEZE_MAX_US;
         int r = list_services(job, &services, diag);
 
+        for (size_t i = 0, n = services.n_items; i < n; i++)
+                need(commands_list(services.items[i], &services));
         for (size_t i = 0; r == 0 && i < services.n_items; i++)
                 r = find_cgroup(services.items[i], &lines, &limit_us, diag);
         if (r < 0)
@@ -137,7 +150,7 @@ void services_thaw(const char *id) {
                 if (!cgroup)
                         break;
                 (void)set_frozen(cgroup, false);
-                checks_excuse(service, env_system_us());
+                excuse(service, env_system_us());
         }
         (void)unlink(frozen_list_path(id).text);
 }
@@ -285,6 +298,25 @@ static int await_down(Job *job, const char *service, uint64_t until_us, Diag *di
         }
 }
 
+/* This precedes the stop of the units, since the end of a `run` lets a waiting start go ahead. systemd
+ * kills a command after a few seconds, and the hold bars new ones. */
+static int end_commands(Job *job, const StrList *services, Diag *diag) {
+        _cleanup_(run_done) Run stop = { .tick = job_tick, .userdata = job };
+        size_t n_words;
+        int r;
+
+        words_add(&stop.words, "systemctl", "stop", "--", NULL);
+        n_words = stop.words.n_items;
+        for (size_t i = 0; i < services->n_items; i++)
+                need(commands_list(services->items[i], &stop.words));
+        if (stop.words.n_items == n_words)
+                return 0;
+        job_note(job, "Ended the commands of fleetctl exec and run that used the data of %s",
+                 job->record.parts[0].unit);
+        r = run_program(&stop, diag);
+        return r == -ECHILD && stop.status == SYSTEMCTL_NOT_LOADED ? 0 : r;
+}
+
 int services_stop(Job *job, Diag *diag) {
         _cleanup_(strlist_done) StrList services = { 0 };
         _cleanup_(run_done) Run restart = { 0 };
@@ -313,6 +345,7 @@ int services_stop(Job *job, Diag *diag) {
                 return r;
 
         r = job_save(job, diag) ?: set_holds(job, DATA_DIRECTORY, data_why_held, diag);
+        r = r ?: end_commands(job, &services, diag);
         r = r ?: run_program(&restart, diag);
         if (r == -ECHILD && restart.status == SYSTEMCTL_NOT_LOADED)
                 r = 0;

@@ -11,6 +11,7 @@ from commands import await_no_traces, client, on_terminal, sleepers
 from harness import BUSY, TTL_S, Machine, service, wait_for
 from joined import JoinedTest
 from ledger import BIN
+from transfers import await_idle, install_tools, set_repository
 
 DATABASE = f"""[Service]
 Type=notify
@@ -175,6 +176,11 @@ class Exec(JoinedTest):
             wait_for(lambda: sleepers(self.m2) == 2)
         await_no_traces(self.m2)
 
+        with client(self.desk, "exec", "web", "--", "sh", "-c", "trap 'sleep 0.3; touch /root/tidied; exit' TERM; sleep 4711 & wait"):
+            wait_for(lambda: sleepers(self.m2))
+        await_no_traces(self.m2)
+        self.assertTrue((self.m2.root / "root/tidied").exists(), "no SIGHUP without a terminal")
+
         self.log_in("rita", "--role=admin")
         ends = {"revoke": lambda: self.m1.fleetctl("revoke", "rita").ok(), "fleetd": lambda: kill("fleet.service"),
                 "fleet-exec": lambda: kill("fleet-exec@*.service"), "machine": reboot}
@@ -191,12 +197,34 @@ class Exec(JoinedTest):
         self.assertEqual((self.m2.root / "root/starts").read_text().split(), list(ends))
         self.assertLessEqual(set(self.m2.exec("cat", "/root/ends").out.split()), {"fleet-exec"}, "a lost connection is not the end of the input")
 
+    def check_transfers_include_commands(self):
+        # Whatever it has confirmed must be in the data afterwards, and its own exit code must not count.
+        writer = "cd $STATE_DIRECTORY; trap 'wc -l <$0; exit 0' TERM; echo >$0; echo begun; while :; do echo >>$0; sleep 0.02; done"
+        for machine in self.m1, self.m2:
+            install_tools(machine)
+        set_repository(self.cluster)
+        self.addCleanup(wait_for, lambda: self.m1.fleetctl("secret", "remove", "backup-repository").rc == 0, 60)
+        self.m1.put_unit("rows.service", service(service_lines=["DynamicUser=yes", "StateDirectory=rows"]))
+        self.m1.fleetctl("start", "rows").ok()
+        target = self.m2 if (self.m1.root / "var/lib/private/rows").exists() else self.m1
+        with (client(self.desk, "run", "--share-data", "rows", "--", "sh", "-c", writer, "run") as copy,
+              client(self.desk, "exec", "rows", "--", "sh", "-c", writer, "exec") as inside):
+            self.assertEqual([copy.stdout.readline(), inside.stdout.readline()], [b"begun\n"] * 2)
+            self.m1.fleetctl("data", "backup", "rows", timeout_s=300).ok()
+            self.assertEqual([copy.poll(), inside.poll()], [None] * 2)
+            self.assertIn("Ended the commands", str(self.m1.fleetctl("data", "move", "rows", f"--to={target.name}", timeout_s=300)))
+            for name, process in ("run", copy), ("exec", inside):
+                self.assertEqual(process.wait(60), 255)
+                self.assertEqual(int(process.stdout.read()), (target.root / "var/lib/private/rows" / name).stat().st_size)
+        await_idle(self.cluster)
+
     @tiers.trixie
     def test_a_copy_and_the_data(self):
         lines = ["DynamicUser=yes", "StateDirectory=notes", "Restart=always", "RestartSec=1"]
         program = "/bin/sh -c 'test -e /var/lib/notes/repaired && exec sleep infinity'"
         self.put("notes.service", service(program, service_lines=lines) + "[Unit]\nStartLimitIntervalSec=0\n", "load").ok()
         self.fleetctl("run", "notes", "--", "sh", "-c", "echo one >$STATE_DIRECTORY/note").ok()
+        self.assertEqual(self.m2.exec("sh", "-c", "fleetctl run notes -- false; fleetctl run notes -- echo next").ok(), "next\n")
         self.assertIn("fleetctl run notes", self.fleetctl("exec", "notes").err)
 
         self.m1.fleetctl("start", "--no-block", "notes").ok()
@@ -208,6 +236,8 @@ class Exec(JoinedTest):
         self.m1.fleetctl("stop", "notes").ok()
         with client(self.desk, "run", "notes", "--", "sh", "-c", "echo begun; cat >/var/lib/notes/repaired") as process:
             self.assertEqual(process.stdout.readline(), b"begun\n")
+            self.assertIn("another command uses the local data", self.fleetctl("run", "notes", "--", "true").err)
+            self.fleetctl("run", "--share-data", "notes", "--", "true").ok()
             self.m1.fleetctl("start", "--no-block", "notes").ok()
             wait_for(lambda: re.search(r"\snotes.service +start +waiting", self.m2.exec("systemctl", "list-jobs").ok()))
             self.assertEqual((process.communicate(b"", 60), process.returncode), ((b"", b""), 0))
@@ -219,4 +249,5 @@ class Exec(JoinedTest):
             self.assertIn(process.wait(60), (128 + 15, 255))
         os.rename(self.m2.root / "var/lib/private/notes", self.m2.root / "var/lib/private/away")
         self.assertIn("notes.service waits for its data", self.fleetctl("run", "notes", "--", "true").err)
+        self.check_transfers_include_commands()
         await_no_traces(self.m2)
