@@ -175,7 +175,7 @@ void cluster_schedule_done(ClusterSchedule *schedule) {
 int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
                                   ClusterPlacement *ret_placement) {
         *ret_placement = (ClusterPlacement){ .generation = record->generation,
-                                             .moved_s = record->moved_s & ((UINT64_C(1) << 34) - 1),
+                                             .moved_s = record->moved_s & ((UINT64_C(1) << 33) - 1),
                                              .found = record->found & ((1U << 28) - 1),
                                              .is_restart_due = record->is_restart_due,
                                              .awaits_update = record->awaits_update,

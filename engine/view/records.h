@@ -100,7 +100,7 @@ typedef struct ClusterPlacement {
                 const char *former; /* if `from` is set; see cluster_placement_former() */
         };
         uint64_t generation;
-        uint64_t moved_s : 34; /* until the year 2514 */
+        uint64_t moved_s : 33; /* until the year 2242 */
         uint64_t found : 28;
         bool is_return : 1;
         bool is_restart_due : 1;
