@@ -25,8 +25,13 @@ static int switch_data(ApiCall *call) {
                 return api_call_error(call, 400, "the target has left the cluster");
         for (size_t i = 0; i < transfer->n_parts; i++) {
                 _cleanup_(data_record_done) DataRecord next = { 0 };
+                DataRecord former = self->data[i];
 
-                if (transfer_switch_data(&transfer->parts[i], &self->data[i], transfer->machine,
+                if (transfer->verb == TRANSFER_RESTORE) {
+                        former.backup.origin = transfer->parts[i].origin;
+                        former.backup.repository = transfer->repository;
+                }
+                if (transfer_switch_data(&transfer->parts[i], &former, transfer->machine,
                                          self->machine.hostname, &next) < 0)
                         return -ENOMEM;
                 put_data(self, i, &next);
@@ -40,9 +45,12 @@ static int note_backup(ApiCall *call) {
 
         next.backup.tried_s = api_call_wall_s(call);
         next.backup.fault = self->transfer.why;
-        if (self->transfer.n_snapshots > 0 &&
-            unit_data_includes(&self->transfer.parts[0].names, &next.names))
-                next.backup.made_s = next.backup.tried_s;
+        if (self->transfer.n_snapshots > 0) {
+                next.backup.origin = self->transfer.snapshots[0].origin;
+                next.backup.repository = self->transfer.repository;
+                if (unit_data_includes(&self->transfer.parts[0].names, &next.names))
+                        next.backup.made_s = next.backup.tried_s;
+        }
         if (self->transfer.check.part > 0) {
                 next.backup.check = self->transfer.check;
                 next.backup.check.at_s = next.backup.tried_s;

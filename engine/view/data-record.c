@@ -166,6 +166,8 @@ static int make_record(const ClusterUnit *unit, const DataRecord *former, DataRe
                 next.image_volumes = former->image_volumes;
         if (former && former->id == next.id)
                 next.backup = former->backup;
+        else if (former) /* so that no backup creates it again while its share is not mounted */
+                next.backup.repository = former->backup.repository;
         next.claimed = former && former->id == next.id ? former->claimed : claim_of(unit, machine);
         next.may_return = may_return(unit, former, &next, machine);
         r = data_record_copy(&next, ret_record);

@@ -235,11 +235,33 @@ static int list_for_restore(Request *request, const StrList *words, Diag *diag) 
         return 0;
 }
 
+/* The latest snapshot of the unit's own origin; NULL if a person must choose. Other data that began
+ * later is another cluster's. Other data that was there first may be what an empty start has lost. */
+static const DataSnapshot *find_latest(const Request *request, const char *unit) {
+        const DataRecord *data = data_list_find(&request->data, unit);
+        const char *origin = data ? data->backup.origin : NULL;
+        const DataSnapshot *latest = NULL;
+        bool follows_other = false;
+
+        FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
+                          request->outcome.n_snapshots) {
+                if (!streq(snapshot->unit, unit))
+                        continue;
+                origin = origin ?: snapshot->origin;
+                if (streq(snapshot->origin, origin))
+                        latest = snapshot;
+                else if (!data || !data->backup.origin)
+                        return NULL;
+                else if (!latest)
+                        follows_other = true;
+        }
+        return latest && follows_other && !latest->is_restored ? NULL : latest;
+}
+
 /* Leaves the part without a snapshot if it has none. */
 static int choose_snapshot(const Request *request, TransferPart *part, const StrList *words,
                            Diag *diag) {
         const DataSnapshot *named = NULL, *latest = NULL, *chosen;
-        bool is_mixed = false;
         char date[DATE_BYTES];
 
         FOREACH_IN_ARRAY (const DataSnapshot, snapshot, request->outcome.snapshots,
@@ -251,19 +273,21 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                                         snapshot->unit);
                 if (is_named(snapshot, words))
                         named = snapshot;
-                is_mixed |= latest && !streq(latest->origin, snapshot->origin);
                 latest = snapshot;
         }
-        if (!named && is_mixed) {
+        if (!latest)
+                return 0;
+        chosen = named ?: find_latest(request, latest->unit);
+        if (!chosen) {
                 print_snapshots(&request->outcome, true);
                 return diag_set(
                         diag, -ENOTUNIQ,
-                        "the snapshots of %s stem from different data, as after an empty start (see ORIGIN); add the one that you want to the command",
+                        "the snapshots of %s stem from different data, as after an empty start or in another cluster (see ORIGIN); add the one that you want to the command",
                         latest->unit);
         }
-        chosen = named ?: latest;
-        if (!chosen)
-                return 0;
+        if (!named && chosen != latest)
+                cli_warn("The later snapshot %.*s stems from other data, as in another cluster",
+                         SNAPSHOT_SHORT, latest->id);
         if (chosen->is_dump)
                 return diag_set(
                         diag, -EINVAL,
@@ -271,6 +295,7 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                         chosen->unit, SNAPSHOT_SHORT, chosen->id);
         part->snapshot = xstrdup(chosen->id);
         part->made_s = part->from ? 0 : chosen->at_s;
+        part->origin = part->from ? NULL : xstrdup(chosen->origin);
         text_print_line(stdout, "Restoring %s on machine %s from snapshot %.*s of %s", part->unit,
                         request_machine_name(request, request->asked.machine).text, SNAPSHOT_SHORT,
                         chosen->id, date_format(chosen->at_s, date));
@@ -278,13 +303,24 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
 }
 
 /* A unit that only shares the data of another needs no backup of its own. */
-static int borrow_snapshot(const TransferRecord *asked, TransferPart *part, Diag *diag) {
+static int borrow_snapshot(const Request *request, TransferPart *part, Diag *diag) {
+        const DataRecord *data = data_list_find(&request->data, transfer_part_source(part));
+        const char *repository = data ? data->backup.repository.id : NULL;
+        const TransferRecord *asked = &request->asked;
+
         FOREACH_IN_ARRAY (const TransferPart, other, asked->parts, asked->n_parts)
                 if (!part->snapshot && other->snapshot &&
                     unit_data_includes(&other->names, &part->names))
                         part->snapshot = xstrdup(other->snapshot);
         if (part->snapshot)
                 return 0;
+        if (repository && request->outcome.repository.id &&
+            !streq(repository, request->outcome.repository.id))
+                return diag_set(
+                        diag, -ENOENT,
+                        "the snapshots of %s are in another repository, with the ID %.*s; let the secret " TRANSFER_SECRET
+                        " name that one",
+                        transfer_part_source(part), SNAPSHOT_SHORT, repository);
         if (part->from)
                 return diag_set(
                         diag, -ENOENT,
@@ -328,7 +364,7 @@ int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
         for (size_t i = 0; r == 0 && i < asked->n_parts; i++)
                 r = choose_snapshot(&request, &asked->parts[i], snapshots, diag);
         for (size_t i = 0; r == 0 && i < asked->n_parts; i++)
-                r = borrow_snapshot(asked, &asked->parts[i], diag);
+                r = borrow_snapshot(&request, &asked->parts[i], diag);
         r = r ?: request_run(&request, TRANSFER_RESTORE, diag);
         r = r ?: request_await_units(&request, diag);
         if (r == 0)

@@ -135,6 +135,8 @@ static int make_snapshot(Job *job, const Restic *restic, const char *origin, Dia
         int r;
 
         words_add(&run.words, "--json", "--force", tag_flag(job, origin).text, NULL);
+        if (origin_is_restored(job))
+                words_add(&run.words, "--tag=restored", NULL);
         if (job->identity.hostname)
                 words_add(&run.words, "--host", job->identity.hostname, NULL);
         if (backup_command(job->units[0].options)) {
@@ -185,7 +187,7 @@ static int thin_out(Job *job, const Restic *restic, const char *origin, Diag *di
 
 int backup_run(Job *job, Diag *diag) {
         const DataRecord *data = data_list_find(&job->data, job->record.parts[0].unit);
-        /* A repository that has vanished is a fault, unless a person asks. */
+        /* Only a person may begin a second repository for data that has a backup. */
         const bool creates = !job->record.is_scheduled || !data || data->backup.made_s == 0;
         _cleanup_(restic_close) Restic restic = { 0 };
         Path origin;
@@ -193,10 +195,16 @@ int backup_run(Job *job, Diag *diag) {
 
         r = r ?: find_origin(job, &origin, diag);
         r = r ?: restic_open(&restic, job, creates, diag);
-        r = r ?: make_snapshot(job, &restic, origin.text, diag);
+        if (r < 0)
+                return r;
+        records_drop_foreign(&restic);
+        r = make_snapshot(job, &restic, origin.text, diag);
         if (r < 0)
                 return r;
         r = thin_out(job, &restic, origin.text, diag);
         proof_run(&restic, upkeep_wait_s(job));
+        /* Only now, since a part of the data is better than no backup. */
+        if (links_check_source(job, diag) < 0)
+                return diag_wrap(diag, -EXDEV, "the snapshot was made, but is incomplete");
         return r;
 }

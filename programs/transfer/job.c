@@ -123,6 +123,7 @@ static int send_report(const Job *job, TransferStage stage, uint64_t retry_us, D
         next.total_bytes = news->total_bytes ?: next.total_bytes;
         next.is_waiting = news->is_waiting;
         next.check = news->check;
+        next.repository = news->repository.id ? news->repository : next.repository;
         next.notes = news->notes;
         next.snapshots = news->snapshots;
         next.n_snapshots = news->n_snapshots;

@@ -276,6 +276,14 @@ void linked_map_owners(StrList *words, const json_t *owners);
 /* After location_install(): remove from its `aside` the files that are part of the data now. */
 void linked_separate(const Location *location, const char *aside);
 
+/* folders/links.c: symbolic links to folders with data that the job does not have */
+
+/* After places_scan_first(): fail if a place has one. */
+int links_check_source(const Job *job, Diag *diag);
+
+/* Fail if the place would have one, once its complete copy is installed. */
+int links_check_copy(const Job *job, const Place *place, Diag *diag);
+
 /* folders/overwrite.c */
 
 /* At the source: let the target send files; after COPIED, end that and keep them durably. */
@@ -328,8 +336,11 @@ int startable_check(Job *job, Diag *diag);
 uint32_t origin_mark(const Job *job);
 void origin_drop_former(const Job *job);
 
-/* Let the complete copies keep their marks under the parts' new IDs, except those of another unit's
- * data. */
+/* After origin_mark(): has the origin of all folders begun with a restore? */
+bool origin_is_restored(const Job *job);
+
+/* Let the complete copies keep their marks under the parts' new IDs. Those of another unit's or
+ * another cluster's data get new ones. */
 void origin_pass_on(const Job *job);
 
 /* services.c: the units of this machine that use the parts' data, and their commands */

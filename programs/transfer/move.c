@@ -63,6 +63,7 @@ int move_send(Job *job, Diag *diag) {
         for (size_t i = 0; i < job->record.n_parts; i++)
                 job->is_way_back |= job->record.is_down && is_return(job, i);
         r = r ?: places_scan_first(job, diag);
+        r = r ?: links_check_source(job, diag);
         if (job->is_way_back)
                 r = r ?: stop_units(job, diag) ?: overwrite_open_inboxes(job, diag);
         r = r ?: write_changes(job, diag);

@@ -13,7 +13,7 @@
 #include "lib/base/system/state.h"
 #include "lib/host/files/data.h"
 #include "lib/unit/data/backup.h"
-#include "programs/transfer/job.h"
+#include "programs/transfer/repository/restic.h"
 
 #define TIMER_NAME "fleet-next-backup"
 
@@ -96,28 +96,16 @@ static int next_elapse(const char *calendar, uint64_t after_s, uint64_t *ret_s, 
         return 0;
 }
 
-static int store_times(const DataRecord *data, const DataBackup *times, Diag *diag) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX);
-        _cleanup_(freep) char *json = NULL;
-        DataRecord next = *data;
-
-        next.backup = *times;
-        if (data_record_equals(&next, data))
-                return 0;
-        need(data_record_encode(&next, &json));
-        need(buf_append_string(&path, "backup-times/")
-                     ?: buf_append_encoded(&path, data->unit, "-_.@"));
-        return daemon_put(path.data, json, 0, diag);
-}
-
 static int plan_calendar(Plan *plan, const DataRecord *data, const char *calendar, Diag *diag) {
         DataBackup times = data->backup;
         uint64_t start_s, upcoming_s = 0;
         Diag fault = { 0 };
 
-        if (!streq_optional(times.calendar, calendar))
-                times = (DataBackup){ calendar, .made_s = times.made_s, .tried_s = times.tried_s,
-                                      .check = times.check };
+        if (!streq_optional(times.calendar, calendar)) {
+                times.calendar = calendar;
+                times.due_s = 0;
+                times.fault = NULL;
+        }
         if (calendar && next_elapse(calendar, env_system_wall_s(), &upcoming_s, &fault) < 0)
                 times.fault = fault.message;
         /* A time beyond the upcoming one is from a clock that was wrong. */
@@ -132,7 +120,7 @@ static int plan_calendar(Plan *plan, const DataRecord *data, const char *calenda
                 plan->next = data;
                 plan->next_s = start_s;
         }
-        return store_times(data, &times, diag);
+        return records_store_backup(data, &times, diag);
 }
 
 /* A unit that cannot be read must not keep the others from their backups. */

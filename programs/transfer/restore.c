@@ -37,12 +37,19 @@ static bool was_pruned(Restore *restore) {
 }
 
 /* `target` is the folder that the run fills, or NULL. */
-static int read_despite_prunes(Restore *restore, Run *run, const char *target, Diag *diag) {
+static int read_despite_prunes(Restore *restore, Run *run, const char *snapshot, const char *target,
+                               Diag *diag) {
         for (unsigned n = 1;; n++) {
                 int r = restic_explain(&restore->restic, run, run_program(run, diag), diag);
 
-                if (r != -ECHILD || n == READ_ATTEMPTS || !was_pruned(restore))
+                if (r != -ECHILD || n == READ_ATTEMPTS)
                         return r;
+                if (!was_pruned(restore)) {
+                        /* A repository that has ceased to answer need not be damaged. */
+                        if (restore->index.n_items > 0)
+                                proof_fail(restore->job, snapshot, diag->message);
+                        return r;
+                }
                 r = target ? run_words(NULL, diag, "rm", "-rf", "--", target, NULL) : 0;
                 if (r < 0)
                         return r;
@@ -55,7 +62,7 @@ static int read_manifest(Restore *restore, const char *snapshot, json_t **ret_ma
         int r;
 
         words_add(&run.words, "--no-lock", snapshot, "/" MANIFEST_NAME, NULL);
-        r = read_despite_prunes(restore, &run, NULL, diag);
+        r = read_despite_prunes(restore, &run, snapshot, NULL, diag);
         if (r < 0)
                 return r;
         *ret_manifest = json_loads(run.output, 0, NULL);
@@ -93,11 +100,13 @@ static int fetch(Restore *restore, const char *snapshot, const Place *place, con
         add_include(&run.words, name);
         if (has_holes && restore->keeps_holes)
                 words_add(&run.words, "--sparse", NULL);
-        r = read_despite_prunes(restore, &run, target.text, diag);
+        r = read_despite_prunes(restore, &run, snapshot, target.text, diag);
         if (r == 0 && rename(path_of("%s/%s", target.text, name).text, copy.text) < 0)
                 return fail_errno(diag, "restore", place->item.name);
         if (r == 0 && has_holes && !restore->keeps_holes)
                 r = tree_dig_holes(copy.text, diag);
+        if (r == 0 && json_object_get(entry, "from"))
+                r = links_check_copy(restore->job, place, diag);
         r = r ?: place_check_volumes(restore->job, place, entry, PASS_LAST, diag);
         return r ?: tree_map_owners(copy.text, json_object_get(entry, "owners"), diag);
 }

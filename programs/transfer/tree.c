@@ -115,6 +115,7 @@ typedef struct Scan {
         const Tree *first;
         dev_t synced;      /* the file system that was synced */
         int64_t settled_s; /* its files that have not changed since are settled; 0 = none */
+        bool lists_links;
 } Scan;
 
 void tree_done(Tree *tree) {
@@ -123,6 +124,7 @@ void tree_done(Tree *tree) {
         free(tree->settled.items);
         free(tree->changed.items);
         free(tree->copied.items);
+        strlist_done(&tree->links);
         strlist_done(&tree->paths);
         free(tree->names.items);
         *tree = (Tree){ 0 };
@@ -166,6 +168,17 @@ static void note_times(Tree *tree, const struct stat *st) {
         tree->written_ns = MAX(tree->written_ns, written_ns);
 }
 
+static int note_link(const Entry *entry, void *links, Diag *diag) {
+        (void)diag;
+        if (S_ISLNK(entry->st->st_mode))
+                need(strlist_add(links, entry->name));
+        return 0;
+}
+
+int tree_list_links(const char *path, StrList *links, Diag *diag) {
+        return walk(path, note_link, links, diag);
+}
+
 static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
         const struct stat *st = entry->st;
         const uint64_t facts[] = { st->st_ino, (uint64_t)st->st_size, (uint64_t)st->st_ctim.tv_sec,
@@ -176,7 +189,8 @@ static int scan_entry(const Entry *entry, void *userdata, Diag *diag) {
         const bool is_changed = scan->first && has_changed(scan->first, entry, digest);
         Tree *tree = scan->tree;
 
-        (void)diag;
+        if (scan->lists_links)
+                (void)note_link(entry, &tree->links, diag);
         tree->digest += digest;
         note_times(tree, st);
         numbers_add(&tree->users, st->st_uid);
@@ -216,7 +230,8 @@ static bool times_mapped_writes(const struct statfs *fs) {
 
 int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag) {
         _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC);
-        Scan scan = { ret_tree, .settled_s = (int64_t)env_system_wall_s() - CLOCK_TICK_S };
+        Scan scan = { ret_tree, .settled_s = (int64_t)env_system_wall_s() - CLOCK_TICK_S,
+                      .lists_links = true };
         struct statfs fs;
         struct stat st;
 

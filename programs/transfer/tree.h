@@ -33,6 +33,7 @@ typedef struct Tree {
         Numbers changed; /* digests of the paths of the files that may differ from the earlier walk */
         bool has_changed_holes; /* one of these files is sparse */
         Numbers copied; /* from tree_scan_copy(): a digest for each entry of the first copy */
+        StrList links;  /* from tree_scan_first(): as from tree_list_links() */
         /* Only if the earlier walk has `copied`: */
         StrList paths; /* all that rsync must look at to update that copy, as ./PATH */
         Numbers names; /* digests of the paths of all entries; tree_trim() sorts them */
@@ -52,6 +53,9 @@ int tree_scan_copy(const char *copy, Tree *first, Diag *diag);
 
 /* Walk, and fill in a zeroed tree; with `changed`, unless `first` is NULL. */
 int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag);
+
+/* Append the paths of the symbolic links below the top, each with a slash in front. */
+int tree_list_links(const char *path, StrList *links, Diag *diag);
 
 /* Make the next `rsync --inplace` into this copy take the changed files, whatever their size and
  * time. */

@@ -258,6 +258,11 @@ class Backups(TransferTest):
         self.rows(self.m2, "shop-db").write_text("second")
         self.rows(self.m2, "staging-db").write_text("trial")
         self.assert_fails("in the same place", "restore", "twin", "--from=shop-db")
+        self.m2.exec("sh", "-ec", "mkdir /srv/space; touch /srv/space/table; ln -s ../../../../srv/space /var/lib/shop-db/space").ok()
+        for verb in "backup", "move":
+            self.assert_fails("link /var/lib/shop-db/space .*add DataPath=/srv/space", verb, "shop-db")
+        self.assert_fails("would let staging-db.service write into /srv/space", *restore)
+        restic(self.m1, "forget", self.snapshots("shop-db")[1]).ok()
         self.data(*restore).ok()
         self.assertEqual(self.m2.exec("sh", "-c", "cd /var/lib/private; cat staging-db/rows staging-db.replaced-*/rows shop-db/rows").ok(), "firsttrialsecond")
         own = back_up(self.cluster, "staging-db")
@@ -265,8 +270,9 @@ class Backups(TransferTest):
         self.assertRegex(self.data("snapshots").ok(), rf"{snapshot}.*shop-db.service.*\n{own}.*staging-db.service")
 
     def test_the_unit_and_the_secret_are_enough_for_a_new_cluster(self):
-        self.start_db("reborn", "Backup=2199-01-01")
-        back_up(self.cluster, "reborn")
+        self.start_db("reborn", "Backup=2199-01-01", "BackupKeep=days=0 last=1")
+        snapshot = back_up(self.cluster, "reborn")
+        weaken_key(self.m1)
         cluster = JoinedCluster(self.install_root, 1, ttl_s=self.ttl_s)
         self.addCleanup(cluster.down)
         shutil.copytree(self.cluster.lab.state / "shared/repository", cluster.lab.state / "shared/repository")
@@ -275,6 +281,24 @@ class Backups(TransferTest):
         data(cluster, "restore", "reborn").ok()
         self.assertRegex(data(cluster, "list").ok(), "reborn.service.* ago")
         wait_for(lambda: cluster.machines[0].exec("curl", "-s", "localhost:7100/rows").out == "first", WAIT_S)
+
+        # If that was a rehearsal, each cluster keeps to its own snapshots.
+        rehearsed = back_up(cluster, "reborn")
+        self.assertIn(f"from snapshot {rehearsed}", data(cluster, "restore", "reborn").ok())
+        shutil.copytree(cluster.lab.state / "shared/repository", self.cluster.lab.state / "shared/repository", dirs_exist_ok=True)
+        self.assertEqual(re.findall(r"(?m)^\w+", data(cluster, "snapshots", "--no-legend", "reborn").ok()), [snapshot, rehearsed])
+        self.assertIn(f"from snapshot {snapshot}", self.data("restore", "reborn").ok())
+
+    def test_a_missing_repository_is_not_replaced_and_another_has_no_old_backups(self):
+        self.start_db("one", others={"two.service": service(service_lines=["StateDirectory=two"], fleet_lines=["Data=local"])})
+        back_up(self.cluster, "one")
+        self.m2.exec("mv", REPOSITORY, "/lab/unmounted").ok()
+        self.addCleanup(self.m2.exec, "mv", "-T", "/lab/unmounted", REPOSITORY)
+        self.assert_fails("mount its storage.*restic init", "backup", "two")
+        set_repository(self.cluster, "/lab/another")
+        self.assertIn("Created the repository", self.data("backup", "two").ok())
+        self.assertEqual(["backupMade" in self.record(name) for name in ("one", "two")], [False, True])
+        self.assert_fails("are in another repository", "restore", "one")
 
     def test_the_schedule_runs_and_its_failures_are_reported(self):
         self.start_db("timed", "Backup=*:*:0/5")
@@ -453,6 +477,11 @@ class SharedRepository(TransferTest):
         pack.write_bytes(whole)
         self.assertIn("Checked the repository, and part 1 of", self.data("backup", "proved").ok())
         self.assertNotIn("the check of the repository", self.cluster.fleetctl("doctor").out)
+
+        wrap(self.m2, "restic", 'case "$*" in *--target*) rm "$0"; echo ciphertext verification failed >&2; exit 1;; esac')
+        self.assert_fails("verification failed", "restore", "proved")
+        self.assertIn("a restore could not read the snapshot", self.cluster.fleetctl("doctor").out)
+        self.assertIn("Checked the repository, and all of its data", self.data("backup", "proved").ok())
 
     def test_a_key_that_cannot_read_creates_no_repository(self):
         self.start_on(self.m2, "blinded")

@@ -14,6 +14,9 @@ static const char mark_name[] = "trusted.fleet.origin";
 /* "ID UNIT": the data that the mark is for. A folder can outlast its data, as a mount point does. */
 static const char data_name[] = "trusted.fleet.data";
 
+/* The mark has begun with a restore, and so the data has not begun empty. */
+static const char restored_name[] = "trusted.fleet.restored";
+
 static void set_data(const char *folder, const char *unit, uint32_t id) {
         const Path value = path_of("%" PRIu32 " %s", id, unit);
 
@@ -43,6 +46,7 @@ static uint64_t mark_of(const Job *job, const Place *place) {
                 mark = text_digest(mark, &part->id, sizeof(part->id));
                 (void)snprintf(text, sizeof(text), "%016" PRIx64, mark);
                 (void)setxattr(folder.text, mark_name, text, strlen(text), 0);
+                (void)removexattr(folder.text, restored_name);
         }
         set_data(folder.text, part->unit, part->id);
         return strtoull(text, NULL, 16);
@@ -58,11 +62,49 @@ uint32_t origin_mark(const Job *job) {
         return sum ? (uint32_t)(sum ^ sum >> 32) : job->record.parts[0].id;
 }
 
+bool origin_is_restored(const Job *job) {
+        bool has_folder = false;
+
+        FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places) {
+                if (!place->is_copied || place->is_file)
+                        continue;
+                if (getxattr(place_source(place).text, restored_name, NULL, 0) <= 0)
+                        return false;
+                has_folder = true;
+        }
+        return has_folder;
+}
+
 void origin_drop_former(const Job *job) {
         FOREACH_IN_ARRAY (const Place, place, job->places, job->n_places)
                 if (has_mark_of_former_data(place_source(place).text,
                                             &job->record.parts[place->i_part]))
                         (void)mark_of(job, place);
+}
+
+/* Was the snapshot made by this cluster? The unit that has marked it may only share the folder. */
+static bool is_own_copy(const Job *job, const TransferPart *part, const char *copy) {
+        char value[PATH_MAX] = "", *unit;
+        const DataRecord *marker;
+        uint32_t id;
+
+        if (part->from || lgetxattr(copy, data_name, value, sizeof(value) - 1) <= 0)
+                return false;
+        id = (uint32_t)strtoul(value, &unit, 10);
+        marker = data_list_find(&job->data, text_trim(unit));
+        return data_ids_are_related(id, part->id) ||
+               (marker && data_ids_are_related(id, marker->id));
+}
+
+static void begin_origin(const char *copy) {
+        uint64_t mark;
+        Path text;
+
+        env_random_bytes(env_system(), &mark, sizeof(mark));
+        text = path_of("%016" PRIx64, mark);
+        (void)lremovexattr(copy, mark_name);
+        (void)lsetxattr(copy, mark_name, text.text, strlen(text.text), 0);
+        (void)lsetxattr(copy, restored_name, "1", 1, 0);
 }
 
 void origin_pass_on(const Job *job) {
@@ -72,11 +114,9 @@ void origin_pass_on(const Job *job) {
                                           ? path_of("%s/", place->item.path)
                                           : place_copy(place);
 
-                /* Otherwise its snapshots would pass for those of the unit that it stems from. */
-                if (part->from) {
-                        (void)lremovexattr(copy.text, mark_name);
-                        (void)lremovexattr(copy.text, data_name);
-                }
+                /* Otherwise its snapshots would pass for those of the source, and thin them out. */
+                if (part->snapshot && !place->is_file && !is_own_copy(job, part, copy.text))
+                        begin_origin(copy.text);
                 if (lgetxattr(copy.text, mark_name, NULL, 0) > 0)
                         set_data(copy.text, part->unit, part->new_id);
         }

@@ -7,7 +7,7 @@
 #include "lib/unit/data/backup.h"
 #include "programs/transfer/repository/restic.h"
 
-enum { DAY_S = 24 * 3600, N_PARTS = 12 };
+enum { DAY_S = 24 * 3600, N_PARTS = 12, ALL_PARTS = N_PARTS + 1 };
 
 static DataCheck find_last(const DataList *list) {
         DataCheck last = { 0 };
@@ -53,7 +53,11 @@ void proof_run(const Restic *restic, uint64_t wait_s) {
         /* The snapshot counts from now on, and a restore need not wait for the check. */
         if (part == 0 || job_report(job, TRANSFER_TAKEN, &diag) < 0)
                 return;
-        words_add(&run.words, path_of("--read-data-subset=%u/%d", part, N_PARTS).text, NULL);
+        if (part == ALL_PARTS)
+                words_add(&run.words, "--read-data", NULL);
+        else
+                words_add(&run.words, path_of("--read-data-subset=%u/%d", part, N_PARTS).text,
+                          NULL);
         r = locks_run(restic, &run, NULL, wait_s, &diag);
         if (r < 0 && r != -ECHILD) {
                 job_note(job, "A later backup checks the repository: %s", diag.message);
@@ -62,7 +66,29 @@ void proof_run(const Restic *restic, uint64_t wait_s) {
         job->news.check.part = part;
         if (r < 0)
                 need(text_copy(diag.message, &job->news.check.fault));
+        else if (part == ALL_PARTS)
+                job_note(job, "Checked the repository, and all of its data");
         else
                 job_note(job, "Checked the repository, and part %u of %d of its data", part,
                          N_PARTS);
+}
+
+/* The damage may be in any part. The latest check counts, whichever scheduled data has it. */
+void proof_fail(const Job *job, const char *snapshot, const char *why) {
+        _cleanup_(data_list_done) DataList list = { 0 };
+        const Path fault = path_of("a restore could not read the snapshot %.8s: %s", snapshot, why);
+        Diag diag = { 0 };
+
+        if (daemon_get("data", &data_list_schema, &list, API_RETRY_US, &diag) < 0)
+                return;
+        FOREACH_IN_ARRAY (const DataRecord, data, list.items, list.n_items) {
+                DataBackup backup = data->backup;
+
+                if (!data->has_unit || data->is_forgotten || data->is_dropped || !backup.calendar ||
+                    (backup.repository.id && !streq(backup.repository.id, job->news.repository.id)))
+                        continue;
+                backup.check = (DataCheck){ env_system_wall_s(), ALL_PARTS, fault.text };
+                if (records_store_backup(data, &backup, &diag) == 0)
+                        return;
+        }
 }

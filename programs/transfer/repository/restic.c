@@ -2,6 +2,7 @@
 
 #include "programs/transfer/repository/restic.h"
 
+#include <inttypes.h>
 #include <unistd.h>
 
 #include "lib/base/retry.h"
@@ -179,6 +180,47 @@ int restic_is_oldest(const Job *job, Diag *diag) {
         return r ?: 1;
 }
 
+/* A new login or a final slash leads to the same place. */
+static Path digest_location(const Restic *restic) {
+        const char *place = "";
+        size_t n_bytes;
+
+        FOREACH_IN_ARRAY (char *, variable, restic->variables.items, restic->variables.n_items)
+                if (begins_with(*variable, "RESTIC_REPOSITORY=") ||
+                    begins_with(*variable, "RESTIC_REPOSITORY_FILE="))
+                        place = (strrchr(*variable, '@') ?: strchr(*variable, '=')) + 1;
+        n_bytes = strlen(place);
+        while (n_bytes > 0 && place[n_bytes - 1] == '/')
+                n_bytes--;
+        return path_of("%016" PRIx64, text_digest(1, place, n_bytes));
+}
+
+/* A backup of 2.4.0 may have been anywhere. */
+static bool has_had_repository(const Restic *restic) {
+        const DataList *list = &restic->job->data;
+        const Path location = digest_location(restic);
+
+        FOREACH_IN_ARRAY (const DataRecord, data, list->items, list->n_items)
+                if (streq_optional(data->backup.repository.location, location.text) ||
+                    (data->backup.made_s > 0 && !data->backup.repository.location))
+                        return true;
+        return false;
+}
+
+static int take_config(const Restic *restic, const char *output, Diag *diag) {
+        json_auto_t *config = json_loads(strchr(output, '{') ?: "", JSON_DISABLE_EOF_CHECK, NULL);
+        const char *id = json_string_value(json_object_get(config, "id"));
+        DataRepository *repository = &restic->job->news.repository;
+
+        if (!id)
+                return diag_set(diag, -EBADMSG, "restic has not named its repository");
+        free_text(TAKE(repository->id));
+        free_text(TAKE(repository->location));
+        need(text_copy(id, &repository->id)
+                     ?: text_copy(digest_location(restic).text, &repository->location));
+        return 0;
+}
+
 /* Returns -ENOMEDIUM if the storage says that it has no repository. */
 static int read_config(const Restic *restic, Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(restic, "cat");
@@ -186,22 +228,25 @@ static int read_config(const Restic *restic, Diag *diag) {
 
         words_add(&run.words, "--no-lock", "config", NULL);
         r = restic_ask(restic, &run, diag);
-        return r == -ECHILD && run.status == RESTIC_NO_REPOSITORY ? -ENOMEDIUM : r;
+        if (r == -ECHILD && run.status == RESTIC_NO_REPOSITORY)
+                return -ENOMEDIUM;
+        return r ?: take_config(restic, run.output, diag);
 }
 
-static int create(const Restic *restic, Diag *diag) {
+static int create(Restic *restic, Diag *diag) {
         _cleanup_(run_done) Run run = restic_command(restic, "init");
         const int r = restic_ask(restic, &run, diag);
 
-        if (r == 0)
-                job_note(restic->job,
-                         "Created the repository. Keep a copy of the secret " TRANSFER_SECRET
-                         " outside the cluster");
-        return r;
+        if (r < 0)
+                return r;
+        restic->is_new = true;
+        job_note(restic->job, "Created the repository. Keep a copy of the secret " TRANSFER_SECRET
+                              " outside the cluster");
+        return read_config(restic, diag);
 }
 
 /* Two `restic init` at once would leave a repository with two master keys. */
-static int open_or_create(const Restic *restic, Diag *diag) {
+static int open_or_create(Restic *restic, Diag *diag) {
         const Retry retry = retry_for((uint64_t)2 * ANSWER_S * US_PER_S, CREATE_PAUSE_MS);
 
         for (;;) {
@@ -222,10 +267,17 @@ int restic_begin(Restic *restic, Job *job, Diag *diag) {
 
 int restic_open(Restic *restic, Job *job, bool creates, Diag *diag) {
         int r = restic_begin(restic, job, diag);
+        bool is_known;
 
         if (r < 0)
                 return r;
-        r = creates ? open_or_create(restic, diag) : read_config(restic, diag);
+        is_known = has_had_repository(restic);
+        r = creates && !is_known ? open_or_create(restic, diag) : read_config(restic, diag);
+        if (r == -ENOMEDIUM && is_known)
+                return diag_wrap(
+                        diag, r,
+                        "cannot open the repository that has had this cluster's backups; mount its storage, or correct the secret " TRANSFER_SECRET
+                        ". If it is lost for good, run 'restic init' with that secret's variables");
         if (r == -ECHILD || r == -ETIMEDOUT || r == -ENOMEDIUM)
                 return diag_wrap(diag, r,
                                  "cannot open the repository that the secret " TRANSFER_SECRET

@@ -2,7 +2,8 @@
 #pragma once
 
 /* Runs restic on the cluster's repository. A snapshot has the tags "fleet", "unit=NAME" and
- * "data=ORIGIN", and "dump" if it has the output of BackupCommand=. */
+ * "data=ORIGIN"; "dump" if it has the output of BackupCommand=; and "restored" if its origin has begun
+ * with a restore. */
 
 #include "programs/transfer/job.h"
 #include "programs/transfer/repository/restic-output.h"
@@ -12,6 +13,7 @@ typedef struct Restic {
         Job *job;
         StrList variables;  /* NAME=VALUE, from the secret */
         char **environment; /* owned; points to these, and ends with NULL */
+        bool is_new;        /* restic_open() has created it */
 } Restic;
 
 /* restic.c */
@@ -20,7 +22,8 @@ typedef struct Restic {
 int restic_begin(Restic *restic, Job *job, Diag *diag);
 void restic_close(Restic *restic);
 
-/* restic_begin(), and check that the repository answers. With `creates`, make it if there is none. */
+/* restic_begin(), check that the repository answers, and add it to the job's news. With `creates`,
+ * make it if there is none, unless the cluster has had one at that location. */
 int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
 
 /* Is the job the oldest of the running backups? Returns 1, 0 or a negative errno. */
@@ -53,6 +56,17 @@ void locks_tidy(Job *job);
 
 /* proof.c: after a snapshot, check the repository if that is due, and add the outcome to the news. */
 void proof_run(const Restic *restic, uint64_t wait_s);
+
+/* Count a snapshot that a restore could not read as a failed check. */
+void proof_fail(const Job *job, const char *snapshot, const char *why);
+
+/* records.c */
+
+/* Replace what this record says of its backups. Fails if a backup of it has ended since it was read. */
+int records_store_backup(const DataRecord *data, const DataBackup *backup, Diag *diag);
+
+/* Have no record show a backup or a check that belongs to another repository than this open one. */
+void records_drop_foreign(const Restic *restic);
 
 /* cache.c */
 

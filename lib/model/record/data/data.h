@@ -43,6 +43,12 @@ typedef struct DataCheck {
         const char *fault; /* why it has failed, or NULL */
 } DataCheck;
 
+/* A repository of restic. Zeroed is unknown, as for the backups of 2.4.0. */
+typedef struct DataRepository {
+        const char *id;       /* restic's */
+        const char *location; /* a digest of where the secret has it, without the login */
+} DataRepository;
+
 /* The backups of the data, as its machine reports them. Times are since the epoch; 0 = none. */
 typedef struct DataBackup {
         const char *calendar; /* the unit's Backup=; NULL if none is scheduled */
@@ -51,6 +57,9 @@ typedef struct DataBackup {
         uint64_t tried_s;     /* when the last attempt has ended */
         const char *fault;    /* why that has failed, or NULL */
         DataCheck check;      /* the last one by a backup of this data */
+        /* Of the snapshot that was made or restored last; they outlast `made_s`. */
+        const char *origin; /* as in DataSnapshot; NULL if it is unknown */
+        DataRepository repository;
 } DataBackup;
 
 /* Whether the scheduled backups of some data need attention. */

@@ -33,6 +33,7 @@ static const Field part_fields[] = {
         { "made", MEMBER(TransferPart, made_s) },
         { "names", MEMBER(TransferPart, names) },
         { "newID", MEMBER(TransferPart, new_id) },
+        { "origin", MEMBER(TransferPart, origin) },
         { "snapshot", MEMBER(TransferPart, snapshot) },
         { "unit", MEMBER(TransferPart, unit), FIELD_REQUIRED },
 };
@@ -44,6 +45,7 @@ static const Field snapshot_fields[] = {
         { "hostname", MEMBER(DataSnapshot, hostname) },
         { "id", MEMBER(DataSnapshot, id), FIELD_REQUIRED },
         { "origin", MEMBER(DataSnapshot, origin), FIELD_REQUIRED },
+        { "restored", MEMBER(DataSnapshot, is_restored) },
         { "unit", MEMBER(DataSnapshot, unit), FIELD_REQUIRED },
 };
 const Schema data_snapshot_schema = { SCHEMA(DataSnapshot, snapshot_fields), "a snapshot" };
@@ -104,6 +106,8 @@ static const Field transfer_fields[] = {
         { "machine", MEMBER(TransferRecord, machine), FIELD_REQUIRED },
         { "notes", MEMBER(TransferRecord, notes) },
         { "parts", MEMBER_ARRAY(TransferRecord, parts, n_parts) },
+        { "repository", MEMBER(TransferRecord, repository.id) },
+        { "repositoryAt", MEMBER(TransferRecord, repository.location) },
         { "revision", MEMBER(TransferRecord, revision) },
         { "scheduled", MEMBER(TransferRecord, is_scheduled) },
         { "snapshots", MEMBER_ARRAY(TransferRecord, snapshots, n_snapshots),

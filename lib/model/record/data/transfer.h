@@ -65,6 +65,7 @@ typedef struct TransferPart {
         const char *from; /* another unit, whose snapshots it gets instead of its own; or NULL */
         uint64_t made_s;  /* of a restore: DataBackup.made_s from the switch on */
         StrList former; /* of an inspection: the data that `names` are a copy of, or have replaced */
+        const char *origin; /* of a restore: DataBackup.origin from the switch on */
 } TransferPart;
 DECLARE_RECORD(TransferPart, transfer_part)
 
@@ -80,7 +81,8 @@ typedef struct DataSnapshot {
         const char *origin;   /* equal in snapshots that stem from the same data */
         const char *hostname; /* or NULL */
         uint64_t at_s;
-        bool is_dump; /* it has the output of BackupCommand= */
+        bool is_dump;     /* it has the output of BackupCommand= */
+        bool is_restored; /* its origin has begun with a restore, and so not empty */
 } DataSnapshot;
 DECLARE_RECORD(DataSnapshot, data_snapshot)
 
@@ -107,7 +109,8 @@ typedef struct TransferRecord {
         StrList notes;   /* sentences for the user */
         DataSnapshot *snapshots; /* owned array, the newest last */
         size_t n_snapshots;
-        DataCheck check; /* that a backup has made, without its time */
+        DataCheck check;           /* that a backup has made, without its time */
+        DataRepository repository; /* that `machine` has opened */
 
         /* Only in the API. */
         const char *id;
