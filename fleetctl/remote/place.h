@@ -11,7 +11,7 @@
 
 /* --- former.c: the machines that units were on before, and when, for their journals. */
 
-/* A past time span during which a unit was on a machine (lib/model/entity/stays.h). Strings are owned. */
+/* A past time span during which a unit was on a machine (stays.h). Strings are owned. */
 typedef struct Former {
         char *unit;
         char *machine; /* an ID */

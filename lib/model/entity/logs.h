@@ -34,7 +34,7 @@ typedef struct LogsRequest {
         const char *fields; /* for formats that show fields: only these, at full length */
         const char *grep;   /* only entries whose message matches this pattern */
         bool follows;
-        /* Unless `to_ms` is 0, show only this time range, which is part of a stay (lib/model/entity/stays.h).
+        /* Unless `to_ms` is 0, show only this time range, which is part of a stay (stays.h).
          * Not combined with `since`, `after` or `follows`. Both times are inclusive, and since the
          * epoch. */
         uint64_t from_ms, to_ms;

@@ -357,7 +357,8 @@ class Words(CommandTest):
                                           "".join("Unit u%d.service does not exist.\n" % i for i in range(1, 1200, 2))))
         # The second list shows whether the unknown names mean units that still run.
         self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"],
-                         ["/fleet/v1/units?pages=large&unitPrefix=u", "/fleet/v1/cluster", "/fleet/v1/units?pages=large&unitPrefix=u"])
+                         ["/fleet/v1/units?pages=large&unitPrefix=u", "/fleet/v1/whoami", "/fleet/v1/cluster",
+                          "/fleet/v1/units?pages=large&unitPrefix=u"])
 
     def test_pattern_without_a_match(self):
         """A pattern without a match is reported. Otherwise it is treated like an unknown name: ignored or an error."""

@@ -122,7 +122,7 @@ class Scopes(CommandTest):
         result = self.run_raw("stop", "app@*")
         self.assertEqual((result.returncode, result.stderr.count("may still run on the lost machine")), (1, 300))
         self.assertEqual([query for query in self.queries() if "event=state" in query],
-                         ["history?sinceMs=TIME&unit=app@*&event=state&event=removed"] * 2)
+                         ["history?sinceMs=TIME&unit=app@*&event=state&event=removed"] * 3)  # the last one before it fails
 
     def test_stop_fails_if_an_old_copy_still_runs_after_the_wait(self):
         state = {"name": "db.service", "machineID": self.ids[1], "systemdActiveState": "active", "systemdSubState": "running"}
