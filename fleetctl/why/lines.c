@@ -142,7 +142,8 @@ StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expec
         char facts[UNIT_FACTS_TEXT_BYTES];
 
         if (state->is_differing && verdict.health != GROUP_FAILING)
-                return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "differs", health_why_differs };
+                return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "differs",
+                                       state->why ?: health_why_differs };
         if (verdict.health == GROUP_FAILING &&
             health_is_starting_after_failure(&(StateRecord){
                     .active = state->active, .sub = state->sub, .why = state->why }))
