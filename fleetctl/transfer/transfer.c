@@ -104,7 +104,12 @@ static void append_id(Cell *cell, const void *row) {
 }
 
 static void append_content(Cell *cell, const void *row) {
-        cell_append(cell, ((const DataSnapshot *)row)->is_dump ? "dump" : "files");
+        const DataSnapshot *snapshot = row;
+
+        if (snapshot->is_incomplete)
+                cell_append(cell, "incomplete");
+        else
+                cell_append(cell, snapshot->is_dump ? "dump" : "files");
 }
 
 static void print_snapshots(const TransferRecord *listing, bool with_header) {
@@ -284,6 +289,13 @@ static int choose_snapshot(const Request *request, TransferPart *part, const Str
                         diag, -ENOTUNIQ,
                         "the snapshots of %s stem from different data, as after an empty start or in another cluster (see ORIGIN); add the one that you want to the command",
                         latest->unit);
+        }
+        if (!named && chosen->is_incomplete) {
+                print_snapshots(&request->outcome, true);
+                return diag_set(
+                        diag, -ENODATA,
+                        "the latest snapshot of %s lacks the data behind a link; add the one that you want to the command",
+                        chosen->unit);
         }
         if (!named && chosen != latest)
                 cli_warn("The later snapshot %.*s stems from other data, as in another cluster",

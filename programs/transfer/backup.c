@@ -144,8 +144,10 @@ static int make_snapshot(Job *job, const Restic *restic, const char *origin, Dia
                 r = locks_run(restic, &run, dump_run, SNAPSHOT_WAIT_S, diag);
         } else {
                 words_add(&run.words, ".", NULL);
-                r = make_consistent_copy(job, diag)
-                            ?: locks_run(restic, &run, NULL, SNAPSHOT_WAIT_S, diag);
+                r = make_consistent_copy(job, diag);
+                if (r == 0 && links_check_source(job, &(Diag){ 0 }) < 0)
+                        words_add(&run.words, "--tag=incomplete", NULL);
+                r = r ?: locks_run(restic, &run, NULL, SNAPSHOT_WAIT_S, diag);
         }
         (void)!chdir("/");
         return r ?: take_summary(job, run.output, origin, diag);

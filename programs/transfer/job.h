@@ -281,6 +281,9 @@ void linked_separate(const Location *location, const char *aside);
 /* After places_scan_first(): fail if a place has one. */
 int links_check_source(const Job *job, Diag *diag);
 
+/* Let the links in the place's copy that lead into the folder `from` lead into `to` instead. */
+int links_redirect(const Place *place, const char *from, const char *to, Diag *diag);
+
 /* Fail if the place would have one, once its complete copy is installed. */
 int links_check_copy(const Job *job, const Place *place, Diag *diag);
 

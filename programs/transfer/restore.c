@@ -87,8 +87,25 @@ static void add_include(StrList *words, const char *name) {
         words_add(words, flag.data, NULL);
 }
 
-static int fetch(Restore *restore, const char *snapshot, const Place *place, const json_t *entry,
+/* A service's links between the other unit's folders are to lead to the corresponding ones. */
+static int adapt_links(const Job *job, const Place *place, json_t *manifest, Diag *diag) {
+        const bool is_service = quadlet_kind(job->record.parts[place->i_part].unit) == QUADLET_NONE;
+        const char *name;
+        json_t *entry;
+        int r = 0;
+
+        json_object_foreach (manifest, name, entry) {
+                const char *from = json_string_value(json_object_get(entry, "from"));
+
+                if (r == 0 && is_service && from && *from == '/' && *name == '/')
+                        r = links_redirect(place, from, name, diag);
+        }
+        return r ?: links_check_copy(job, place, diag);
+}
+
+static int fetch(Restore *restore, const char *snapshot, const Place *place, json_t *manifest,
                  Diag *diag) {
+        const json_t *entry = json_object_get(manifest, place->item.name);
         _cleanup_(run_done) Run run = restic_command(&restore->restic, "restore");
         const Path target = path_of("%s/snapshot", place_stage_path(place).text),
                    copy = place_copy(place);
@@ -106,7 +123,7 @@ static int fetch(Restore *restore, const char *snapshot, const Place *place, con
         if (r == 0 && has_holes && !restore->keeps_holes)
                 r = tree_dig_holes(copy.text, diag);
         if (r == 0 && json_object_get(entry, "from"))
-                r = links_check_copy(restore->job, place, diag);
+                r = adapt_links(restore->job, place, manifest, diag);
         r = r ?: place_check_volumes(restore->job, place, entry, PASS_LAST, diag);
         return r ?: tree_map_owners(copy.text, json_object_get(entry, "owners"), diag);
 }
@@ -200,7 +217,7 @@ static int restore_part(Restore *restore, size_t i_part, Diag *diag) {
                 const json_t *entry = json_object_get(manifest, place->item.name);
 
                 if (r == 0 && entry)
-                        r = fetch(restore, snapshot.text, place, entry, diag);
+                        r = fetch(restore, snapshot.text, place, manifest, diag);
                 else if (r == 0 && place->i_part == i_part && !place_find_outer(job, place)) {
                         job->is_partial |= place->item.folder.content == FOLDER_FILLED;
                         job_note(job, "The snapshot does not have %s, which stays as it is",

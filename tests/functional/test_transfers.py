@@ -253,6 +253,7 @@ class Backups(TransferTest):
             "staging-db.service": service(service_lines=["DynamicUser=yes", "StateDirectory=staging-db"],
                                           fleet_lines=["Data=local", "BackupKeep=days=0 last=1"]),
             "twin.service": service(service_lines=["DynamicUser=yes", "User=shop-db", "StateDirectory=shop-db"], fleet_lines=["MachineOf=shop-db.service"])})
+        self.m2.exec("ln", "-s", "/var/lib/shop-db/rows", "/var/lib/shop-db/latest").ok()
         backup, restore = (line.split() for line in re.findall(r"# fleetctl data (.*)", (TOP / "docs/guides/staging.md").read_text()))
         snapshot = re.search(r"as snapshot (\w+)", self.data(*backup).ok())[1]
         self.rows(self.m2, "shop-db").write_text("second")
@@ -261,10 +262,12 @@ class Backups(TransferTest):
         self.m2.exec("sh", "-ec", "mkdir /srv/space; touch /srv/space/table; ln -s ../../../../srv/space /var/lib/shop-db/space").ok()
         for verb in "backup", "move":
             self.assert_fails("link /var/lib/shop-db/space .*add DataPath=/srv/space", verb, "shop-db")
-        self.assert_fails("would let staging-db.service write into /srv/space", *restore)
+        self.assert_fails("lacks the data behind a link", "restore", "shop-db")
+        self.assert_fails("would let staging-db.service write into /srv/space", *restore, self.snapshots("shop-db")[1])
         restic(self.m1, "forget", self.snapshots("shop-db")[1]).ok()
         self.data(*restore).ok()
         self.assertEqual(self.m2.exec("sh", "-c", "cd /var/lib/private; cat staging-db/rows staging-db.replaced-*/rows shop-db/rows").ok(), "firsttrialsecond")
+        self.assertEqual(self.m2.exec("readlink", "/var/lib/staging-db/latest").ok(), "/var/lib/staging-db/rows\n")
         own = back_up(self.cluster, "staging-db")
         self.assertEqual(self.snapshots("shop-db"), [snapshot])
         self.assertRegex(self.data("snapshots").ok(), rf"{snapshot}.*shop-db.service.*\n{own}.*staging-db.service")

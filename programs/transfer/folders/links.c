@@ -4,6 +4,8 @@
  * that of a tablespace does, and a second unit that gets the link shares this data with the first. */
 
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/text.h"
 #include "programs/transfer/job.h"
@@ -95,6 +97,26 @@ int links_check_source(const Job *job, Diag *diag) {
                                 "the link %s leads to files outside the data; add DataPath=%s to %s",
                                 link.text, folder.text, job->record.parts[place->i_part].unit);
         return 0;
+}
+
+int links_redirect(const Place *place, const char *from, const char *to, Diag *diag) {
+        _cleanup_(strlist_done) StrList links = { 0 };
+        const Path copy = place_copy(place);
+        const int r = tree_list_links(copy.text, &links, diag);
+
+        for (size_t i = 0; r == 0 && i < links.n_items; i++) {
+                const Path link = path_of("%s%s", copy.text, links.items[i]);
+                char target[PATH_MAX];
+                struct stat st;
+
+                if (!file_read_link(AT_FDCWD, link.text, target) || !is_within(target, from))
+                        continue;
+                if (lstat(link.text, &st) < 0 || unlink(link.text) < 0 ||
+                    symlink(path_of("%s%s", to, target + strlen(from)).text, link.text) < 0 ||
+                    lchown(link.text, st.st_uid, st.st_gid) < 0)
+                        return fail_errno(diag, "redirect", link.text);
+        }
+        return r;
 }
 
 int links_check_copy(const Job *job, const Place *place, Diag *diag) {

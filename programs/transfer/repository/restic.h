@@ -2,8 +2,8 @@
 #pragma once
 
 /* Runs restic on the cluster's repository. A snapshot has the tags "fleet", "unit=NAME" and
- * "data=ORIGIN"; "dump" if it has the output of BackupCommand=; and "restored" if its origin has begun
- * with a restore. */
+ * "data=ORIGIN"; "dump" if it has the output of BackupCommand=; "incomplete" if it lacks the data
+ * behind a link; and "restored" if its origin has begun with a restore. */
 
 #include "programs/transfer/job.h"
 #include "programs/transfer/repository/restic-output.h"

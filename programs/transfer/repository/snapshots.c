@@ -28,6 +28,7 @@ static void add_snapshot(Job *job, const json_t *item, const char *unit) {
                 .hostname = json_string_value(json_object_get(item, "hostname")),
                 .at_s = restic_time_of(item),
                 .is_dump = tag_of(item, "dump"),
+                .is_incomplete = tag_of(item, "incomplete"),
                 .is_restored = tag_of(item, "restored"),
         };
 

@@ -44,6 +44,7 @@ static const Field snapshot_fields[] = {
         { "dump", MEMBER(DataSnapshot, is_dump) },
         { "hostname", MEMBER(DataSnapshot, hostname) },
         { "id", MEMBER(DataSnapshot, id), FIELD_REQUIRED },
+        { "incomplete", MEMBER(DataSnapshot, is_incomplete) },
         { "origin", MEMBER(DataSnapshot, origin), FIELD_REQUIRED },
         { "restored", MEMBER(DataSnapshot, is_restored) },
         { "unit", MEMBER(DataSnapshot, unit), FIELD_REQUIRED },

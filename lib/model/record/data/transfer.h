@@ -81,8 +81,9 @@ typedef struct DataSnapshot {
         const char *origin;   /* equal in snapshots that stem from the same data */
         const char *hostname; /* or NULL */
         uint64_t at_s;
-        bool is_dump;     /* it has the output of BackupCommand= */
-        bool is_restored; /* its origin has begun with a restore, and so not empty */
+        bool is_dump;       /* it has the output of BackupCommand= */
+        bool is_incomplete; /* it lacks data to which one of its links leads */
+        bool is_restored;   /* its origin has begun with a restore, and so not empty */
 } DataSnapshot;
 DECLARE_RECORD(DataSnapshot, data_snapshot)
 
