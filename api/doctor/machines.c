@@ -26,17 +26,21 @@ static void tag_loss(Findings *findings, const DoctorView *view, const char *id,
                                 "start the machine, or repair its network. If it is gone for good, fleetctl remove it" });
 }
 
-/* A machine that has left in order is not lost, unless units wait for it. */
-static bool is_lost(const DoctorView *view, const DoctorMachine *machine) {
+static const Event *find_loss(const DoctorView *view, const char *id) {
         FOREACH_IN_ARRAY (const Event, loss, view->losses, view->n_losses)
-                if (streq(loss->machine, machine->id) && machine->n_assignments > 0)
-                        return true;
-        return machine->is_retained || machine->n_singles > 0;
+                if (streq(loss->machine, id))
+                        return loss;
+        return NULL;
 }
 
 static void check_absent(Findings *findings, const DoctorView *view, const DoctorMachine *machine) {
-        if (!is_removed(view, machine->id) && is_lost(view, machine))
-                tag_loss(findings, view, machine->id, NULL);
+        const Event *loss = find_loss(view, machine->id);
+        /* A machine that has left in order is not lost, unless units wait for it. */
+        const bool is_lost = (loss && machine->n_assignments > 0) || machine->is_retained ||
+                             machine->n_singles > 0;
+
+        if (is_lost && !is_removed(view, machine->id))
+                tag_loss(findings, view, machine->id, loss ? loss->hostname : NULL);
         if (machine->is_retained)
                 findings_add(
                         findings, machine->id,

@@ -7,6 +7,13 @@
 #include "lib/base/text.h"
 #include "lib/model/entity/service.h"
 
+enum {
+        LOOP_RESTARTS = 3,
+        LOOP_RUN_MAX_S = 60,
+        LOOP_SLACK_S = 10,
+        AHEAD_MAX_S = 300, /* a later crash than this tells only of a wrong clock */
+};
+
 /* The launched units of a service, other than jobs. */
 typedef struct Service {
         HashNode node;
@@ -47,7 +54,17 @@ static int add_unit(HashMap *services, const DoctorView *view, const DoctorUnit 
         return 0;
 }
 
-static void add_copy(HashMap *services, const DoctorAssignment *copy) {
+/* A copy that crashes after seconds is up at nearly any moment. So it counts as healthy only when it
+ * has run twice as long as before its last crash. */
+static bool keeps_crashing(const UnitFacts *facts, uint64_t now_s) {
+        const uint64_t run_s = facts->run_ms / 1000;
+
+        return facts->n_restarts >= LOOP_RESTARTS && unit_result_is_failure(facts->result) &&
+               run_s < LOOP_RUN_MAX_S && facts->ended_s + 2 * run_s + LOOP_SLACK_S > now_s &&
+               facts->ended_s < now_s + AHEAD_MAX_S;
+}
+
+static void add_copy(HashMap *services, const DoctorView *view, const DoctorAssignment *copy) {
         Service *service = (Service *)hash_map_get(services, service_name(copy->unit->name).text);
 
         if (!service)
@@ -55,7 +72,8 @@ static void add_copy(HashMap *services, const DoctorAssignment *copy) {
         service->is_changing |= doctor_is_maintained(copy->machine);
         if (!copy->has_state)
                 return;
-        service->is_up |= health_is_up(health_judge(&copy->state, EXPECT_START).health);
+        service->is_up |= health_is_up(health_judge(&copy->state, EXPECT_START).health) &&
+                          !keeps_crashing(&copy->state.facts, view->asked_ms / 1000);
         service->copy = service->copy ?: copy;
 }
 
@@ -122,7 +140,7 @@ void check_services(Findings *findings, const DoctorView *view) {
                 return;
         }
         FOREACH_IN_ARRAY (const DoctorAssignment, copy, view->assignments, view->n_assignments)
-                add_copy(&services, copy);
+                add_copy(&services, view, copy);
         check_monitors(findings, view);
         for (size_t i = 0; i < services.n_nodes; i++)
                 if (!container_of(sorted[i], Service, node)->is_up)

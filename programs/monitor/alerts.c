@@ -64,7 +64,7 @@ static int replace(const char **text, const char *by) {
 }
 
 static int describe(Alert *alert, const Finding *finding) {
-        return replace(&alert->subject, finding->subject) ?: replace(&alert->name, finding->name)
+        return replace(&alert->subject, finding->subject) ?: replace(&alert->name, finding->name ?: alert->name)
                        ?: replace(&alert->set, finding->set) ?: replace(&alert->what, finding->what)
                        ?: replace(&alert->remedy, finding->remedy);
 }

@@ -58,6 +58,13 @@ class Alerts(AlertsTest):
         m1.fleetctl("start", "web.service").ok()
         self.expect("resolved", "service/web.service")
 
+        m1.exec("touch", "/run/crash").ok()
+        self.cluster.start({"loop.service": service("sh -c 'sleep 2; test ! -e /run/crash && exec sleep infinity'",
+                                                    service_lines=["Restart=always", "StartLimitInterval=0"])}).ok()
+        self.assertIn("exited with status 1", self.expect("firing", "service/loop.service")["service/loop.service"]["what"])
+        m1.exec("rm", "/run/crash").ok()
+        self.expect("resolved", "service/loop.service")
+
         journal = m1.journal("monitor@*")
         self.assertIn("The URL of alert-url answers with status 500", journal)
         self.assertNotIn(TOKEN, journal + m1.fleetctl("cat", "monitor@1.service").ok() + m1.exec("systemctl", "show", "monitor@1.service").ok())
