@@ -258,6 +258,7 @@ class Limited(UpdateTest):
         self.assertRegex(self.fleetctl("list-users"), r"(?s)deploy:staging.*operate\+exec:staging.*operate:staging.*view:staging")
         for flags in ["--role=admin", "--set=a"], ["--exec"], ["--role=deploy", "--set=a", "--exec"], ["--role=deploy"], ["--set="]:
             self.fleetctl("invite", "zoe", *flags, code=2)
+        self.fleetctl("invite", "kim", code=1)
         self.check_routes()
         self.check_commands()
         self.check_pages()

@@ -8,9 +8,11 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
+#include "fleetctl/client/deadline.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/base/timespan.h"
@@ -408,6 +410,26 @@ static int create_token(Client *client, TokenRequest request, PkiToken *ret_toke
         return 0;
 }
 
+/* Roles belong to keys, so a further workstation would otherwise get the whole cluster. */
+static int check_keeps_limit(Client *client, const TokenRecord *token, Diag *diag) {
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        int r;
+
+        if (token->kind != HOLDER_PERSON || role_is_limited(token->role))
+                return 0;
+        r = client_list_keys(client, &keys, diag);
+        if (is_transient(r))
+                return r;
+        FOREACH_IN_ARRAY (const KeyEntry, entry, keys.items, keys.n_items)
+                if (entry->key.revoked_s == 0 && streq_optional(entry->key.name, token->name) &&
+                    role_is_limited(entry->key.role))
+                        return diag_set(
+                                diag, -EPERM,
+                                "%s is limited to sets: give --role and --set as in fleetctl list-users, or first lift the limit with fleetctl set-role --force",
+                                token->name);
+        return 0;
+}
+
 static int create_and_print(Cli *cli, TokenRequest request) {
         _cleanup_(token_entry_done) TokenEntry entry = { 0 };
         char text[PKI_TOKEN_BYTES], date[DATE_BYTES];
@@ -422,7 +444,8 @@ static int create_and_print(Cli *cli, TokenRequest request) {
                 return cli_fail_usage(cli, r, &diag);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
-        r = create_token(cli->client, request, &token, &entry, &diag);
+        r = check_keeps_limit(cli->client, &request.token, &diag)
+                    ?: create_token(cli->client, request, &token, &entry, &diag);
         if (r == 0)
                 r = pki_address_parse(entry.authorities.items[0], &host, &port, &diag);
         if (r != 0)
