@@ -119,7 +119,8 @@ static int feed_read(Feed *feed, Client *client, Diag *diag) {
                 query.back = LOOK_BACK_REVISIONS;
         feed->seen = (FeedTally){ 0 };
         /* A limited role may no longer see the unit of the last event, so that cannot be repeated. */
-        if (feed->is_limited && feed->complete > feed->anchor) {
+        if (feed->is_limited && feed->delivered.n_events > 0) {
+                feed->complete = MAX(feed->complete, feed->anchor + 1);
                 query.after = (int64_t)(feed->anchor = feed->complete);
                 feed->delivered = (FeedTally){ 0 };
         }
