@@ -5,7 +5,7 @@ import json
 import random
 import socket
 
-from commands import await_no_traces, client, on_terminal, sleepers
+from exec_clients import await_no_traces, client, on_terminal, sleepers
 from harness import wait_for
 from podman import PodmanTest, podman
 

@@ -7,7 +7,7 @@ import random
 import re
 
 import tiers
-from commands import await_no_traces, client, on_terminal, sleepers
+from exec_clients import await_no_traces, client, on_terminal, sleepers
 from harness import BUSY, TTL_S, Machine, service, wait_for
 from joined import JoinedTest
 from ledger import BIN
