@@ -249,5 +249,6 @@ class Exec(JoinedTest):
             self.assertIn(process.wait(60), (128 + 15, 255))
         os.rename(self.m2.root / "var/lib/private/notes", self.m2.root / "var/lib/private/away")
         self.assertIn("notes.service waits for its data", self.fleetctl("run", "notes", "--", "true").err)
-        self.check_transfers_include_commands()
+        if (self.m1.root / "usr/bin/restic").exists():  # the root of Debian 13 has none
+            self.check_transfers_include_commands()
         await_no_traces(self.m2)
