@@ -180,16 +180,27 @@ int restic_is_oldest(const Job *job, Diag *diag) {
         return r ?: 1;
 }
 
-/* A new login or a final slash leads to the same place. */
-static Path digest_location(const Restic *restic) {
+/* Returns the place without its login. */
+static const char *find_location(const Restic *restic) {
         const char *place = "";
-        size_t n_bytes;
 
         FOREACH_IN_ARRAY (char *, variable, restic->variables.items, restic->variables.n_items)
                 if (begins_with(*variable, "RESTIC_REPOSITORY=") ||
                     begins_with(*variable, "RESTIC_REPOSITORY_FILE="))
                         place = (strrchr(*variable, '@') ?: strchr(*variable, '=')) + 1;
-        n_bytes = strlen(place);
+        return place;
+}
+
+/* A folder is empty while its share is not mounted, so that proves nothing. A server's answer does. */
+static bool is_folder(const Restic *restic) {
+        return *find_location(restic) == '/' || begins_with(find_location(restic), "local:");
+}
+
+/* A new login or a final slash leads to the same place. */
+static Path digest_location(const Restic *restic) {
+        const char *place = find_location(restic);
+        size_t n_bytes = strlen(place);
+
         while (n_bytes > 0 && place[n_bytes - 1] == '/')
                 n_bytes--;
         return path_of("%016" PRIx64, text_digest(1, place, n_bytes));
@@ -272,7 +283,8 @@ int restic_open(Restic *restic, Job *job, bool creates, Diag *diag) {
         if (r < 0)
                 return r;
         is_known = has_had_repository(restic);
-        r = creates && !is_known ? open_or_create(restic, diag) : read_config(restic, diag);
+        r = creates && !(is_known && is_folder(restic)) ? open_or_create(restic, diag)
+                                                        : read_config(restic, diag);
         if (r == -ENOMEDIUM && is_known)
                 return diag_wrap(
                         diag, r,

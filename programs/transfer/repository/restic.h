@@ -23,7 +23,7 @@ int restic_begin(Restic *restic, Job *job, Diag *diag);
 void restic_close(Restic *restic);
 
 /* restic_begin(), check that the repository answers, and add it to the job's news. With `creates`,
- * make it if there is none, unless the cluster has had one at that location. */
+ * make it if there is none, unless it is a folder in which the cluster has had one. */
 int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
 
 /* Is the job the oldest of the running backups? Returns 1, 0 or a negative errno. */
