@@ -80,10 +80,11 @@ typedef struct AgentStats {
 
 /* Create an agent for a host that has not been started. Registry and host are borrowed and must
  * outlive the agent. Returns 0 or -ENOMEM. */
-int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOptions *options);
+[[nodiscard]] int agent_new(Agent **ret_agent, Registry *registry, Host *host,
+                            const AgentOptions *options);
 
 /* Start the host and begin work. Returns 0, -ENOMEM, or the error of host_start(). */
-int agent_start(Agent *agent);
+[[nodiscard]] int agent_start(Agent *agent);
 
 /* Set the lease to report on (see agent/member/membership.h); 0 = none at the moment. `revision` is
  * the revision of the machine's record on that lease. A machine that had no lease before starts
@@ -105,14 +106,14 @@ void agent_set_alone_from(Agent *agent, uint64_t until_us);
 
 /* This run accepts a store that an earlier one has found emptied or restored. The agent notes that
  * there, once. Returns 0 or -ENOMEM. */
-int agent_note_restore(Agent *agent);
+[[nodiscard]] int agent_note_restore(Agent *agent);
 
 /* Tell the agent that the lease cannot expire before `until_us` (env_now_us()); `ttl_us` is its TTL.
  * The agent stops its Exclusive units shortly before that, unless a later call extends the time. */
 void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us);
 
 /* Replace AgentOptions.boot. Returns 0 or -ENOMEM. */
-int agent_set_boot_rules(Agent *agent, const AgentBootRules *rules);
+[[nodiscard]] int agent_set_boot_rules(Agent *agent, const AgentBootRules *rules);
 
 /* Do the units run by the schedule on disk, because the store has not answered since the boot? */
 bool agent_runs_from_copy(const Agent *agent);
@@ -136,7 +137,7 @@ uint64_t agent_count_late(const Agent *agent);
 /* List what the agent knows of each unit, sorted by name, for a state dump. The caller frees the
  * array; its strings are borrowed and valid until control returns to the loop. Returns 0 or
  * -ENOMEM. */
-int agent_dump(const Agent *agent, DumpUnit **ret_units, size_t *ret_n_units);
+[[nodiscard]] int agent_dump(const Agent *agent, DumpUnit **ret_units, size_t *ret_n_units);
 
 /* Leave the cluster; the machine's record must already say so. No unit starts here any more, and each
  * unit stops once it runs on another machine. When all remaining units have no other machine, or have

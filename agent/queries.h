@@ -13,7 +13,8 @@ enum { AGENT_USAGES_MAX = 2048 }; /* most units listed; fits a record even with 
 /* Fill an empty list, sorted, which the caller frees even after an error. `root` is as for
  * lib/host/memory-use.h. Units of a user's service manager (`is_user`) are not measured. Returns 0
  * or -ENOMEM. */
-int agent_usages(const Agent *agent, const char *root, bool is_user, Usages *ret_usages);
+[[nodiscard]] int agent_usages(const Agent *agent, const char *root, bool is_user,
+                               Usages *ret_usages);
 
 /* health/unstarted.c: the units that an unhealthy machine offers to other machines. It still starts
  * them as soon as it can, because the leader moves only those that fit elsewhere. If the machine

@@ -73,12 +73,11 @@ static int access_add(Access *access, AccessRule rule, const char *name) {
         return 0;
 }
 
-static int parse_rule(char *line, unsigned number, void *userdata, Diag *diag) {
+static int parse_rule(char *line, unsigned, void *userdata, Diag *diag) {
         AccessRule rule = { .kind = HTTP_PEER_ANONYMOUS };
         char *name = NULL;
         int r = 0;
 
-        (void)number;
         if (skip(&line, "cert:"))
                 rule.kind = HTTP_PEER_CERT;
         else if (skip(&line, "user:"))

@@ -27,13 +27,14 @@ typedef struct Access {
 
 /* Parse the text of the file at `path`; it is modified, and must have a NUL at text[n_bytes]. Returns
  * 0, -ENOMEM, or -EINVAL with a message that names the line. */
-int access_parse(Access *ret_access, const char *path, char *text, size_t n_bytes, Diag *diag);
+[[nodiscard]] int access_parse(Access *ret_access, const char *path, char *text, size_t n_bytes,
+                               Diag *diag);
 
 /* Free the members and zero them. */
 void access_done(Access *access);
 
 /* Hash the rules, regardless of their order and of comments. Returns 0 or -ENOMEM. */
-int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
+[[nodiscard]] int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
 
 /* The highest role among the rules that match the client, or ROLE_NONE if any of them says "none". The
  * role that the cluster has recorded for the client's key counts as one more rule. A client whose key

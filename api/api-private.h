@@ -285,8 +285,8 @@ int api_call_reply_as(ApiCall *call, int status, const char *content_type, const
 int api_call_error(ApiCall *call, int status, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 /* Answer 200 with this JSON, or with a value of this schema, and end the call. */
-int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
-int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
+[[nodiscard]] int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
+[[nodiscard]] int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
 /* Begin a 200 answer of JSON lines, to be sent with http_reply_piece(). The call stays open. */
 void api_call_begin_lines(ApiCall *call);
 /* Answer a failure, without asking ApiHandler.fail, and end the call. */
@@ -297,19 +297,19 @@ int api_call_give_up(ApiCall *call, int status);
 void api_call_proceed(ApiCall *call, int status);
 
 /* Steps. Read, then run `then`. A failure answers and ends the call. */
-int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
+[[nodiscard]] int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
 /* Like api_call_read(), for the one record with this key. */
-int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then);
+[[nodiscard]] int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then);
 /* Read all pages of a range, whose strings except `after` must outlive the scan, then run `then`. */
-int api_call_scan(ApiCall *call, ApiScan scan);
+[[nodiscard]] int api_call_scan(ApiCall *call, ApiScan scan);
 /* Read the IDs of all machines into call->machines, then run `then`. Once per call. */
-int api_call_read_machines(ApiCall *call, ApiStep then);
+[[nodiscard]] int api_call_read_machines(ApiCall *call, ApiStep then);
 /* Read `n_items` items, then run `then`; at once if there are no items. */
-int api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
-                   ApiStep then);
+[[nodiscard]] int api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range,
+                                 ApiFetchTake take, ApiStep then);
 /* Commit call->write, then run `then`. Failures other than those of ApiWriteStep answer and end the
  * call. */
-int api_call_write(ApiCall *call, ApiWriteStep then);
+[[nodiscard]] int api_call_write(ApiCall *call, ApiWriteStep then);
 
 /* A key in the form of tokens and RegistryRange.after: "UNIT", "MACHINE" or "MACHINE/UNIT". The caller
  * frees it; NULL = out of memory. */
@@ -322,7 +322,7 @@ static inline const Record *api_page_record(const RegistryPage *page) {
 
 /* Parse the unit file in the record that was read. `*file` stays as it is if the record is missing or
  * damaged, or is not a unit file. Returns 0 or -ENOMEM. */
-int api_page_parse(const RegistryPage *page, UnitFile **file);
+[[nodiscard]] int api_page_parse(const RegistryPage *page, UnitFile **file);
 
 /* The callback for call->request: runs call->request_then with any outcome. */
 void api_call_on_request(StoreRequest *request, int status, const StoreReply *reply);
@@ -332,19 +332,19 @@ void api_call_on_request(StoreRequest *request, int status, const StoreReply *re
  * starts by reading again, so it must cope with finding its own change.
  *
  * Run the first of up to API_ATTEMPTS_MAX attempts. */
-int api_call_attempt(ApiCall *call);
+[[nodiscard]] int api_call_attempt(ApiCall *call);
 /* Begin call->write. It will commit only if the store is not closed, and the update in call->owner, if
  * any, is unchanged. Not a step. */
 void api_call_begin_write(ApiCall *call);
 /* Commit call->write, and run `then` if that succeeds; or retry. */
-int api_call_save(ApiCall *call, ApiStep then);
+[[nodiscard]] int api_call_save(ApiCall *call, ApiStep then);
 /* Commit call->write, unless it is empty, and answer 204; or retry. */
-int api_call_commit(ApiCall *call);
+[[nodiscard]] int api_call_commit(ApiCall *call);
 /* Run the next attempt. If none is left, answer `status` as the failure. */
-int api_call_retry(ApiCall *call, int status);
+[[nodiscard]] int api_call_retry(ApiCall *call, int status);
 /* An ApiHandler.fail for attempts that make several reads at one revision: retries if that revision
  * was compacted in the meantime. */
-int api_call_retry_if_compacted(ApiCall *call, int status);
+[[nodiscard]] int api_call_retry_if_compacted(ApiCall *call, int status);
 
 /* For code that issues reads: pins call->revision to the first page that a consistent call gets. */
 void api_call_note_page(ApiCall *call, const RegistryPage *page);
@@ -381,7 +381,7 @@ void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what)
 void api_call_log_refusal(ApiCall *call, const char *why);
 
 /* Answer with this status and message, log that as a refusal, and end the call. */
-int api_call_refuse(ApiCall *call, int status, const char *why);
+[[nodiscard]] int api_call_refuse(ApiCall *call, int status, const char *why);
 
 /* Is the client's name verified, so that records name it as their author? With access.conf or a
  * certificate it is. */
@@ -389,7 +389,7 @@ bool api_names_author(const Api *api, const HttpExchange *exchange);
 
 /* If api_names_author(), replace the author that the client claims with its authenticated name. `*by`
  * is owned, or NULL. The call must still have its exchange. Returns 0 or -ENOMEM. */
-int api_call_name_author(const ApiCall *call, const char **by);
+[[nodiscard]] int api_call_name_author(const ApiCall *call, const char **by);
 
 /* Write the request's author for the history: the client's name or, if that is not verified
  * (api_names_author()), the value of the header Fleet-Author. */
@@ -421,13 +421,13 @@ typedef struct LevelNeed {
 
 /* A step: run `then` if the machines have the level, at once for FEATURE_NONE. Otherwise answer 409
  * with the machines to upgrade, and end the call. Records that cannot be read do not count. */
-int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
+[[nodiscard]] int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
 
 /* units/updates.c: refuses requests from clients that no longer own their update */
 
 /* A step, the first of an attempt: if the query names an update, and a term of ownership that has
  * ended, answer 410. Otherwise set call->owner, and run `then`. */
-int api_call_check_owner(ApiCall *call, ApiStep then);
+[[nodiscard]] int api_call_check_owner(ApiCall *call, ApiStep then);
 
 /* state/local.c: what this machine knows of its units without the store */
 
@@ -437,8 +437,8 @@ bool api_local_is_asked(const HttpExchange *exchange);
 /* Set `ret_name` (borrowed) to the name in `names` of a unit that fleet has not loaded here, or to
  * NULL. Without `must_be_loaded`, units that are scheduled here count as loaded. Returns 0, or an error
  * for api_local_fail(). */
-int api_local_find_foreign(const Api *api, const StrList *names, bool must_be_loaded,
-                           const char **ret_name);
+[[nodiscard]] int api_local_find_foreign(const Api *api, const StrList *names, bool must_be_loaded,
+                                         const char **ret_name);
 
 /* Answer an error from api_local_find_foreign(), and end the call. */
-int api_local_fail(ApiCall *call, int error);
+[[nodiscard]] int api_local_fail(ApiCall *call, int error);

@@ -70,7 +70,7 @@ typedef struct ApiOptions {
 } ApiOptions;
 
 /* Create the API. `registry` is borrowed and must outlive it. Returns 0 or -ENOMEM. */
-int api_new(Api **ret_api, Registry *registry, const ApiOptions *options);
+[[nodiscard]] int api_new(Api **ret_api, Registry *registry, const ApiOptions *options);
 
 /* Set whether this machine is a member of the cluster and can reach the store. If not, requests are
  * answered with 503 (section 4.1 of tests/compatibility.md), except those that this machine can

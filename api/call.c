@@ -175,10 +175,9 @@ size_t api_call_body_bytes(const ApiCall *call) {
 
 /* Life cycle */
 
-static void on_client_gone(HttpExchange *exchange, void *userdata) {
+static void on_client_gone(HttpExchange *, void *userdata) {
         ApiCall *call = userdata;
 
-        (void)exchange;
         call->exchange = NULL;
         api_call_cancel(call);
 }

@@ -11,10 +11,8 @@
 #include "lib/model/routes.h"
 #include "lib/registry/follow.h"
 
-enum {
-        LIST_TIMEOUT_US = 20 * US_PER_S,
-        HOLD_US = 60 * US_PER_S, /* the longest wait for a change */
-};
+constexpr uint64_t LIST_TIMEOUT_US = 20 * US_PER_S;
+constexpr uint64_t HOLD_US = 60 * US_PER_S; /* the longest wait for a change */
 
 typedef struct DomainsCall {
         ApiCall call;

@@ -85,12 +85,12 @@ static void on_verdict(LoopIo *io) {
         if (n < 0 && errno == EAGAIN)
                 return;
         if (n <= 0 || error_decode(text, (size_t)n, &status, &message) < 0 || status == 0)
-                (void)api_call_error(&exec->call, 500,
-                                     "fleet-exec has failed; see there: journalctl -t fleet-exec");
+                api_call_error(&exec->call, 500,
+                               "fleet-exec has failed; see there: journalctl -t fleet-exec");
         else if (status == 403)
                 (void)api_call_refuse(&exec->call, status, message ?: "");
         else if (status != EXEC_STATUS_ACCEPTED)
-                (void)api_call_error(&exec->call, status, "%s", message ?: "");
+                api_call_error(&exec->call, status, "%s", message ?: "");
         else if (hand_over(exec) < 0)
                 on_helper_end(io);
 }

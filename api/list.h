@@ -18,7 +18,8 @@ typedef struct PageToken {
 /* Free the members. */
 void page_token_done(PageToken *token);
 /* Decode a token. Returns 0; -EINVAL, with the message of fleet 1.0 in `diag`; or -ENOMEM. */
-int page_token_decode(const char *text, uint16_t limit, PageToken *ret_token, Diag *diag);
+[[nodiscard]] int page_token_decode(const char *text, uint16_t limit, PageToken *ret_token,
+                                    Diag *diag);
 /* Encode the token of the page that follows `after`. The caller frees it; NULL = out of memory. */
 char *page_token_encode(uint16_t limit, int64_t revision, const char *after);
 
@@ -66,7 +67,7 @@ bool list_parameter_is(const HttpExchange *exchange, const char *name, const cha
 
 /* A step: read the records of the page that the token names, then run `then`; or answer, if there are
  * none. RECORD_UNIT is filtered by `unit_prefix`, all other kinds by `machine_prefix`. */
-int list_read(ListCall *list, RecordKind kind, ApiReadStep then);
+[[nodiscard]] int list_read(ListCall *list, RecordKind kind, ApiReadStep then);
 
 /* The range of records of `kind` for the same units or machines as this page, up to the key `last`. */
 RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last);
@@ -76,7 +77,7 @@ size_t list_cut(const ListCall *list, const RegistryPage *page);
 
 /* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
  * key, at the call's revision. */
-int list_reply(ListCall *list, Page page, const char *last);
+[[nodiscard]] int list_reply(ListCall *list, Page page, const char *last);
 
 /* A state record as the API shows it. Borrows from the record. */
 UnitState list_state_of(const Record *record);
@@ -92,4 +93,4 @@ const char *list_machine_of(const PlacementRecord *placement);
 
 /* Add a current/ or secret/ record to a list of secrets. All current/ records must come first. Returns
  * 0 or -ENOMEM. */
-int list_take_secret(SecretList *list, const Record *record);
+[[nodiscard]] int list_take_secret(SecretList *list, const Record *record);

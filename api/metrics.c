@@ -10,7 +10,8 @@
 #include "lib/base/metrics.h"
 #include "lib/store/space.h"
 
-enum { METRICS_MAX_BYTES = 2 * 1024 * 1024, METRICS_SPACE_AGE_US = 5 * US_PER_S };
+enum { METRICS_MAX_BYTES = 2 * 1024 * 1024 };
+constexpr uint64_t METRICS_SPACE_AGE_US = 5 * US_PER_S;
 
 static int append_requests(Buf *out, const Api *api) {
         static const char *const classes[_API_CLASS_MAX] = {

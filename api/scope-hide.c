@@ -143,12 +143,11 @@ static int hide_in_pause(const ApiCall *call, void *value) {
 
 /* Keeps the times of restores, which commands check. That machines are not back since
  * one stays known, too: it keeps a unit from starting on empty data. */
-static int hide_in_cluster(const ApiCall *call, void *value) {
+static int hide_in_cluster(const ApiCall *, void *value) {
         ClusterRecord *cluster = value;
         ClusterRecord bare = { .epoch = cluster->epoch, .restored_s = cluster->restored_s };
         const int r = cluster->awaited.n_items > 0 ? strlist_add(&bare.awaited, "(hidden)") : 0;
 
-        (void)call;
         cluster_record_done(cluster);
         *cluster = bare;
         return r;

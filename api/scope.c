@@ -26,8 +26,8 @@ bool api_call_may_exec(const ApiCall *call, const char *unit) {
 static Diag describe_refusal(const ApiCall *call, const char *name) {
         Diag why;
 
-        (void)diag_set(&why, 0, "the role %s of %s does not cover %.256s",
-                       role_to_string(role_without_sets(call->scope.role)), call->user, name);
+        diag_set(&why, 0, "the role %s of %s does not cover %.256s",
+                 role_to_string(role_without_sets(call->scope.role)), call->user, name);
         return why;
 }
 
@@ -47,10 +47,9 @@ static int start(ApiCall *call) {
         Diag why;
 
         if ((flags & ROUTE_EXEC) && !call->scope.may_exec) {
-                (void)diag_set(
-                        &why, 0,
-                        "%s may not use exec and run: ask an admin for the permission --exec",
-                        call->user);
+                diag_set(&why, 0,
+                         "%s may not use exec and run: ask an admin for the permission --exec",
+                         call->user);
                 return api_call_refuse(call, 403, why.message);
         }
         if (call->name && (flags & ROUTE_BY_SET) && !api_call_sees_set(call, call->name))

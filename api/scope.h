@@ -10,20 +10,20 @@
 /* scope.c: confines the limited roles to their sets */
 
 /* A step: fill in call->scope, refuse a name outside of it, and run the handler's first step. */
-int api_call_enter_scope(ApiCall *call, unsigned route_flags);
+[[nodiscard]] int api_call_enter_scope(ApiCall *call, unsigned route_flags);
 
 /* For streams: does this change of a record add a unit to the scope, or take one out? */
 bool api_call_scope_is_outdated(const ApiCall *call, const Record *record);
 
 /* A step: read the sets and their units again, then run `then`. The machines stay. */
-int api_call_read_scope(ApiCall *call, ApiStep then);
+[[nodiscard]] int api_call_read_scope(ApiCall *call, ApiStep then);
 
 /* May the client run commands in this unit? An admin may, and a person whose key has `exec` and the
  * unit's set. The route needs ROUTE_BY_UNITS | ROUTE_EXEC. */
 bool api_call_may_exec(const ApiCall *call, const char *unit);
 
 /* Answer 403 for a unit or set that the client may not see, log that, and end the call. */
-int api_call_refuse_scope(ApiCall *call, const char *name);
+[[nodiscard]] int api_call_refuse_scope(ApiCall *call, const char *name);
 
 /* scope-sees.c: what is within the scope */
 
@@ -52,10 +52,11 @@ bool api_scope_has_template(const ApiScope *scope, const char *unit);
 /* scope-hide.c: keeps other units, and machines, out of the replies to these roles */
 
 /* Encode a reply into the empty `ret_body`, without them. Returns 0 or a negative errno. */
-int api_call_encode(const ApiCall *call, const Schema *schema, const void *value, Buf *ret_body);
+[[nodiscard]] int api_call_encode(const ApiCall *call, const Schema *schema, const void *value,
+                                  Buf *ret_body);
 
 /* Replace the names of such units in the owned `*text`, which may be NULL. Returns 0 or -ENOMEM. */
-int api_call_hide_in_text(const ApiCall *call, const char **text);
+[[nodiscard]] int api_call_hide_in_text(const ApiCall *call, const char **text);
 
 /* What the client may know of the leader's reason for not placing a unit: `why`, or a static text. */
 const char *api_call_hide_placement(const ApiCall *call, const char *why);

@@ -147,11 +147,10 @@ static void list_file_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ RECORD_FILE, .unit = secrets_of(call)->files.items[i] };
 }
 
-static int list_file_take(ApiCall *call, size_t i, const RegistryPage *page) {
+static int list_file_take(ApiCall *call, size_t, const RegistryPage *page) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const int r = api_page_parse(page, &file);
 
-        (void)i;
         return file ? secret_names(file, &secrets_of(call)->used) : r;
 }
 
@@ -164,10 +163,9 @@ static void list_unit_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ RECORD_UNIT, .unit = call->scope.units.items[i] };
 }
 
-static int list_unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
+static int list_unit_take(ApiCall *call, size_t, const RegistryPage *page) {
         const Record *record = api_page_record(page);
 
-        (void)i;
         if (!record || record->is_bad)
                 return 0;
         return strlist_add_once(&secrets_of(call)->files, record->unit.file);
@@ -312,11 +310,10 @@ static int encrypt_value(ValueCall *set) {
 }
 
 /* Runs in the cipher's child process. Takes constant time, so as not to reveal a matching prefix. */
-static int compare_value(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+static int compare_value(const void *value, size_t n_bytes, void *userdata, Diag *) {
         const ValueCall *set = userdata;
         volatile uint8_t difference = n_bytes != set->n_bytes;
 
-        (void)diag;
         for (size_t i = 0; i < n_bytes && i < set->n_bytes; i++)
                 difference |= ((const uint8_t *)value)[i] ^ set->value[i];
         return difference ? -ESTALE : 0;

@@ -10,10 +10,9 @@
 
 #include "engine/term.h"
 
-enum {
-        CATCH_UP_FRESH_US = US_PER_S, /* a list of at most this age needs no catching up */
-        CATCH_UP_MAX_US = 5 * US_PER_S,
-};
+constexpr uint64_t CATCH_UP_FRESH_US =
+        US_PER_S; /* a list of at most this age needs no catching up */
+constexpr uint64_t CATCH_UP_MAX_US = 5 * US_PER_S;
 
 typedef struct CatchUp CatchUp;
 

@@ -29,13 +29,12 @@
 #include "lib/model/cluster-ttl.h"
 #include "lib/store/load.h"
 
-enum {
-        /* Candidates wait up to this long, and longer if they are many, so that most of them hear of
-         * the winner before they write. */
-        ELECTION_SPREAD_US = 30 * US_PER_MS,
-        ELECTION_STANDBY_US = US_PER_S, /* other candidates wait this much longer for a standby */
-        ELECTION_RETRY_US = 600 * US_PER_MS, /* delay after the first failed attempt */
-};
+/* Candidates wait up to this long, and longer if they are many, so that most of them hear of
+ * the winner before they write. */
+constexpr uint64_t ELECTION_SPREAD_US = 30 * US_PER_MS;
+constexpr uint64_t ELECTION_STANDBY_US =
+        US_PER_S; /* other candidates wait this much longer for a standby */
+constexpr uint64_t ELECTION_RETRY_US = 600 * US_PER_MS; /* delay after the first failed attempt */
 
 static const RecordKey leader_key = { .kind = RECORD_LEADER };
 
@@ -194,11 +193,9 @@ static bool election_has_stale_record(const Election *election) {
 
 /* The status is ignored, because the watch reports what the leader's record has become. Until then,
  * the write's comparison would refuse a second write. */
-static void on_rewritten(RegistryWrite *write, int status, int64_t revision) {
+static void on_rewritten(RegistryWrite *write, int, int64_t) {
         Election *election = container_of(write, Election, write);
 
-        (void)status;
-        (void)revision;
         if (election->is_closing && election_has_stale_record(election))
                 election_remove(election);
         else if (election->fence > 0)

@@ -46,8 +46,8 @@ struct Election {
 };
 
 /* Follow engine/leader; run for leader when it is absent and a lease is set. Returns 0 or -ENOMEM. */
-int election_start(Election *election, Registry *registry, const char *machine, bool is_disabled,
-                   ElectionFn fn);
+[[nodiscard]] int election_start(Election *election, Registry *registry, const char *machine,
+                                 bool is_disabled, ElectionFn fn);
 
 /* Allow or forbid standing for election. A leader that is forbidden resigns. */
 void election_set_disabled(Election *election, bool is_disabled);

@@ -65,7 +65,7 @@ typedef struct EngineStats {
 
 /* Create an engine, which follows engine/leader from then on. `registry` is borrowed and must
  * outlive it. Returns 0 or -ENOMEM. */
-int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options);
+[[nodiscard]] int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options);
 
 /* Allow or forbid standing for leader (disable_engine). A leader that is forbidden resigns, and
  * another machine is elected at once. */

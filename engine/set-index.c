@@ -18,9 +18,9 @@
 enum {
         /* Delay the index, per unit in the cluster: a new leader has more urgent requests. */
         DELAY_US_PER_UNIT = 50,
-        RETRY_US = 30 * US_PER_S,
         REPAIRS_MAX = 100, /* most entries written or removed in one transaction */
 };
+constexpr uint64_t RETRY_US = 30 * US_PER_S;
 
 typedef enum IndexState {
         INDEX_STOPPED, /* not begun in this term */

@@ -6,10 +6,8 @@
 
 #include "engine/view/cluster.h"
 
-enum {
-        STANDBY_UNITS = 10000, /* units needed for a standby; it stays down to half as many */
-        STANDBY_CHOICE_US = 10 * US_PER_S, /* how often the leader chooses */
-};
+enum { STANDBY_UNITS = 10000 }; /* units needed for a standby; it stays down to half as many */
+constexpr uint64_t STANDBY_CHOICE_US = 10 * US_PER_S; /* how often the leader chooses */
 
 /* Returns the ID of the standby, borrowed from the view, or NULL for none. `named` is the present
  * standby, or NULL; it is kept as long as it qualifies. `n_units` is STANDBY_UNITS, except in tests. */

@@ -125,7 +125,7 @@ void engine_scan_later(Engine *engine);
 void engine_follow_init(Engine *engine);
 
 /* Begin to follow the records. Returns 0 or -ENOMEM. */
-int engine_follow_start(Engine *engine);
+[[nodiscard]] int engine_follow_start(Engine *engine);
 
 /* Stop following the records; the view is given up, but not freed. */
 void engine_follow_stop(Engine *engine);

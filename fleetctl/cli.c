@@ -57,7 +57,7 @@ static bool lacks_double_letter(const char *typed, const char *name) {
 int cli_unknown_command(const char *name, Diag *diag) {
         Suggestions near = { .typed = name, .n_typed = strlen(name) };
 
-        (void)diag_set(diag, -EINVAL, "unknown command \"%s\" for \"fleetctl\"", name);
+        diag_set(diag, -EINVAL, "unknown command \"%s\" for \"fleetctl\"", name);
         if (habit_append(NULL, name, near.n_typed, diag))
                 return -EINVAL;
 

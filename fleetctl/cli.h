@@ -49,37 +49,37 @@ void cli_done(Cli *cli);
 /* Read the environment, then `words` (argv without the program name). Returns 0, or
  * -EINVAL with a message. `cli->command` is set as soon as the command is known, even if parsing
  * then fails. */
-int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag);
+[[nodiscard]] int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag);
 
 /* Write the message for an unknown command, with suggestions. Returns -EINVAL. */
-int cli_unknown_command(const char *name, Diag *diag);
+[[nodiscard]] int cli_unknown_command(const char *name, Diag *diag);
 
 /* Print what is wrong with the command line and where to find help. Returns EXIT_USAGE. */
-int cli_fail_usage(const Cli *cli, int error, const Diag *diag);
+[[nodiscard]] int cli_fail_usage(const Cli *cli, int error, const Diag *diag);
 
 /* Print that the number of arguments is wrong, an example, and where to find help. Returns the
  * command's `args_exit`. */
-int cli_fail_arguments(const Command *command);
+[[nodiscard]] int cli_fail_arguments(const Command *command);
 
 /* Is an endpoint, a tunnel or a TLS file set? Such settings take precedence over the default login. */
 bool cli_has_own_target(const Cli *cli);
 
 /* Create `cli->client`, unless it exists, with the login that applies. Returns 0, or a negative
  * errno after printing the error. */
-int cli_connect(Cli *cli);
+[[nodiscard]] int cli_connect(Cli *cli);
 
 /* Create `cli->ssh`, unless it exists. Returns 0, or a negative errno with a message. */
-int cli_ssh(Cli *cli, Diag *diag);
+[[nodiscard]] int cli_ssh(Cli *cli, Diag *diag);
 
 /* Print a line on stderr. Returns EXIT_FAILED. */
-int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[nodiscard]] int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Print a line on stderr, after "warning: ". */
 void cli_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* cli_fail() with "<context>: <cause>". The cause is the message in `diag` or, if that is empty,
  * the description of `error` (a negative errno). */
-int cli_fail_because(const char *context, int error, const Diag *diag);
+[[nodiscard]] int cli_fail_because(const char *context, int error, const Diag *diag);
 
 /* As cli_fail_because(), but escapes control characters: the message may quote the server. */
-int cli_fail_escaped(const char *context, int error, const Diag *diag);
+[[nodiscard]] int cli_fail_escaped(const char *context, int error, const Diag *diag);

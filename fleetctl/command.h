@@ -96,7 +96,7 @@ void help_print_command(const Command *command);
 
 /* Format a flag as the user types it: "-l, --full" or "--fields=LIST". Returns what snprintf(3)
  * returns. */
-int help_format_flag(const Flag *flag, char *text, size_t n_bytes);
+[[nodiscard]] int help_format_flag(const Flag *flag, char *text, size_t n_bytes);
 
 /* The commands, defined in commands/. */
 extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_restart, cmd_scale,

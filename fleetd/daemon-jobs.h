@@ -12,15 +12,15 @@
 
 /* Check the state on disk. Call daemon_make_state() before the store is made, daemon_start_state() once
  * the registry knows the epoch (both return 0 or -ENOMEM), and stop before closing the store. */
-int daemon_make_state(Daemon *daemon, bool has_builtin);
-int daemon_start_state(Daemon *daemon);
+[[nodiscard]] int daemon_make_state(Daemon *daemon, bool has_builtin);
+[[nodiscard]] int daemon_start_state(Daemon *daemon);
 void daemon_stop_state(Daemon *daemon);
 
 /* Check the state again if a file has changed or `is_urgent`. Also keeps the witness file current. */
 void daemon_check_state(Daemon *daemon, bool is_urgent);
 
 /* Implements BuiltinOptions.check: may the built-in store's file be used? */
-int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
+[[nodiscard]] int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
 
 /* Implements BuiltinOptions.committed: notes the position in the witness file. */
 void daemon_note_builtin(BuiltinPosition position, void *userdata);
@@ -64,11 +64,11 @@ void daemon_delete_backups(const Daemon *daemon);
 
 /* Replace the built-in store's file by the one that `fleetd restore` has prepared, if there is one.
  * Returns 0 or a negative errno; logs errors. */
-int daemon_take_restored_store(void);
+[[nodiscard]] int daemon_take_restored_store(void);
 
 /* On a machine that has joined by token, reject a store whose epoch (raised by each restore) is lower
  * than the last one known. Returns 0 or -ENOMEM. */
-int daemon_start_epoch(Daemon *daemon);
+[[nodiscard]] int daemon_start_epoch(Daemon *daemon);
 
 /* Find out, when due, whether this machine's store was restored elsewhere (cheap); or stop that. */
 void daemon_check_succession(Daemon *daemon);

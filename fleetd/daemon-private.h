@@ -98,24 +98,25 @@ struct Daemon {
 void daemon_close(Daemon *daemon, int exit_code);
 
 /* Make a server for the API, without a socket. Returns 0 or -ENOMEM. */
-int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server);
+[[nodiscard]] int daemon_make_server(Daemon *daemon, unsigned max_connections,
+                                     HttpServer **ret_server);
 
 /* Serve on every listening stream socket that the service manager passed (sd_listen_fds(3)), and on
  * no other. Descriptors that cannot be served are logged and closed. Makes `link` a symbolic link
  * to the first unix socket, by which fleet-admin finds this daemon. Returns the number of sockets
  * served, or a negative errno. */
-int listen_inherited(HttpServer *server, const char *link);
+[[nodiscard]] int listen_inherited(HttpServer *server, const char *link);
 
 /* Serve at an address of the configuration, which the machine need not have yet. Returns 0 or a
  * negative errno. */
-int listen_at(HttpServer *server, const char *address);
+[[nodiscard]] int listen_at(HttpServer *server, const char *address);
 
 /* With keep_schedule, create the object that saves the schedule on disk, and add it to `options`;
  * otherwise delete the saved schedule. Returns 0 or -ENOMEM. */
-int daemon_make_disk(Daemon *daemon, AgentOptions *options);
+[[nodiscard]] int daemon_make_disk(Daemon *daemon, AgentOptions *options);
 
 /* Likewise for the records of data. `*ret_text` must be NULL; the caller frees it after agent_new(). */
-int daemon_make_data_disk(Daemon *daemon, AgentOptions *options, char **ret_text);
+[[nodiscard]] int daemon_make_data_disk(Daemon *daemon, AgentOptions *options, char **ret_text);
 
 /* Free both, and end their child processes. */
 void daemon_free_disks(Daemon *daemon);

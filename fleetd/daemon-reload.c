@@ -81,12 +81,11 @@ static int reload(Daemon *daemon, Diag *diag) {
         return 0;
 }
 
-static void on_files_read(size_t n_bytes, void *userdata) {
+static void on_files_read(size_t, void *userdata) {
         Daemon *daemon = userdata;
         Diag diag = { 0 };
         int r;
 
-        (void)n_bytes;
         daemon->reader = child_free(daemon->reader);
         daemon_renew_access(daemon); /* a fault in fleet.conf must not delay a revocation */
         r = reload(daemon, &diag);
@@ -106,11 +105,10 @@ static void read_ahead(const char *path) {
 }
 
 /* Runs in the child. Errors are left to on_files_read(), which reads the same files. */
-static void read_files(int fd, void *userdata) {
+static void read_files(int, void *userdata) {
         const Daemon *daemon = userdata;
         Config next = { 0 };
 
-        (void)fd;
         read_ahead(daemon->config->access_file);
         read_ahead(daemon->config->api_cafile);
         read_ahead(daemon->config->api_certfile);

@@ -29,13 +29,9 @@
 #include "lib/store/space.h"
 
 enum {
-        /* Time allowed from the signal to the exit, under 2 s in all. The second value applies while
-         * the store is unreachable, when no answer can come. */
-        DAEMON_END_US = 1800 * US_PER_MS,
-        DAEMON_END_CUT_OFF_US = 300 * US_PER_MS,
 
         /* Enough for several unit files; docs/reference/api.md limits what one request may put in the
-         * store. */
+ * store. */
         HTTP_BODY_MAX_BYTES = 4 * 1024 * 1024,
         HTTP_HEADER_MAX_BYTES = 64 * 1024,
         HTTP_CONNECTIONS_MAX = 512, /* each waiting client holds one */
@@ -51,6 +47,10 @@ enum {
         /* Descriptors reserved for ourselves: etcd, systemd, unit files, the listening sockets. */
         DAEMON_DESCRIPTORS = 32,
 };
+/* Time allowed from the signal to the exit, under 2 s in all. The second value applies while
+ * the store is unreachable, when no answer can come. */
+constexpr uint64_t DAEMON_END_US = 1800 * US_PER_MS;
+constexpr uint64_t DAEMON_END_CUT_OFF_US = 300 * US_PER_MS;
 
 /* --- shutdown */
 
@@ -118,8 +118,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
 
 /* --- start-up */
 
-static void on_bad_record(const char *key, const char *why, void *userdata) {
-        (void)userdata;
+static void on_bad_record(const char *key, const char *why, void *) {
         log_line(LOG_WARNING, "The record %s in the store cannot be read and is skipped: %s", key,
                  why);
 }

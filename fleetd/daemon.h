@@ -15,4 +15,5 @@ enum { DAEMON_EXIT_AGAIN = 75 };
 /* Run until SIGTERM or SIGINT. Everything is borrowed. A reload replaces the contents of `config`,
  * which was read from `config_path` (NULL = the default file). Logs errors. Returns the exit code
  * of the process: 0 or DAEMON_EXIT_AGAIN. */
-int daemon_run(Config *config, const char *config_path, Identity *identity, const Runtime *runtime);
+[[nodiscard]] int daemon_run(Config *config, const char *config_path, Identity *identity,
+                             const Runtime *runtime);

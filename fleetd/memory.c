@@ -48,15 +48,15 @@ enum {
 };
 
 enum {
-        /* A window of WINDOW_US with at most IDLE_TURNS loop turns is idle. Heartbeats at the shortest
-         * TTL take half that many. */
-        WINDOW_US = 10000 * US_PER_MS,
         IDLE_TURNS = 200,
         TRIM_TURNS = 40, /* with TLS, at most this many turns per window call memory_trim() */
-
-        /* This long after the start, the memory that start-up needed is released. */
-        SETTLED_US = 1000 * US_PER_MS,
 };
+/* A window of WINDOW_US with at most IDLE_TURNS loop turns is idle. Heartbeats at the shortest
+ * TTL take half that many. */
+constexpr uint64_t WINDOW_US = 10000 * US_PER_MS;
+
+/* This long after the start, the memory that start-up needed is released. */
+constexpr uint64_t SETTLED_US = 1000 * US_PER_MS;
 
 void memory_save(void) {
         (void)mallopt(M_ARENA_MAX, 1);
@@ -95,14 +95,12 @@ static bool has_changed_code(const struct dl_phdr_info *object) {
         return false;
 }
 
-static int release_code(struct dl_phdr_info *object, size_t n_bytes, void *userdata) {
+static int release_code(struct dl_phdr_info *object, size_t, void *) {
         const uintptr_t page_mask = ~((uintptr_t)sysconf(_SC_PAGESIZE) - 1);
         const size_t n_headers = object->dlpi_phnum < HEADERS_MAX ? object->dlpi_phnum
                                                                   : HEADERS_MAX;
         ElfW(Phdr) headers[HEADERS_MAX];
 
-        (void)n_bytes;
-        (void)userdata;
         if (has_changed_code(object))
                 return 0;
 
@@ -139,8 +137,7 @@ static void memory_release(void) {
         release_stack();
 }
 
-static void on_settled(LoopTimer *timer) {
-        (void)timer;
+static void on_settled(LoopTimer *) {
         memory_release();
 }
 

@@ -44,7 +44,7 @@ bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]);
 
 /* Open a non-blocking socket that is readable when this machine's addresses change (rtnetlink(7)).
  * Returns it, or a negative errno. */
-int address_watch(void);
+[[nodiscard]] int address_watch(void);
 
 /* Find the interface of the default route with the lowest metric in the text of /proc/net/route
  * (AF_INET) or /proc/net/ipv6_route (AF_INET6, proc(5)), which is modified. Returns its name, which the
@@ -57,7 +57,7 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]);
 
 /* Listen at a configured address, even if the machine does not have it yet. Returns the socket, or a
  * negative errno. */
-int address_listen_at(const char *listen);
+[[nodiscard]] int address_listen_at(const char *listen);
 
 enum { API_URL_BYTES = 80 }; /* enough for the longest address, and NUL */
 

@@ -66,11 +66,11 @@ bool answer_key_is_host(const char *key);
 
 /* Parse the text of an answer. Takes ownership of `text`, even on failure. Lines that cannot be read
  * are skipped. Returns 0 or -ENOMEM. */
-int answer_parse(char *text, Answer *ret_answer);
+[[nodiscard]] int answer_parse(char *text, Answer *ret_answer);
 
 /* Free the members, and zero it. */
 void answer_done(Answer *answer);
 
 /* Call `fn` for each file in the directory whose name is a key. Returns 0 or an error of opendir(3). */
-int answer_each_file(const char *directory, void (*fn)(const char *key, void *userdata),
-                     void *userdata);
+[[nodiscard]] int answer_each_file(const char *directory,
+                                   void (*fn)(const char *key, void *userdata), void *userdata);

@@ -13,8 +13,8 @@ const char *podman_generator(void);
 
 /* Run a program from PATH, and append to `out` what it writes to `fd` (STDOUT_FILENO or STDERR_FILENO).
  * `out` is then NUL-terminated. Returns 0 if the program succeeds, 1 if not, or a negative errno. */
-int podman_run(const char *const *argv, int fd, Buf *out);
+[[nodiscard]] int podman_run(const char *const *argv, int fd, Buf *out);
 
 /* The same for its standard output, where a failure is no news: its errors stay out of the journal, in
  * which they would be taken for the cause of a crash. */
-int podman_ask(const char *const *argv, Buf *out);
+[[nodiscard]] int podman_ask(const char *const *argv, Buf *out);

@@ -30,10 +30,9 @@
 #include "lib/store/space.h"
 #include "lib/unit/unit-name.h"
 
-enum {
-        BOOT_RETRY_US = US_PER_S,
-        BOOT_LEADER_US = 2 * US_PER_S, /* longest time that a shutdown waits for the leader */
-};
+constexpr uint64_t BOOT_RETRY_US = US_PER_S;
+constexpr uint64_t BOOT_LEADER_US =
+        2 * US_PER_S; /* longest time that a shutdown waits for the leader */
 
 static const char start_prefix[] = "+"; /* of the names of links that record a start */
 
@@ -243,8 +242,7 @@ static const char *why_ignored(int error) {
         }
 }
 
-static int task_run(const AgentDiskTask *task, AgentDisk *disk, Buf *answer) {
-        (void)task;
+static int task_run(const AgentDiskTask *, AgentDisk *disk, Buf *answer) {
         return disk->read(disk, answer);
 }
 
@@ -403,8 +401,7 @@ static void boot_turn(Agent *agent) {
                 writer_turn(&boot->writer);
 }
 
-static void boot_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void boot_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         *verdict_of(unit) = BOOT_USE;
         agent_copy_outdated(unit->agent);
 }

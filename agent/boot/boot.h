@@ -8,8 +8,8 @@
 
 /* Make the feature's state. `assign` gives a unit an assignment, as the store would. Returns 0 or
  * -ENOMEM. */
-int agent_boot_new(Agent *agent, const AgentOptions *options,
-                   void (*assign)(AgentUnit *unit, const Record *record));
+[[nodiscard]] int agent_boot_new(Agent *agent, const AgentOptions *options,
+                                 void (*assign)(AgentUnit *unit, const Record *record));
 
 /* Start the timer that limits the wait for the store. Call when the agent starts. */
 void agent_boot_start(Agent *agent);

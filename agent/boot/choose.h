@@ -34,7 +34,7 @@ typedef struct BootChoice {
 
 /* Decide on each unit. Returns 0, -ENOMEM, or -EBADMSG for a malformed assignment. Call
  * boot_choice_done() in any case. */
-int boot_choose(const Copy *copy, BootChoice *ret_choice);
+[[nodiscard]] int boot_choose(const Copy *copy, BootChoice *ret_choice);
 
 /* Free and zero. */
 void boot_choice_done(BootChoice *choice);

@@ -53,18 +53,18 @@ void copy_done(Copy *copy);
 
 /* Append an entry whose key is `word` followed by `name`. Returns as buf_append(); `out` is unchanged
  * after an error. */
-int copy_append(Buf *out, const char *word, const char *name, uint64_t number, const char *value,
-                size_t n_bytes);
+[[nodiscard]] int copy_append(Buf *out, const char *word, const char *name, uint64_t number,
+                              const char *value, size_t n_bytes);
 
 /* Append the file's first line, and its closing checksum. Both return as buf_append(). */
-int copy_begin(Buf *out);
-int copy_end(Buf *out);
+[[nodiscard]] int copy_begin(Buf *out);
+[[nodiscard]] int copy_end(Buf *out);
 
 /* Parse entries without a first line or checksum, and add them. Returns 0, -ENOMEM or -EBADMSG. */
-int copy_add_entries(Copy *copy, const char *text, size_t n_bytes);
+[[nodiscard]] int copy_add_entries(Copy *copy, const char *text, size_t n_bytes);
 
 /* Check a whole file's first line and checksum, and add its entries. Returns as above. */
-int copy_parse(Copy *copy, const char *text, size_t n_bytes);
+[[nodiscard]] int copy_parse(Copy *copy, const char *text, size_t n_bytes);
 
 /* The entry whose key is `word` followed by `name`, or NULL. */
 CopyEntry *copy_find(const Copy *copy, const char *word, const char *name);
@@ -73,7 +73,7 @@ CopyEntry *copy_find(const Copy *copy, const char *word, const char *name);
 const char *copy_entry_name(const CopyEntry *entry, const char *word);
 
 /* Append the keys of the attached files and secrets of a unit file. Returns 0 or -ENOMEM. */
-int copy_list_contents(const UnitFile *file, StrList *ret_keys);
+[[nodiscard]] int copy_list_contents(const UnitFile *file, StrList *ret_keys);
 
 /* Is it the schedule of this machine, in this cluster? */
 bool copy_is_of(const Copy *copy, const CopyOwner *owner);
@@ -100,4 +100,5 @@ enum {
  * Appends either keys to `ret_missing`, or the file to `out`. With `is_last` nothing is asked for: a
  * unit whose new content is incomplete keeps its previous assignment. Attached files that do not fit
  * into `out` are left out. Returns 0, -ENOMEM or -ENOBUFS. */
-int copy_merge(Copy *news, Copy *former, bool is_last, StrList *ret_missing, Buf *out);
+[[nodiscard]] int copy_merge(Copy *news, Copy *former, bool is_last, StrList *ret_missing,
+                             Buf *out);

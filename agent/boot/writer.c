@@ -8,22 +8,22 @@
 #include "lib/base/log.h"
 
 enum {
-        /* A write is delayed to gather changes, and not to compete with the units that they start. The
-         * delay is DELAY_FACTOR times the duration of the last round, within these bounds. */
-        DELAY_MIN_US = US_PER_S,
-        DELAY_MAX_US = 10 * US_PER_S,
         DELAY_FACTOR = 4,
-        DELAY_LEAVING_US = 50 * US_PER_MS,
-
-        RETRY_MIN_US = 2 * US_PER_S,
-        RETRY_MAX_US = 60 * US_PER_S,
-        HANGS_US = 30 * US_PER_S,
-        CLOSE_GRACE_US = 700 * US_PER_MS,
         CONTACT_S = 3600, /* longest time between rounds; they also pick up re-encrypted secrets */
         STALE_S = 6 * 3600, /* rewrite an unchanged file only at this age: SD cards wear out */
         MERGES_MAX = 64,    /* most merges in one round */
         STATUS_MISSING = 1,
 };
+/* A write is delayed to gather changes, and not to compete with the units that they start. The
+ * delay is DELAY_FACTOR times the duration of the last round, within these bounds. */
+constexpr uint64_t DELAY_MIN_US = US_PER_S;
+constexpr uint64_t DELAY_MAX_US = 10 * US_PER_S;
+constexpr uint64_t DELAY_LEAVING_US = 50 * US_PER_MS;
+
+constexpr uint64_t RETRY_MIN_US = 2 * US_PER_S;
+constexpr uint64_t RETRY_MAX_US = 60 * US_PER_S;
+constexpr uint64_t HANGS_US = 30 * US_PER_S;
+constexpr uint64_t CLOSE_GRACE_US = 700 * US_PER_MS;
 
 static void merge_begin(Writer *writer);
 static void round_begin(Writer *writer);

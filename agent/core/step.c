@@ -22,7 +22,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 
-enum { STEP_REFUSED_US = 3 * US_PER_S /* time for the leader to move a refused unit */ };
+constexpr uint64_t STEP_REFUSED_US = 3 * US_PER_S; /* time for the leader to move a refused unit */
 
 /* The end of a step */
 

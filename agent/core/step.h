@@ -58,15 +58,15 @@ bool agent_is_refused(const AgentUnit *unit);
 
 /* Fetch the content with this hash for a step, and everything that it names. Then
  * agent_op_on_content() runs, from the loop. Returns 0 or -ENOMEM. */
-int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash);
+[[nodiscard]] int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash);
 
 /* Read a FILE, BLOB, UNIT or SECRET ("NAME/VERSION") in the agent's scope, as registry_read(). */
-int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const char *key,
-                       RegistryReadDone done);
+[[nodiscard]] int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind,
+                                     const char *key, RegistryReadDone done);
 
 /* Turn op->text, a template, into the file that the machine gets. Returns 0, -ENOMEM, or -EPERM if the
  * template is Exclusive. */
-int agent_content_adapt_template(AgentOp *op);
+[[nodiscard]] int agent_content_adapt_template(AgentOp *op);
 
 /* Are files being fetched one at a time, because the store is slow or the cluster is large? */
 bool agent_reads_content_in_turns(const Agent *agent);

@@ -11,12 +11,10 @@
 #include "lib/base/text.h"
 #include "lib/unit/needs.h"
 
-enum {
-        STEP_BACKOFF_MIN_US = 100 * US_PER_MS,
-        STEP_BACKOFF_MAX_US = 30 * US_PER_S,
-        STEP_CALM_US = 60 * US_PER_S, /* this long without a retry resets the back-off */
-        REQUEST_RETRY_US = 500 * US_PER_MS,
-};
+constexpr uint64_t STEP_BACKOFF_MIN_US = 100 * US_PER_MS;
+constexpr uint64_t STEP_BACKOFF_MAX_US = 30 * US_PER_S;
+constexpr uint64_t STEP_CALM_US = 60 * US_PER_S; /* this long without a retry resets the back-off */
+constexpr uint64_t REQUEST_RETRY_US = 500 * US_PER_MS;
 
 AgentUnit *agent_find(const Agent *agent, const char *name) {
         return container_of_optional(hash_map_get(&agent->units, name), AgentUnit, node);
@@ -108,8 +106,7 @@ void agent_retry_request(const Agent *agent, LoopTimer *timer) {
         timer_set_in(agent->loop, timer, registry_retry_us(agent->registry, REQUEST_RETRY_US));
 }
 
-void agent_wake(LoopTimer *timer) {
-        (void)timer;
+void agent_wake(LoopTimer *) {
 }
 
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {

@@ -293,7 +293,7 @@ bool agent_unit_has_type(const AgentUnit *unit, const char *type);
 
 /* host_find() and host_read() for the unit. */
 const HostUnit *agent_host_unit(const AgentUnit *unit);
-int agent_unit_read(const AgentUnit *unit, UnitFile **ret_file);
+[[nodiscard]] int agent_unit_read(const AgentUnit *unit, UnitFile **ret_file);
 
 /* A 32-bit digest of a content hash, for uses where a rare collision does little harm. Never 0. */
 uint32_t agent_hash_mark(const char *hash);

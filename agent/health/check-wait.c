@@ -8,10 +8,8 @@
 #include "lib/base/text.h"
 #include "lib/unit/active-state.h"
 
-enum {
-        CHECK_WAIT_FIRST_US = 3 * US_PER_S, /* less than HEALTH_OVERDUE_MS */
-        CHECK_WAIT_AGAIN_US = 10 * US_PER_S,
-};
+constexpr uint64_t CHECK_WAIT_FIRST_US = 3 * US_PER_S; /* less than HEALTH_OVERDUE_MS */
+constexpr uint64_t CHECK_WAIT_AGAIN_US = 10 * US_PER_S;
 
 /* A unit that runs, and whose health check has no result yet. */
 typedef struct CheckWait {

@@ -16,10 +16,9 @@
 #include "agent/feature-table.h"
 #include "lib/unit/active-state.h"
 
-enum {
-        PING_WAIT_MIN_US = 2 * US_PER_MS, /* between polls for the answer; doubles each time */
-        PING_WAIT_MAX_US = 500 * US_PER_MS,
-};
+constexpr uint64_t PING_WAIT_MIN_US =
+        2 * US_PER_MS; /* between polls for the answer; doubles each time */
+constexpr uint64_t PING_WAIT_MAX_US = 500 * US_PER_MS;
 
 typedef struct AgentPeriod {
         AgentUnit *unit; /* back pointer */
@@ -144,8 +143,7 @@ static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *for
 }
 
 /* If the unit goes down, its healthy period starts over. */
-static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        (void)host_unit;
+static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *) {
         if (state_of(unit)->period && !is_up(unit))
                 period_free(unit);
 }
@@ -185,8 +183,7 @@ static void provisional_request_done(AgentUnit *unit) {
                 timer_set_in(unit->agent->loop, &unit->retry, PING_WAIT_MAX_US);
 }
 
-static bool provisional_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+static bool provisional_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_FORGET)
                 state_of(unit)->owes_period = false;
         return false;

@@ -17,7 +17,7 @@
 
 /* host_health() is as of the last check. If the pending ping is younger than this, systemd has answered
  * an earlier one since then, and does not count as silent. */
-enum { SILENCE_MIN_US = 500 * US_PER_MS };
+constexpr uint64_t SILENCE_MIN_US = 500 * US_PER_MS;
 
 /* Has systemd shown a sign of life for the unit's request? */
 typedef enum __attribute__((packed))
@@ -44,8 +44,7 @@ static void confirm_units(Agent *agent) {
         }
 }
 
-static void silence_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void silence_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         *proof_of(unit) = PROOF_NONE;
         /* Its step will not end, so a new unit would never be reported. */
         if (silence_of(unit->agent)->is_stale)
@@ -82,8 +81,7 @@ static AgentStep silence_filter(AgentUnit *unit, AgentStep step) {
         return *proof_of(unit) == PROOF_AWAITED ? AGENT_STEP_DEFER : step;
 }
 
-static bool silence_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)step;
+static bool silence_ended(AgentUnit *unit, AgentStep, AgentOutcome outcome) {
         if (unit->op && outcome == AGENT_SUCCEEDED &&
             unit->op->generation == unit->assignment.generation)
                 *proof_of(unit) = PROOF_GIVEN;

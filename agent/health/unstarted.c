@@ -7,7 +7,7 @@
 #include "agent/units/units.h"
 #include "lib/host/host.h"
 
-enum { WITHHELD_US = US_PER_S /* between checks whether a withheld start may begin */ };
+constexpr uint64_t WITHHELD_US = US_PER_S; /* between checks whether a withheld start may begin */
 
 /* Is the unit down, with no start pending? Never true for an Exclusive unit: its lock is kept until
  * systemd has unloaded it. */
@@ -50,8 +50,7 @@ static bool is_left_behind(const AgentUnit *unit) {
                is_at_rest(unit);
 }
 
-static void unstarted_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void unstarted_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         if (is_left_behind(unit))
                 agent_mark_state(unit);
 }

@@ -17,11 +17,9 @@
 
 #include "lib/base/log.h"
 
-enum {
-        /* A machine reacts within three trips through the store, each up to half a second if the
-         * store is slow. */
-        CLAIM_TIMEOUT_US = 2000 * US_PER_MS,
-};
+/* A machine reacts within three trips through the store, each up to half a second if the
+ * store is slow. */
+constexpr uint64_t CLAIM_TIMEOUT_US = 2000 * US_PER_MS;
 
 static uint64_t now_us(const Claim *claim) {
         return env_now_us(loop_env(registry_loop(claim->registry)));
@@ -65,10 +63,9 @@ static void on_deadline(LoopTimer *timer) {
                 claim_wait(claim);
 }
 
-static void on_moved(RegistryWrite *write, int status, int64_t revision) {
+static void on_moved(RegistryWrite *write, int status, int64_t) {
         Claim *claim = container_of(write, Claim, write);
 
-        (void)revision;
         if (claim->state != CLAIM_ASKING)
                 return;
 

@@ -49,8 +49,8 @@ void claim_init(Claim *claim, Registry *registry, const char *machine,
 /* Start the claim: move the record, which contains `record` at `revision` and is on `other_lease`,
  * to `lease`. `ttl_us` is the longest TTL that the other lease may have. Returns 0, or a negative errno
  * if nothing was started. */
-int claim_ask(Claim *claim, const MachineRecord *record, int64_t revision, int64_t other_lease,
-              int64_t lease, uint64_t ttl_us);
+[[nodiscard]] int claim_ask(Claim *claim, const MachineRecord *record, int64_t revision,
+                            int64_t other_lease, int64_t lease, uint64_t ttl_us);
 
 /* Report a change of the record: it is at `revision` (0 = it is gone), and on this machine's lease
  * or on another one. */

@@ -18,10 +18,8 @@
 
 #include "lib/base/log.h"
 
-enum {
-        IDENTITY_CHANGE_RETRY_US = US_PER_S,
-        IDENTITY_CHANGE_LOCKS = 32, /* locks per transaction: 4 operations each, of 128 allowed */
-};
+enum { IDENTITY_CHANGE_LOCKS = 32 }; /* locks per transaction: 4 operations each, of 128 allowed */
+constexpr uint64_t IDENTITY_CHANGE_RETRY_US = US_PER_S;
 
 static Loop *loop_of(const IdentityChange *change) {
         return registry_loop(change->registry);
@@ -134,10 +132,9 @@ static void find_locks(IdentityChange *change) {
                 retry_later(change);
 }
 
-static void on_revoked(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_revoked(StoreRequest *request, int status, const StoreReply *) {
         IdentityChange *change = container_of(request, IdentityChange, revocation);
 
-        (void)reply;
         if (change->state != IDENTITY_CHANGE_ENDING)
                 return;
         if (status != 0 && status != STORE_E_NO_LEASE) {

@@ -26,4 +26,5 @@ EarlierRun lease_file_read(const char *path, const char *machine, const char *pr
 void lease_file_note_set_back(const char *path, uint64_t epoch);
 
 /* Write the file atomically. Returns 0 or a negative errno. */
-int lease_file_write(const char *path, int64_t lease, const char *machine, const char *prefix);
+[[nodiscard]] int lease_file_write(const char *path, int64_t lease, const char *machine,
+                                   const char *prefix);

@@ -43,15 +43,13 @@
 #include "lib/model/cluster-ttl.h"
 #include "lib/store/space.h"
 
-enum {
-        MEMBERSHIP_RETRY_US = 750 * US_PER_MS,
-        /* The store removes an expired lease, and we hear of that, within this time. */
-        EXPIRY_DELAY_US = 3 * US_PER_S,
-        /* Machines move to a longer TTL within that TTL. A shorter one is not urgent, so the move
-         * waits: a daemon restarted while there was no leader must first learn the cluster's TTL. */
-        SHORTER_DELAY_US = 180 * US_PER_S,
-        SHORTER_SPREAD_US = 300 * US_PER_S,
-};
+constexpr uint64_t MEMBERSHIP_RETRY_US = 750 * US_PER_MS;
+/* The store removes an expired lease, and we hear of that, within this time. */
+constexpr uint64_t EXPIRY_DELAY_US = 3 * US_PER_S;
+/* Machines move to a longer TTL within that TTL. A shorter one is not urgent, so the move
+ * waits: a daemon restarted while there was no leader must first learn the cluster's TTL. */
+constexpr uint64_t SHORTER_DELAY_US = 180 * US_PER_S;
+constexpr uint64_t SHORTER_SPREAD_US = 300 * US_PER_S;
 
 /* The TTL */
 
@@ -595,10 +593,9 @@ void membership_stop(Membership *membership) {
         registry_write_cancel(&membership->write);
 }
 
-static void on_revoked(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_revoked(StoreRequest *request, int status, const StoreReply *) {
         Membership *membership = container_of(request, Membership, revoke);
 
-        (void)reply;
         if (status == 0 && membership->lease_path)
                 (void)unlink(membership->lease_path);
         if (status != 0 && status != STORE_E_NO_LEASE)

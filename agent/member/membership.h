@@ -51,8 +51,9 @@ typedef struct MembershipOptions {
 } MembershipOptions;
 
 /* Create and start a membership. Returns 0, -ENOMEM, or the error of encoding the record. */
-int membership_new(Membership **ret_membership, Registry *registry,
-                   const MembershipOptions *options, const MembershipListener *listener);
+[[nodiscard]] int membership_new(Membership **ret_membership, Registry *registry,
+                                 const MembershipOptions *options,
+                                 const MembershipListener *listener);
 
 /* Change this machine's record to a copy of `record`, and its lease to one with a TTL of `ttl_us`
  * (0 = the cluster's).
@@ -60,7 +61,8 @@ int membership_new(Membership **ret_membership, Registry *registry,
  * says that the machine is leaving, the lease file is removed: if this daemon dies before it has
  * left, the next run must not take the units it stopped for completed requests. Returns 0, -ENOMEM,
  * or the error of encoding the record; on error nothing changes. */
-int membership_update(Membership *membership, const MachineRecord *record, uint64_t ttl_us);
+[[nodiscard]] int membership_update(Membership *membership, const MachineRecord *record,
+                                    uint64_t ttl_us);
 
 /* The lease this machine is registered on; 0 while it is not registered. */
 int64_t membership_lease(const Membership *membership);

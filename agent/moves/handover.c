@@ -57,10 +57,11 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        CONFIRM_US = US_PER_S, /* a slower read may have waited for the store to come back */
         STEADY_AFTER_RESTART_MS = 10 * 1000,
         STEADY_MAX_MS = 300 * 1000, /* two copies run meanwhile */
 };
+constexpr uint64_t CONFIRM_US =
+        US_PER_S; /* a slower read may have waited for the store to come back */
 
 /* Where the leader has placed the unit. */
 typedef enum HandoverPlace {

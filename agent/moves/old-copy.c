@@ -2,12 +2,10 @@
 
 #include "agent/moves/old-copy.h"
 
-enum {
-        ENDED_US = US_PER_S,
-        /* A copy that ends sooner may be in a crash loop, and no better than a successor with the same
-         * content. It must not hold up a drain. */
-        PROVEN_US = 10 * US_PER_S,
-};
+constexpr uint64_t ENDED_US = US_PER_S;
+/* A copy that ends sooner may be in a crash loop, and no better than a successor with the same
+ * content. It must not hold up a drain. */
+constexpr uint64_t PROVEN_US = 10 * US_PER_S;
 
 static OldCopyState next_state(const OldCopy *copy, const AgentUnit *unit) {
         const uint64_t lasted_us = loop_now_us(unit->agent->loop) - copy->since_us;

@@ -11,8 +11,8 @@ typedef struct Takeover Takeover;
 /* Start watching; call it before the machine is marked as leaving. `registry` and `machine` are
  * borrowed. `changed` is called from the loop after records have changed, and may free the object.
  * Returns 0 or a negative errno. */
-int takeover_new(Takeover **ret_takeover, Registry *registry, const char *machine,
-                 void (*changed)(void *userdata), void *userdata);
+[[nodiscard]] int takeover_new(Takeover **ret_takeover, Registry *registry, const char *machine,
+                               void (*changed)(void *userdata), void *userdata);
 
 /* Have the machine's units been read? They must not move before that. */
 bool takeover_is_ready(const Takeover *takeover);

@@ -129,13 +129,11 @@ static AgentStep triggers_filter(AgentUnit *unit, AgentStep step) {
                                                                               : step;
 }
 
-static void triggers_planned(AgentUnit *unit, AgentStep step) {
-        (void)step;
+static void triggers_planned(AgentUnit *unit, AgentStep) {
         note_handlers(unit);
 }
 
-static void triggers_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void triggers_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         note_handlers(unit);
 }
 

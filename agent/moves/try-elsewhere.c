@@ -17,10 +17,9 @@
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 
-enum {
-        TRIES_FAILED_US = US_PER_S, /* a unit is also "failed" for a moment before each restart */
-        FAILURES_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES,
-};
+enum { FAILURES_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES };
+constexpr uint64_t TRIES_FAILED_US =
+        US_PER_S; /* a unit is also "failed" for a moment before each restart */
 
 static const char given_up[] = "systemd gave it up on ";
 
@@ -130,10 +129,9 @@ static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {
         return r;
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         AgentTries *tries = container_of(write, AgentTries, write);
 
-        (void)revision;
         if (tries->unit->agent->is_closing)
                 return;
         agent_mark_work(tries->unit);

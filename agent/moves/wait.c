@@ -12,7 +12,8 @@
 
 #include "agent/feature-table.h"
 
-enum { COPY_ABSENT_US = US_PER_S /* longer than an agent takes to report a unit it works on */ };
+constexpr uint64_t COPY_ABSENT_US =
+        US_PER_S; /* longer than an agent takes to report a unit it works on */
 
 DEFINE_UNIT_OBJECT(wait, AgentWait, wait_feature)
 

@@ -154,8 +154,7 @@ static void after_clear(AgentUnit *unit) {
         free(after_detach(unit));
 }
 
-static void after_planned(AgentUnit *unit, AgentStep step) {
-        (void)step;
+static void after_planned(AgentUnit *unit, AgentStep) {
         if (after_of(unit))
                 end_wait(after_of(unit));
 }
@@ -213,8 +212,7 @@ static void after_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         after_check(unit);
 }
 
-static void after_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        (void)host_unit;
+static void after_on_host_unit(AgentUnit *unit, const HostUnit *) {
         after_check(unit);
 }
 

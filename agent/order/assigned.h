@@ -16,7 +16,7 @@ typedef struct AssignedFile {
 
 /* Read it from the host at once, or else from the store, and then mark the unit for work. Returns 0 or
  * a negative errno; call assigned_file_done() in both cases. */
-int assigned_file_read(AssignedFile *assigned, AgentUnit *unit);
+[[nodiscard]] int assigned_file_read(AssignedFile *assigned, AgentUnit *unit);
 
 /* End the read, and free the content. */
 void assigned_file_done(AssignedFile *assigned);

@@ -25,11 +25,12 @@ enum {
         INSTANCES_MAX = 8, /* instances of a template that are watched at a time */
         MACHINES_MAX = 32, /* machines of a global unit that are watched at a time */
         FOLLOWED_MAX = 1 + QUADLET_TWINS_MAX + 3 + MACHINES_MAX,
-        RETRY_US = 470 * US_PER_MS, /* between two queries of a lease; out of step with renewals */
-        /* etcd adds its election timeout to the leases that a new leader takes over. */
-        RENEWAL_MARGIN_US = 2 * US_PER_S,
-        SWEEP_INTERVAL_US = US_PER_S,
 };
+constexpr uint64_t RETRY_US =
+        470 * US_PER_MS; /* between two queries of a lease; out of step with renewals */
+/* etcd adds its election timeout to the leases that a new leader takes over. */
+constexpr uint64_t RENEWAL_MARGIN_US = 2 * US_PER_S;
+constexpr uint64_t SWEEP_INTERVAL_US = US_PER_S;
 
 typedef struct Target Target;
 typedef struct Sweep Sweep;

@@ -250,8 +250,7 @@ static void blocked_on_assignment(AgentUnit *unit, const ScheduleRecord *former)
         wake(unit->agent, NULL);
 }
 
-static void blocked_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        (void)host_unit;
+static void blocked_on_host_unit(AgentUnit *unit, const HostUnit *) {
         wake(unit->agent, NULL);
 }
 

@@ -18,7 +18,7 @@
 #include "lib/base/log.h"
 #include "lib/model/readiness.h"
 
-enum { ASK_AGAIN_US = US_PER_S };
+constexpr uint64_t ASK_AGAIN_US = US_PER_S;
 
 typedef enum Stage {
         STAGE_ASKING,

@@ -190,13 +190,12 @@ static const AgentUnit *find_run(const Agent *agent) {
 }
 
 /* Follows the causes that stop-cause.c has found. */
-static void excluded_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+static void excluded_on_host_unit(AgentUnit *unit, const HostUnit *) {
         const Listed former = *listed_of(unit);
         const StopCause cause = unit->stop_cause;
         const AgentUnit *job;
         uint32_t by = former.by;
 
-        (void)host_unit;
         if (cause == former.cause)
                 return;
         job = cause == STOP_CAUSE_OUTSIDE ? find_run(unit->agent) : NULL;
@@ -254,8 +253,7 @@ static void excluded_turn(Agent *agent) {
         }
 }
 
-static bool excluded_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+static bool excluded_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step != AGENT_STEP_FORGET)
                 return false;
         if (has_link(listed_of(unit)))

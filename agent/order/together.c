@@ -12,7 +12,7 @@
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
 
-enum { TOGETHER_US = 2 * US_PER_S /* longest wait after the latest load has begun */ };
+constexpr uint64_t TOGETHER_US = 2 * US_PER_S; /* longest wait after the latest load has begun */
 
 typedef enum Gathering {
         GATHERING_NONE,
@@ -162,9 +162,7 @@ static void together_clear(AgentUnit *unit) {
         set_gathering(unit, GATHERING_NONE);
 }
 
-static bool together_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)step;
-        (void)outcome;
+static bool together_ended(AgentUnit *unit, AgentStep, AgentOutcome) {
         together_clear(unit);
         return false;
 }

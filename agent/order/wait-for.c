@@ -27,13 +27,11 @@
 #include "lib/base/log.h"
 #include "lib/unit/needs.h"
 
-enum {
-        LIMIT_US = WAIT_FOR_LIMIT_S * US_PER_S,
-        PROGRESS_MAX_US = 5 * LIMIT_US, /* later progress does not extend a wait */
-        ALONE_POLL_US = 500 * US_PER_MS,
-        STARTED_RETRY_MIN_US = 200 * US_PER_MS,
-        STARTED_RETRY_MAX_US = 10 * US_PER_S,
-};
+constexpr uint64_t LIMIT_US = WAIT_FOR_LIMIT_S * US_PER_S;
+constexpr uint64_t PROGRESS_MAX_US = 5 * LIMIT_US; /* later progress does not extend a wait */
+constexpr uint64_t ALONE_POLL_US = 500 * US_PER_MS;
+constexpr uint64_t STARTED_RETRY_MIN_US = 200 * US_PER_MS;
+constexpr uint64_t STARTED_RETRY_MAX_US = 10 * US_PER_S;
 
 typedef enum GatePhase {
         GATE_IDLE,
@@ -111,10 +109,9 @@ static void started_finish(Started *started) {
         agent_mark(started->unit);
 }
 
-static void on_started_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_started_written(RegistryWrite *write, int status, int64_t) {
         Started *started = container_of(write, Started, write);
 
-        (void)revision;
         if (started->unit->agent->is_closing)
                 return;
         if (status == 0 && strlist_has(&started->files, started->file))

@@ -21,10 +21,9 @@
 #include "lib/registry/write.h"
 #include "lib/store/load.h"
 
-enum {
-        SPREAD_MAX_MS = 60 * 1000,
-        MEMORY_READ_US = 5 * US_PER_S, /* time for the client to read an answer with memory use */
-};
+enum { SPREAD_MAX_MS = 60 * 1000 };
+constexpr uint64_t MEMORY_READ_US =
+        5 * US_PER_S; /* time for the client to read an answer with memory use */
 
 struct Doctor {
         Registry *registry; /* borrowed */
@@ -45,10 +44,9 @@ struct Doctor {
 
 static void doctor_answer(Doctor *doctor);
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         Doctor *doctor = container_of(write, Doctor, write);
 
-        (void)revision;
         if (status != 0 && status != -ECANCELED)
                 log_line(LOG_NOTICE, "Cannot answer fleetctl doctor: %s",
                          registry_outcome_to_string(status));

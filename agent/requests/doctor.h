@@ -28,8 +28,8 @@ typedef struct DoctorSource {
 
 /* Watch checkup/ask and answer each new doctor run; earlier ones are not answered. `registry` is
  * borrowed; `machine` and `source` are copied. Returns 0 or -ENOMEM. */
-int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
-               const DoctorSource *source);
+[[nodiscard]] int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
+                             const DoctorSource *source);
 
 /* Stop answering. */
 void doctor_stop(Doctor *doctor);

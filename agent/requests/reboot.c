@@ -48,9 +48,7 @@ static void begin_if_unchanged(Reboot *reboot) {
         registry_write_if_modified_at(&reboot->write, operation_key(reboot), reboot->revision);
 }
 
-static void on_answered(RegistryWrite *write, int status, int64_t revision) {
-        (void)write;
-        (void)revision;
+static void on_answered(RegistryWrite *, int status, int64_t) {
         log_failure(status);
 }
 
@@ -73,8 +71,8 @@ static void get_ready(Reboot *reboot) {
         Diag diag;
 
         if (r < 0) {
-                (void)diag_set(&diag, r, "cannot create %s: %s", reboot->options.ready_path,
-                               strerror(-r));
+                diag_set(&diag, r, "cannot create %s: %s", reboot->options.ready_path,
+                         strerror(-r));
                 why_not = diag.message;
         }
         answer(reboot, why_not ? REBOOT_REFUSED : REBOOT_READY, why_not);
@@ -86,10 +84,9 @@ static void on_refused(const char *why, void *userdata) {
                 answer(userdata, REBOOT_REFUSED, why);
 }
 
-static void on_confirmed(RegistryWrite *write, int status, int64_t revision) {
+static void on_confirmed(RegistryWrite *write, int status, int64_t) {
         Reboot *reboot = container_of(write, Reboot, write);
 
-        (void)revision;
         if (status == 0 && !reboot->is_stopped) {
                 log_line(LOG_NOTICE, "Rebooting this machine, as requested");
                 status = host_reboot(reboot->options.host, on_refused, reboot);

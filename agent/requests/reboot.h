@@ -22,7 +22,7 @@ typedef struct RebootOptions {
 } RebootOptions;
 
 /* Create it; it does nothing yet. Returns 0 or -ENOMEM. */
-int reboot_new(Reboot **ret_reboot, const RebootOptions *options);
+[[nodiscard]] int reboot_new(Reboot **ret_reboot, const RebootOptions *options);
 
 /* Read the reboot request; if it names the current boot ID, answer it or carry it out. */
 void reboot_check(Reboot *reboot);

@@ -146,10 +146,9 @@ static void write_ended(Comparison *comparison, int status) {
         on_retry(&comparison->retry);
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         Comparison *comparison = container_of(write, Comparison, write);
 
-        (void)revision;
         if (!comparison->records->table.agent->is_closing)
                 write_ended(comparison, status);
 }

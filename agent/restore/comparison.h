@@ -60,7 +60,7 @@ void records_mark_due(Records *records, SavedData *saved);
 void records_search(Records *records);
 
 /* Give the entry a comparison, which it must not have yet, and begin to read. Returns 0 or -ENOMEM. */
-int comparison_begin(Records *records, SavedData *saved, bool is_assigned);
+[[nodiscard]] int comparison_begin(Records *records, SavedData *saved, bool is_assigned);
 
 /* Read no more. */
 void comparison_stop(Comparison *comparison);

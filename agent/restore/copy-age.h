@@ -82,5 +82,6 @@ CopyName copy_name(const char *unit, const LocalCopy *copy, const DataRecord *sa
 
 /* Make the record that replaces `stored`, which may be zeroed, for one of the last two remedies.
  * Returns 0 or -ENOMEM; the caller frees the record in either case. */
-int copy_make_record(CopyRemedy remedy, const LocalCopy *copy, const DataRecord *saved,
-                     const char *machine, const DataRecord *stored, DataRecord *ret_record);
+[[nodiscard]] int copy_make_record(CopyRemedy remedy, const LocalCopy *copy,
+                                   const DataRecord *saved, const char *machine,
+                                   const DataRecord *stored, DataRecord *ret_record);

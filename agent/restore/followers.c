@@ -17,7 +17,8 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 
-enum { NAMES_MAX = 5, RETRY_US = US_PER_S };
+enum { NAMES_MAX = 5 };
+constexpr uint64_t RETRY_US = US_PER_S;
 
 typedef struct Followers {
         Agent *agent; /* back pointer */
@@ -160,10 +161,9 @@ static void followers_begin(Agent *agent) {
 
 /* ---- this machine's record */
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         Followers *followers = container_of(write, Followers, write);
 
-        (void)revision;
         if (status == 0)
                 log_line(LOG_NOTICE, "This machine has followed the restore of the store");
         if (gate_of(followers->agent)->followers != followers)

@@ -36,7 +36,7 @@
 #include "lib/base/log.h"
 
 /* How long the agent asks the leader to place a unit here: enough even if the leader changes. */
-enum { CLAIM_US = 30 * US_PER_S };
+constexpr uint64_t CLAIM_US = 30 * US_PER_S;
 
 typedef enum FoundState {
         FOUND_ASKING,

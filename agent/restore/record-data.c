@@ -23,9 +23,9 @@
 enum {
         READS_MAX = 32,   /* comparisons that are not complete */
         WATCHES_MAX = 32, /* the records of further units are read from time to time */
-        REREAD_US = 300 * US_PER_S,
-        WAKE_US = 10 * US_PER_MS, /* until the next reads begin */
 };
+constexpr uint64_t REREAD_US = 300 * US_PER_S;
+constexpr uint64_t WAKE_US = 10 * US_PER_MS; /* until the next reads begin */
 
 typedef struct RecordsSlot {
         Records *records; /* owned; or NULL */

@@ -51,7 +51,7 @@ void agent_recall_copy(AgentUnit *unit, const LocalCopy *copy);
 /* record-data.c */
 
 /* For agent_new(), which it returns 0 or -ENOMEM to; for the agent's close; and for agent_free(). */
-int agent_saved_data_new(Agent *agent, const AgentOptions *options);
+[[nodiscard]] int agent_saved_data_new(Agent *agent, const AgentOptions *options);
 void agent_saved_data_close(Agent *agent);
 void agent_saved_data_free(Agent *agent);
 

@@ -13,10 +13,8 @@
 #include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
-enum {
-        WRITE_PAUSE_US = 250 * US_PER_MS, /* each write costs a process and an fsync() */
-        WRITE_RETRY_US = 10 * US_PER_S,
-};
+constexpr uint64_t WRITE_PAUSE_US = 250 * US_PER_MS; /* each write costs a process and an fsync() */
+constexpr uint64_t WRITE_RETRY_US = 10 * US_PER_S;
 
 static const char version[] = "1 ";
 static const char *const state_names[_SAVED_STATE_MAX] = { "current", "diverged", "left" };
@@ -168,12 +166,11 @@ static int append_entry(Buf *out, const SavedData *saved) {
 }
 
 /* A change during the task sets `is_outdated` again, so it does not matter which state this sees. */
-static int write_run(const AgentDiskTask *task, AgentDisk *disk, Buf *answer) {
+static int write_run(const AgentDiskTask *task, AgentDisk *disk, Buf *) {
         const SavedTable *table = container_of(task, SavedTable, task);
         _cleanup_(buf_done) Buf text = buf_make(AGENT_SAVED_DATA_MAX_BYTES);
         int r = buf_printf(&text, "%s%s\n", version, table->agent->machine);
 
-        (void)answer;
         if (table->entries.n_nodes == 0)
                 return disk->write(disk, NULL, 0);
         FOREACH_IN_MAP (SavedData, saved, &table->entries, node)
@@ -181,11 +178,9 @@ static int write_run(const AgentDiskTask *task, AgentDisk *disk, Buf *answer) {
         return r ?: disk->write(disk, text.data, text.n_bytes);
 }
 
-static void write_done(AgentDiskTask *task, int status, const char *answer, size_t n_bytes) {
+static void write_done(AgentDiskTask *task, int status, const char *, size_t) {
         SavedTable *table = container_of(task, SavedTable, task);
 
-        (void)answer;
-        (void)n_bytes;
         if (status < 0 && !table->has_failed)
                 log_line(LOG_WARNING,
                          "Cannot save this machine's copy of its records of data: %s; trying again",

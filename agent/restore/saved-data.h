@@ -50,7 +50,8 @@ typedef struct SavedTable {
 
 /* Fill the table from `text`, the file's content or NULL. Skips what is damaged or from another
  * machine. Returns 0 or -ENOMEM. */
-int saved_table_init(SavedTable *table, Agent *agent, AgentDisk *disk, const char *text);
+[[nodiscard]] int saved_table_init(SavedTable *table, Agent *agent, AgentDisk *disk,
+                                   const char *text);
 
 /* Write no more; and free the entries, none of which may have a comparison. */
 void saved_table_close(SavedTable *table);
@@ -65,7 +66,7 @@ CopyDetails saved_details(const SavedData *saved);
 /* These change an entry, and have the file written soon. The first creates the entry if needed, makes
  * it current, and returns NULL if out of memory; the second returns 0 or -ENOMEM. */
 SavedData *saved_set_copy(SavedTable *table, const char *unit, const LocalCopy *copy);
-int saved_set_record(SavedTable *table, SavedData *saved, const DataRecord *record);
+[[nodiscard]] int saved_set_record(SavedTable *table, SavedData *saved, const DataRecord *record);
 
 /* Likewise. With SAVED_LEFT, this may free another such entry that has no comparison. */
 void saved_set_state(SavedTable *table, SavedData *saved, SavedState state);

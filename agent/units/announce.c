@@ -37,15 +37,16 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 
-enum {
-        WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before the notice */
-        WITHDRAW_POLL_US = 100 * US_PER_MS,
-        ANNOUNCE_REREAD_US = US_PER_S, /* delay after the unit file could not be read */
-        POLL_MIN_US = 50 * US_PER_MS,  /* between polls of ports that are not open to others yet */
-        POLL_MAX_US = 10 * US_PER_S,
-        POLL_SHARE = 32,         /* polling lengthens a start by at most one part in this many */
-        QUIET_US = 3 * US_PER_S, /* a shorter wait for a port or an address is not mentioned */
-};
+enum { POLL_SHARE = 32 }; /* polling lengthens a start by at most one part in this many */
+constexpr uint64_t WITHDRAW_STORE_US = 5 *
+                                       US_PER_S; /* longest wait for the store before the notice */
+constexpr uint64_t WITHDRAW_POLL_US = 100 * US_PER_MS;
+constexpr uint64_t ANNOUNCE_REREAD_US = US_PER_S; /* delay after the unit file could not be read */
+constexpr uint64_t POLL_MIN_US =
+        50 * US_PER_MS; /* between polls of ports that are not open to others yet */
+constexpr uint64_t POLL_MAX_US = 10 * US_PER_S;
+constexpr uint64_t QUIET_US =
+        3 * US_PER_S; /* a shorter wait for a port or an address is not mentioned */
 
 typedef enum Withdrawal {
         WITHDRAWAL_NONE,
@@ -293,17 +294,17 @@ static HostListening find_listener(const Announcement *announcement, const Endpo
 static void explain_closed(const Announcement *announcement, const EndpointPort *port,
                            HostListening cause, Diag *ret_hint) {
         if (cause == HOST_LISTENING_NOWHERE)
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "port %u is in a network of its own; remove %s=, or let a socket unit listen for it",
                         port->number, announcement->own_network);
         else if (announcement->ports.place != ENDPOINT_ON_MACHINE)
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "port %u is open on the container's loopback only; set the program's bind or listen address to all addresses",
                         port->inner);
         else
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
                         port->number, describe_opening(cause, family_of(announcement)),

@@ -11,7 +11,7 @@
 #include "lib/unit/active-state.h"
 #include "lib/unit/data/data.h"
 
-enum { HOLDER_POLL_US = US_PER_S };
+constexpr uint64_t HOLDER_POLL_US = US_PER_S;
 
 typedef struct UnitData {
         bool is_told : 1;       /* the host has the expectation of the present assignment */
@@ -37,8 +37,7 @@ static int tell_host(AgentUnit *unit) {
 }
 
 /* A start that waits for data is a step in progress, so no decision would follow `data forget`. */
-static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         state_of(unit)->is_told = false;
         if (unit->op)
                 (void)tell_host(unit);
@@ -96,8 +95,7 @@ static AgentStep data_filter(AgentUnit *unit, AgentStep step) {
         return AGENT_STEP_DEFER;
 }
 
-static bool data_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+static bool data_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_FORGET) {
                 (void)host_expect_data(unit->agent->host, unit->name, (DataExpectation){ 0 });
                 state_of(unit)->is_told = false;

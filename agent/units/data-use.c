@@ -42,10 +42,9 @@ static bool is_busy(const AgentDataUse *use) {
                registry_write_is_pending(&use->write);
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         AgentDataUse *use = container_of(write, AgentDataUse, write);
 
-        (void)revision;
         if (use->unit->agent->is_closing)
                 return;
         agent_mark_work(use->unit);

@@ -33,7 +33,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
-enum { NEEDS_RETRY_US = 500 * US_PER_MS /* retry delay when out of memory */ };
+constexpr uint64_t NEEDS_RETRY_US = 500 * US_PER_MS; /* retry delay when out of memory */
 
 /* A unit that needs others. */
 typedef struct AgentNeeds {
@@ -576,8 +576,7 @@ AgentUnit *agent_needs_find_trigger(const AgentUnit *service,
 
 /* Hooks */
 
-static void dependencies_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+static void dependencies_on_assignment(AgentUnit *unit, const ScheduleRecord *) {
         needs_loaded(unit);
 }
 

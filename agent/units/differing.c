@@ -143,8 +143,7 @@ static void differing_describe(const AgentUnit *unit, AgentSituation *situation)
 }
 
 /* There may be no further decision after the request has ended, so update the note now. */
-static bool differing_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+static bool differing_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_DONE)
                 (void)differing_update(unit);
         return false;

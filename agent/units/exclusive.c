@@ -44,12 +44,12 @@
 
 enum {
         /* The agent's deadline is TTL / MARGIN_PART before the lease can expire, but at most
-         * MARGIN_MAX_US. This margin covers the longest pause between the time when the agent must
-         * act and the time when systemd begins to. */
+ * MARGIN_MAX_US. This margin covers the longest pause between the time when the agent must
+ * act and the time when systemd begins to. */
         MARGIN_PART = 4,
-        MARGIN_MAX_US = 3 * US_PER_S,
         GUARD_PART = 2, /* the guard acts margin / GUARD_PART before the lease can expire */
 };
+constexpr uint64_t MARGIN_MAX_US = 3 * US_PER_S;
 
 #define EARLIER_LEASE_TEXT                                                                  \
         "is Exclusive, and waits until it cannot still run under an earlier lease of this " \

@@ -25,11 +25,9 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
-enum {
-        PINS_MAX = 64, /* in one record; the oldest is dropped */
-        RETRY_MIN_US = 200 * US_PER_MS,
-        RETRY_MAX_US = 60 * US_PER_S,
-};
+enum { PINS_MAX = 64 }; /* in one record; the oldest is dropped */
+constexpr uint64_t RETRY_MIN_US = 200 * US_PER_MS;
+constexpr uint64_t RETRY_MAX_US = 60 * US_PER_S;
 
 /* How far the loaded service has come. */
 typedef enum ImageStage : uint8_t {
@@ -246,11 +244,9 @@ static int put_volumes(Exchange *exchange, const StrList *volumes) {
 }
 
 /* Whatever the outcome, the next read shows what is left to do. */
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int, int64_t) {
         Exchange *exchange = container_of(write, Exchange, write);
 
-        (void)status;
-        (void)revision;
         if (exchange->unit->agent->is_closing)
                 return;
         exchange_retry(exchange);

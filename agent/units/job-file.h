@@ -33,4 +33,4 @@ void job_file_adopt(const JobFile *file, uint64_t generation);
 JobRun job_file_read(const JobFile *file, const char *unit);
 
 /* Replace the last run of this unit; with `run` NULL, forget it. Returns 0 or a negative errno. */
-int job_file_write(const JobFile *file, const char *unit, const JobRun *run);
+[[nodiscard]] int job_file_write(const JobFile *file, const char *unit, const JobRun *run);

@@ -225,8 +225,7 @@ static int add_pulled(const AgentUnit *unit, StrList *pulled) {
         return r == -ENOMEM ? r : 0;
 }
 
-static bool take_along(AgentUnit *unit, AgentUnit *unused) {
-        (void)unused;
+static bool take_along(AgentUnit *unit, AgentUnit *) {
         once_of(unit)->is_taken_along = true;
         return false;
 }

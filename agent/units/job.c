@@ -47,7 +47,7 @@
 #include "lib/base/log.h"
 #include "lib/host/facts.h"
 
-enum { JOB_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
+constexpr uint64_t JOB_RETRY_US = 500 * US_PER_MS; /* when out of memory */
 
 /* A link names the request that has failed here, and since which HostUnit.has_finished counts. */
 static const char failure_prefix[] = ".failed+";

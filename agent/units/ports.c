@@ -7,7 +7,7 @@
 #include "agent/feature-table.h"
 #include "lib/unit/activation.h"
 
-enum { PORTS_POLL_US = US_PER_S };
+constexpr uint64_t PORTS_POLL_US = US_PER_S;
 
 DEFINE_UNIT_STATE(awaits_port, bool, ports_feature)
 

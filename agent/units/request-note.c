@@ -196,8 +196,7 @@ static void note_describe(const AgentUnit *unit, AgentSituation *situation) {
         situation->is_begun = note.request == agent_request(&unit->assignment);
 }
 
-static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        (void)outcome;
+static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_FORGET)
                 agent_link_write(unit, restart_prefix, NULL);
         return false;

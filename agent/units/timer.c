@@ -33,10 +33,9 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
-enum {
-        TIMER_SETTLE_US = 100 * US_PER_MS, /* systemd writes the stamp before it reports the run */
-        TIMER_SKEW_MAX_US = 60 * US_PER_S, /* longest wait for a clock that is behind */
-};
+constexpr uint64_t TIMER_SETTLE_US =
+        100 * US_PER_MS; /* systemd writes the stamp before it reports the run */
+constexpr uint64_t TIMER_SKEW_MAX_US = 60 * US_PER_S; /* longest wait for a clock that is behind */
 
 typedef enum TimerPhase {
         TIMER_NEW,
@@ -399,8 +398,7 @@ static int unit_read_timer(AgentUnit *unit) {
 }
 
 /* Called for every unit, since it may be a timer or the service that a timer starts. */
-static void timer_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        (void)host_unit;
+static void timer_on_host_unit(AgentUnit *unit, const HostUnit *) {
         /* Find the timer before its service's step is chosen. On failure, timer_update() retries. */
         if (!timer_of(unit))
                 (void)unit_read_timer(unit);

@@ -45,7 +45,7 @@ typedef struct Label {
 Label findings_label(const char *hostname, const char *address);
 
 /* Give each machine of the view its name. Returns 0 or -ENOMEM. */
-int findings_name_machines(DoctorView *view);
+[[nodiscard]] int findings_name_machines(DoctorView *view);
 
 /* The name of a machine for messages. Also works for a machine that is not in the view. */
 MachineName findings_name(const DoctorView *view, const char *id);

@@ -53,23 +53,23 @@ enum {
         CONTENTS_PAGE_KEYS = 50,
         BATCHES_PAGE_KEYS = 16,
         /* For each page, etcd walks the index of all keys that follow. So after the first page of a
-         * kind, which shows how large its records are, pages take about this much memory. */
+ * kind, which shows how large its records are, pages take about this much memory. */
         PAGE_BYTES = 16 * 1024 * 1024,
-        /* Thousands of answers take the store a while. After each new answer, the doctor waits at least
-         * this long, times the number of machines, for the next. */
-        ANSWER_US = 200,
         /* Each machine beyond PROMPT_MACHINES spreads the daemons' answers over SPREAD_US more. */
         PROMPT_MACHINES = 200,
-        SPREAD_US = 3 * US_PER_MS,
-        /* The renewal of our lease has to wait while a page is transferred, which takes TCP several
-         * round trips. So if round trips are long, the first page is small, and the size doubles as
-         * long as a page takes little more than one round trip. */
-        FAR_US = 100 * US_PER_MS,
         FAR_PAGE_KEYS = 250,
-        FAR_PAGE_US = 2 * US_PER_S,
-        TICK_US = US_PER_S,
         PROGRESS_MAX_BYTES = 256,
 };
+/* Thousands of answers take the store a while. After each new answer, the doctor waits at least
+ * this long, times the number of machines, for the next. */
+constexpr uint64_t ANSWER_US = 200;
+constexpr uint64_t SPREAD_US = 3 * US_PER_MS;
+/* The renewal of our lease has to wait while a page is transferred, which takes TCP several
+ * round trips. So if round trips are long, the first page is small, and the size doubles as
+ * long as a page takes little more than one round trip. */
+constexpr uint64_t FAR_US = 100 * US_PER_MS;
+constexpr uint64_t FAR_PAGE_US = 2 * US_PER_S;
+constexpr uint64_t TICK_US = US_PER_S;
 
 static DoctorCall *doctor_of(ApiCall *call) {
         return container_of(call, DoctorCall, call);
@@ -233,10 +233,9 @@ static int doctor_poll_answers(ApiCall *call) {
 
 /* The history */
 
-static int on_first_revision(ApiCall *call, const RegistryPage *page) {
+static int on_first_revision(ApiCall *call, const RegistryPage *) {
         DoctorCall *doctor = doctor_of(call);
 
-        (void)page;
         doctor->view.n_uncompacted = doctor->view.revision;
         return doctor_poll_answers(call);
 }

@@ -20,16 +20,18 @@ typedef struct DoctorMachine DoctorMachine;
 typedef struct DoctorSet DoctorSet;
 
 enum {
-        DOCTOR_FINDINGS_MAX = 100,         /* findings reported per check; the rest are counted */
-        DOCTOR_SKEW_US = 1000 * US_PER_MS, /* clocks that differ by this or more are reported */
-        DOCTOR_TIMEOUT_US = 2000 * US_PER_MS, /* how long to wait for the daemons' answers */
-        DOCTOR_POLL_US = 100 * US_PER_MS,     /* how often to poll for them */
-        DOCTOR_FULL_PERCENT = 80,             /* of the store's quota */
-        DOCTOR_HISTORY_REVISIONS = 20000,     /* more than the built-in store keeps */
+        DOCTOR_FINDINGS_MAX = 100,        /* findings reported per check; the rest are counted */
+        DOCTOR_FULL_PERCENT = 80,         /* of the store's quota */
+        DOCTOR_HISTORY_REVISIONS = 20000, /* more than the built-in store keeps */
         DOCTOR_EXPIRY_DAYS = 14,      /* certificates that expire within this time are reported */
         DOCTOR_LOSS_MS = 3600 * 1000, /* machines lost within this time are reported */
         DOCTOR_NAMES_MAX = 10,        /* machines that one finding names at most */
 };
+constexpr uint64_t DOCTOR_SKEW_US = 1000 *
+                                    US_PER_MS; /* clocks that differ by this or more are reported */
+constexpr uint64_t DOCTOR_TIMEOUT_US = 2000 *
+                                       US_PER_MS;    /* how long to wait for the daemons' answers */
+constexpr uint64_t DOCTOR_POLL_US = 100 * US_PER_MS; /* how often to poll for them */
 
 /* A daemon's answer. */
 typedef struct DoctorAnswer {
@@ -233,27 +235,29 @@ bool doctor_kind_is_quick(RecordKind kind);
 
 /* Store what a record says. The kinds must come in the order of doctor_view_kind(). Returns 0 or
  * -ENOMEM. */
-int doctor_view_apply(DoctorView *view, const Record *record);
+[[nodiscard]] int doctor_view_apply(DoctorView *view, const Record *record);
 
 /* Add a damaged or unexpected key to view->strays. If that is full, a problem replaces a note.
  * Returns 0 or -ENOMEM. */
-int doctor_view_stray(DoctorView *view, const char *key, const char *why, StrayKind kind);
+[[nodiscard]] int doctor_view_stray(DoctorView *view, const char *key, const char *why,
+                                    StrayKind kind);
 
 /* Store a daemon's answer, unless it answers an earlier doctor run or is stored already. Returns 0 or
  * -ENOMEM. */
-int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms);
+[[nodiscard]] int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms);
 
 /* How many of the machines that were asked have not answered. */
 size_t doctor_view_count_silent(const DoctorView *view);
 
 /* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error.
  * Returns 0 or -ENOMEM. */
-int doctor_check(DoctorView *view, DoctorOutcome *outcome);
+[[nodiscard]] int doctor_check(DoctorView *view, DoctorOutcome *outcome);
 
 /* Like doctor_check(), for a run that could not read all records; `status` says why. */
-int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome);
+[[nodiscard]] int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome);
 
 /* Like doctor_check(), for a daemon that is outside the cluster: checks only what it knows by itself.
  * If the obstacle has no remedy, the store is closed or unreachable. */
-int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       ApiObstacle obstacle, bool lists_alerts, DoctorOutcome *outcome);
+[[nodiscard]] int doctor_check_alone(const char *machine, const ReportRecord *report,
+                                     bool is_closed, ApiObstacle obstacle, bool lists_alerts,
+                                     DoctorOutcome *outcome);

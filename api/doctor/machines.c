@@ -313,7 +313,7 @@ void check_clocks(Findings *findings, const DoctorView *view) {
                 int64_t ms = skew_ms(view, answer), size_ms = ms < 0 ? -ms : ms;
 
                 worst_ms = size_ms > worst_ms ? size_ms : worst_ms;
-                if (size_ms * 1000 < DOCTOR_SKEW_US)
+                if ((uint64_t)size_ms * US_PER_MS < DOCTOR_SKEW_US)
                         continue;
                 findings_add(
                         findings, answer->machine->id,

@@ -31,7 +31,7 @@ void check_diverged_data(Findings *findings, const DoctorView *view) {
                 const DataCopy *copy = data_record_diverged(data);
                 Diag remedy;
 
-                (void)diag_set(
+                diag_set(
                         &remedy, 0,
                         "compare the two copies. To use the other one, fleetctl apply the unit with MachineID=%s; to keep this one, run: fleetctl data forget %s",
                         copy->machine, data->unit);

@@ -30,12 +30,13 @@ enum {
         EVENTS_PIECE_BYTES = 64 * 1024,
         EVENTS_PAUSE_BYTES = 256 * 1024, /* above this size of `lines`, the watch is paused */
         /* Replaces EVENTS_PAUSE_BYTES while the client keeps up, because after each pause the store
-         * must resend the rest of its response. */
+ * must resend the rest of its response. */
         EVENTS_BURST_BYTES = 8 * 1024 * 1024,
         EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* a burst, plus the largest commit */
-        EVENTS_SETTLE_US = 100 * US_PER_MS, /* silence after an event until a mark follows it */
-        EVENTS_QUIET_US = 4 * US_PER_S,     /* a watch reports any change within this time */
 };
+constexpr uint64_t EVENTS_SETTLE_US =
+        100 * US_PER_MS; /* silence after an event until a mark follows it */
+constexpr uint64_t EVENTS_QUIET_US = 4 * US_PER_S; /* a watch reports any change within this time */
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE,   RECORD_LEADER, RECORD_PAUSE,
                                            RECORD_OPERATION, RECORD_UNIT,   RECORD_PLACEMENT,

@@ -8,12 +8,12 @@
 #include "lib/model/record/event.h"
 
 /* Parse the text after '?' of GET events, which may be NULL. Returns 0, or -EINVAL with a message. */
-int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
+[[nodiscard]] int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
 
 /* Read a parameter that is a positive number. If it is absent, `*number` is unchanged. Returns 0, or
  * -EINVAL with the message "<name> must be <what>"; `what` may be NULL for a default text. */
-int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
-                     Diag *diag);
+[[nodiscard]] int events_parameter(const char *query, const char *name, const char *what,
+                                   uint64_t *number, Diag *diag);
 
 /* The place of an event in the order of the reply. The last two members make it unique. */
 typedef struct HistoryPosition {
@@ -31,7 +31,7 @@ typedef struct HistoryRequest {
 
 /* Parse the text after '?', which may be NULL, into a zeroed request. The caller calls
  * history_request_done(), even after an error. Returns 0, -ENOMEM, or -EINVAL with a message. */
-int history_request_parse(const char *text, HistoryRequest *request, Diag *diag);
+[[nodiscard]] int history_request_parse(const char *text, HistoryRequest *request, Diag *diag);
 void history_request_done(HistoryRequest *request);
 
 /* The token of the page that follows this position. The caller frees it; NULL if out of memory. */

@@ -15,7 +15,7 @@ bool token_has_hash(const TokenRecord *token, const char *hash);
 bool token_is_open(const TokenRecord *token, uint64_t now_s);
 
 /* A step: run `then` if all machines know the role. */
-int api_call_require_role(ApiCall *call, Role role, ApiStep then);
+[[nodiscard]] int api_call_require_role(ApiCall *call, Role role, ApiStep then);
 
 /* A role with its limits, for the audit log: "set-operate with exec for a,b". */
 typedef struct RoleText {

@@ -41,8 +41,8 @@ const char *key_table_refusal(const KeyTable *table, const char *fingerprint);
 
 /* Apply the store's record of a key; `record` is NULL if it is missing or unreadable. Returns 1 if a
  * role, limit or revocation has changed, 0 if not, -ENOMEM, or -ENOBUFS if the table is full. */
-int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *record,
-                    uint64_t now_us);
+[[nodiscard]] int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *record,
+                                  uint64_t now_us);
 
 /* Call before and after applying a full list from the store. Keys that were not applied in between lose
  * their role; key_table_end_list() returns whether there were any. */
@@ -57,7 +57,7 @@ const KnownKey *key_table_unstored(const KeyTable *table);
 
 /* Append the text of the copy on disk: a line for each key, then a checksum. Returns as buf_printf().
  */
-int key_table_format(const KeyTable *table, Buf *out);
+[[nodiscard]] int key_table_format(const KeyTable *table, Buf *out);
 
 /* Parse the output of key_table_format() into an empty table. If it is damaged or memory runs out, the
  * table is incomplete, and has the revocations that could be read but no roles. */

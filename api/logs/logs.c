@@ -22,12 +22,12 @@
 #include "lib/model/record/history.h"
 
 enum {
-        KEEP_ALIVE_US = 15 * US_PER_S,
         LINE_MAX_BYTES = 7 * PROGRAM_PIECE_MAX_BYTES, /* JSON escapes a byte in up to six */
-        /* Retries while the history catches up: it lags by up to 1 s, and clients give up after 3 s. */
-        HISTORY_PAUSE_US = 300 * US_PER_MS,
         HISTORY_PAUSES_MAX = 5,
 };
+constexpr uint64_t KEEP_ALIVE_US = 15 * US_PER_S;
+/* Retries while the history catches up: it lags by up to 1 s, and clients give up after 3 s. */
+constexpr uint64_t HISTORY_PAUSE_US = 300 * US_PER_MS;
 
 typedef struct LogsCall {
         ApiCall call;
@@ -224,11 +224,10 @@ static void batch_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->revision = logs->revision;
 }
 
-static int batch_take(ApiCall *call, size_t i, const RegistryPage *page) {
+static int batch_take(ApiCall *call, size_t, const RegistryPage *page) {
         LogsCall *logs = container_of(call, LogsCall, call);
         const Record *record = page->records;
 
-        (void)i;
         if (page->n_records == 0 || record->is_bad)
                 return 0;
         return history_batch_read(record->text, record->n_text_bytes, logs->query.units.items[0],

@@ -40,7 +40,7 @@ typedef struct Redactor {
 
 /* Remove the sensitive fields from logs->fields, which `logs` must own, and prepare the redactor for
  * the kind and format of the output. Returns 0 or -ENOMEM. */
-int redact_request(LogsRequest *logs, Redactor *ret_redactor);
+[[nodiscard]] int redact_request(LogsRequest *logs, Redactor *ret_redactor);
 
 /* Filter the next piece of output into `out`, which has room for n_bytes + REDACT_HELD_BYTES. Returns
  * the number of bytes written. */

@@ -18,7 +18,7 @@ void logs_query_done(LogsQuery *query);
 
 /* Parse the text after '?', or NULL, into a zeroed query. The caller calls logs_query_done(),
  * even after an error. Returns 0, -ENOMEM, or -EINVAL with a message. */
-int logs_query_parse(LogsQuery *query, const char *text, Diag *diag);
+[[nodiscard]] int logs_query_parse(LogsQuery *query, const char *text, Diag *diag);
 
 /* The first bytes of a UTF-8 character whose rest has not been read yet. Zeroed, it is empty. */
 typedef struct LogsCarry {

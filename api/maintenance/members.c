@@ -9,7 +9,7 @@
 #include "lib/model/machine-name.h"
 
 /* The time for a member to accept a connection and answer. Less than fleetctl's --request-timeout. */
-enum { ANSWER_US = 2 * US_PER_S };
+constexpr uint64_t ANSWER_US = 2 * US_PER_S;
 enum { PAGE_LOCKS = STORE_TXN_OPS_MAX / 4 };
 
 struct MembersCheck {
@@ -273,8 +273,7 @@ static int dropped_skip(ApiCall *call) {
         return dropped_next(call);
 }
 
-static int dropped_on_revoked(ApiCall *call, int status, const StoreReply *reply) {
-        (void)reply;
+static int dropped_on_revoked(ApiCall *call, int status, const StoreReply *) {
         return status == 0 || status == STORE_E_NO_LEASE ? dropped_skip(call)
                                                          : REGISTRY_E_UNREACHABLE;
 }

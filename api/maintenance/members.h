@@ -12,7 +12,7 @@
 #include "lib/model/quorum.h"
 
 /* A step: look at the members, then run `then`. */
-int api_call_read_members(ApiCall *call, ApiStep then);
+[[nodiscard]] int api_call_read_members(ApiCall *call, ApiStep then);
 
 /* The members that api_call_read_members() found. Borrowed until it runs again. */
 const Quorum *api_call_quorum(const ApiCall *call);

@@ -241,7 +241,7 @@ static json_t *describe_query_parameter(const char *word, size_t n) {
                         return json_pack("{sssssbsss{ss}}", "name", one->name, "in", "query",
                                          "required", is_required, "description", one->description,
                                          "schema", "type", one->type);
-        (void)diag_set(&fault, 0, "the parameter %.*s is not in openapi_parameters", (int)n, word);
+        diag_set(&fault, 0, "the parameter %.*s is not in openapi_parameters", (int)n, word);
         return NULL;
 }
 

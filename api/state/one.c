@@ -32,12 +32,11 @@ static void machine_range(ApiCall *call, size_t i, RegistryRange *range) {
 }
 
 /* Encodes the state, unless one was found before. */
-static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
+static int machine_take(ApiCall *call, size_t, const RegistryPage *page) {
         StateCall *state = container_of(call, StateCall, call);
         const Record *record = page->records;
         UnitState entity;
 
-        (void)i;
         if (page->n_records == 0 || record->is_bad || state->body.n_bytes > 0)
                 return 0;
 

@@ -13,14 +13,15 @@
 #include "lib/base/metrics.h"
 
 enum {
-        WAIT_US = 3 * US_PER_S, /* then a scrape is answered without the services */
-        KEEP_US = 2 * US_PER_S,
         KEEP_FACTOR = 10, /* a slow read is kept this many times as long as it took... */
-        KEEP_LATE_US = 120 * US_PER_S, /* ...and one that no scrape has got, at least this long */
         WAITING_MAX = 8,
         SERVICES_MAX = 1000,
         TEXT_MAX_BYTES = 2 * SERVICES_MAX * (UNIT_NAME_MAX_BYTES + UNIT_SET_MAX_BYTES + 80),
 };
+constexpr uint64_t WAIT_US = 3 * US_PER_S; /* then a scrape is answered without the services */
+constexpr uint64_t KEEP_US = 2 * US_PER_S;
+constexpr uint64_t KEEP_LATE_US =
+        120 * US_PER_S; /* ...and one that no scrape has got, at least this long */
 
 struct ServiceMetrics {
         Api *api;
@@ -111,8 +112,7 @@ static void on_timer(LoopTimer *timer) {
         answer_waiting(metrics);
 }
 
-static void on_client_gone(HttpExchange *exchange, void *userdata) {
-        (void)exchange;
+static void on_client_gone(HttpExchange *, void *userdata) {
         *(HttpExchange **)userdata = NULL;
 }
 

@@ -18,7 +18,7 @@ void service_metrics_free(Api *api);
 extern const ApiHandler api_service_metrics;
 
 /* For that call. The first returns 0 or -ENOMEM. */
-int service_metrics_take(Api *api, const ServiceList *list);
+[[nodiscard]] int service_metrics_take(Api *api, const ServiceList *list);
 void service_metrics_end(Api *api);
 
 /* metrics.c: answer a scrape at once. `services` has further families, or is NULL. */

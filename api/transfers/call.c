@@ -17,8 +17,8 @@ void transfer_call_done(ApiCall *call) {
 bool transfer_call_check_id(ApiCall *call) {
         if (transfer_id_is_valid(call->name))
                 return true;
-        (void)api_call_error(call, 400, "the ID of a transfer has %d hexadecimal digits",
-                             TRANSFER_ID_BYTES - 1);
+        api_call_error(call, 400, "the ID of a transfer has %d hexadecimal digits",
+                       TRANSFER_ID_BYTES - 1);
         return false;
 }
 

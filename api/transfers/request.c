@@ -94,7 +94,7 @@ static int take_other(ApiCall *call, const Record *record) {
             transfer_switches(&self->base.transfer))
                 put_failure(call, record, "a restore or move has replaced it");
         else if (!is_dead)
-                (void)diag_set(
+                diag_set(
                         &self->conflict, 0,
                         "a %s of %s is under way (fleet-transfer@%s.service); try again when it has ended",
                         transfer_verb_to_string(other->verb), other->parts[0].unit,

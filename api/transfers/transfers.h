@@ -32,7 +32,7 @@ void transfer_call_done(ApiCall *call);
 bool transfer_call_check_id(ApiCall *call);
 
 /* A step: read the transfer's machines and data, set its `lacks_machine`, and run `then`. */
-int transfer_call_fetch(ApiCall *call, ApiStep then);
+[[nodiscard]] int transfer_call_fetch(ApiCall *call, ApiStep then);
 
 /* The first part whose data is no longer what the transfer says, or NULL. Borrowed. */
 const TransferPart *transfer_call_find_changed(const TransferCall *self);

@@ -63,10 +63,9 @@ static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
                 range->key = (RecordKey){ RECORD_UNIT, .unit = key };
 }
 
-static int unit_take(ApiCall *call, size_t i_key, const RegistryPage *page) {
+static int unit_take(ApiCall *call, size_t, const RegistryPage *page) {
         Circles *circles = &write_of(call)->circles;
 
-        (void)i_key;
         for (size_t i = 0; i < page->n_records && circles->n_read < READ_MAX; i++) {
                 const Record *record = &page->records[i];
                 CircleUnit *unit;

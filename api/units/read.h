@@ -64,13 +64,13 @@ enum { SELECTION_MAX_BYTES = 16 * 1024 * 1024 /* most bytes of unit files in a s
 void units_call_done(ApiCall *call);
 
 /* Fill in an item from its unit's valid record; the name is already set. Returns 0 or -ENOMEM. */
-int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record);
+[[nodiscard]] int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record);
 
 /* Fill in a Unit that borrows from the item, whose file must have been read. Returns 0 or -ENOMEM. */
-int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_unit);
+[[nodiscard]] int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_unit);
 
 /* Roughly, the size of the item in an answer. */
 size_t units_item_bytes(const UnitsItem *item);
 
 /* A step: read the items' files, placements and states, and answer. Skips items without a record. */
-int units_complete(ApiCall *call);
+[[nodiscard]] int units_complete(ApiCall *call);

@@ -205,11 +205,10 @@ static int add_item(UnitsCall *units, const Record *record) {
         return units_take_record(units, item, &assigned);
 }
 
-static int range_take(ApiCall *call, size_t i, const RegistryPage *page) {
+static int range_take(ApiCall *call, size_t, const RegistryPage *page) {
         SelectionCall *selection = selection_of(call);
         int r = page->more || selection->members.n_items > UNITS_MAX ? -E2BIG : 0;
 
-        (void)i;
         for (size_t n = 0; r == 0 && n < page->n_records; n++) {
                 const Record *record = &page->records[n];
 

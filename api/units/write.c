@@ -19,7 +19,7 @@
 #include "lib/unit/unit-name.h"
 
 /* How long a batch is retried after conflicts. fleetctl waits for 40 s. */
-enum { BATCH_TIMEOUT_US = 20 * US_PER_S };
+constexpr uint64_t BATCH_TIMEOUT_US = 20 * US_PER_S;
 
 static void unit_write_done(UnitWrite *change) {
         unit_done(&change->asked);
@@ -227,8 +227,7 @@ static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
 }
 
 /* The first read only fixed the revision. Now read all units at that revision. */
-static int write_fetch_all(ApiCall *call, const RegistryPage *page) {
-        (void)page;
+static int write_fetch_all(ApiCall *call, const RegistryPage *) {
         return api_call_fetch(call, write_of(call)->n_changes, unit_range, unit_take, on_decided);
 }
 

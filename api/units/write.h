@@ -185,16 +185,17 @@ const UnitWrite *write_find_change(const WriteCall *write, const char *name);
 
 /* Work out the canonical text of the options, its hash, and whether the options break a rule.
  * Returns 0 or -ENOMEM. */
-int unit_write_prepare(UnitWrite *change);
+[[nodiscard]] int unit_write_prepare(UnitWrite *change);
 
 /* Decide the change, given what is stored. `record` is NULL if the unit does not exist; `revision`
  * is the store's. Returns 0 with record, mod_revision, status and puts_file set; or the HTTP status
  * of a refusal, with its message in `diag`; or -ENOMEM. */
-int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision, Diag *diag);
+[[nodiscard]] int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
+                                    Diag *diag);
 
 /* After the decision: set `template` to the name of the unit's template if the unit is a new instance,
  * else to NULL. Returns 0 or -ENOMEM. */
-int unit_write_find_template(UnitWrite *change);
+[[nodiscard]] int unit_write_find_template(UnitWrite *change);
 
 /* Does the change need more than the role operate? `model` is the record of `template`, if that is set,
  * or else of the unit; NULL = there is none. Returns NULL if operate is enough, or else a static phrase
@@ -215,16 +216,16 @@ bool unit_rollout_is_asked(const Unit *asked);
 
 /* Check the request's `former` and `upto`. `stored` is the unit's record, or NULL. Returns 0, or an
  * HTTP status with a message in `diag`. */
-int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *diag);
+[[nodiscard]] int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *diag);
 
 /* Record in `change->record` which machines have which content from now on. Call it after everything
  * else has been decided. Returns 0 or -ENOMEM. */
-int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored);
+[[nodiscard]] int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored);
 
 /* circles.c */
 
 /* A step: refuse content that closes a circle of WaitFor=, or continue with write_read_versions(). */
-int write_check_circles(ApiCall *call);
+[[nodiscard]] int write_check_circles(ApiCall *call);
 
 /* Free everything; it is empty afterwards. */
 void circles_done(Circles *circles);
@@ -236,7 +237,7 @@ void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revisio
 /* write-versions.c */
 
 /* A step: read and decide the versions of the units, then continue with write_check_domains(). */
-int write_read_versions(ApiCall *call);
+[[nodiscard]] int write_read_versions(ApiCall *call);
 
 /* Free everything; it is empty afterwards. */
 void versions_read_done(VersionsRead *read);
@@ -249,12 +250,12 @@ static inline RecordKey needed_secret_key(const NeededSecret *needed) {
 /* domain-check.c */
 
 /* A step: decide Version.checks_domain of the new contents, then continue with `then`. */
-int write_decide_domain_checks(WriteCall *write, ApiStep then);
+[[nodiscard]] int write_decide_domain_checks(WriteCall *write, ApiStep then);
 
 /* domains.c */
 
 /* A step: refuse a domain that another service has, or continue with write_commit(). */
-int write_check_domains(WriteCall *write);
+[[nodiscard]] int write_check_domains(WriteCall *write);
 
 /* Add the records domains/ to the transaction, and note in each change's record whether it has one. */
 void write_put_domains(WriteCall *write, RegistryWrite *txn);
@@ -262,14 +263,14 @@ void write_put_domains(WriteCall *write, RegistryWrite *txn);
 /* write-commit.c */
 
 /* A step: write the changes, and answer. */
-int write_commit(WriteCall *write);
+[[nodiscard]] int write_commit(WriteCall *write);
 
 /* Answer with success, or with a refusal because of this unit, and end the call. */
-int write_succeed(WriteCall *write);
-int write_refuse(WriteCall *write, int status, const char *name, const char *message);
+[[nodiscard]] int write_succeed(WriteCall *write);
+[[nodiscard]] int write_refuse(WriteCall *write, int status, const char *name, const char *message);
 
 /* The key of the `i`-th of write->conflicts, valid until the next call. */
 RecordKey write_conflict_key(WriteCall *write, size_t i);
 
 /* Check a `leftDown` of a request or a verdict. Returns 0, or 400 with a message. */
-int unit_left_down_check(const StrList *machines, Diag *diag);
+[[nodiscard]] int unit_left_down_check(const StrList *machines, Diag *diag);

@@ -7,7 +7,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 
-enum { MACHINE_POLL_US = US_PER_S };
+constexpr uint64_t MACHINE_POLL_US = US_PER_S;
 
 /* Machines */
 

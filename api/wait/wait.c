@@ -28,10 +28,10 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        WAIT_RETRY_US = 500 * US_PER_MS,
         WAIT_REPORTS_PER_TURN = 256,
         WAIT_LINE_MAX_BYTES = 512 * 1024,
 };
+constexpr uint64_t WAIT_RETRY_US = 500 * US_PER_MS;
 
 /* Reports: one line of JSON for each outcome */
 

@@ -18,7 +18,7 @@
 
 typedef struct WaitCall WaitCall;
 
-enum { WAIT_HEARTBEAT_US = 15 * US_PER_S }; /* docs/reference/api.md */
+constexpr uint64_t WAIT_HEARTBEAT_US = 15 * US_PER_S; /* docs/reference/api.md */
 
 /* What can be reported about a unit. */
 typedef enum WaitOutcome {
@@ -195,7 +195,7 @@ const StateRecord *wait_unit_state(const WaitUnit *unit);
 /* watch.c */
 
 /* Start the watches. Returns 0 or -ENOMEM. */
-int wait_watch_start(WaitCall *wait);
+[[nodiscard]] int wait_watch_start(WaitCall *wait);
 
 /* Stop all watches. */
 void wait_watch_stop(WaitCall *wait);

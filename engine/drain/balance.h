@@ -29,4 +29,5 @@ bool balance_may_move(const Group *group);
 /* Plan moves, except of the units in `stuck`, and with `has_cooldown` of those that have moved lately.
  * The view must be planned and committed, and is left unchanged. `balance->planned` must be empty. If
  * it is still empty and `is_complete` is false, call again. Returns 0 or -ENOMEM. */
-int balance_plan(Balance *balance, Cluster *cluster, const ProgressList *stuck, bool has_cooldown);
+[[nodiscard]] int balance_plan(Balance *balance, Cluster *cluster, const ProgressList *stuck,
+                               bool has_cooldown);

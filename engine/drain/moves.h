@@ -18,15 +18,15 @@
 
 enum {
         /* Most machines that are tried for one unit. Each try may interrupt the unit, and a unit that
-         * is itself at fault fails everywhere. */
+ * is itself at fault fails everywhere. */
         MOVE_TRIES_MAX = 3,
         MOVE_WHY_BYTES = 512,
-        MOVE_READ_US = 2 * US_PER_S, /* the longest delay of a commit by trial.h */
-        /* How long a move waits for the new copy to come up once the old copy is gone, or for the new
-         * machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period is
-         * not part of it. */
-        MOVE_TIMEOUT_US = 120 * US_PER_S,
 };
+constexpr uint64_t MOVE_READ_US = 2 * US_PER_S; /* the longest delay of a commit by trial.h */
+/* How long a move waits for the new copy to come up once the old copy is gone, or for the new
+ * machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period is
+ * not part of it. */
+constexpr uint64_t MOVE_TIMEOUT_US = 120 * US_PER_S;
 
 typedef struct Moves Moves;
 
@@ -94,10 +94,10 @@ struct Moves {
 };
 
 /* Watch the moves that the view has, and no others. Returns 0 or a negative errno. */
-int moves_watch(Moves *moves);
+[[nodiscard]] int moves_watch(Moves *moves);
 
 /* Like moves_watch(), but also ends or undoes moves in the view. */
-int moves_turn(Moves *moves);
+[[nodiscard]] int moves_turn(Moves *moves);
 
 /* Stop watching all moves. Call it before the view is dropped. */
 void moves_stop(Moves *moves);

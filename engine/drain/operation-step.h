@@ -33,8 +33,9 @@ void operation_forget(Operation *operation);
 bool operation_owns(const Operation *operation, const Move *move);
 
 /* Note how a move that belongs to the operation has ended. Returns 0 or -ENOMEM. */
-int operation_note(Operation *operation, const Move *move);
+[[nodiscard]] int operation_note(Operation *operation, const Move *move);
 
 /* Begin the moves that are due, and update `progress`. Rebalancing needs a view that is planned and
  * committed. Returns 0, 1 if it needs another call even if nothing changes, or -ENOMEM. */
-int operation_advance(Operation *operation, Candidates *candidates, const Moves *moves);
+[[nodiscard]] int operation_advance(Operation *operation, Candidates *candidates,
+                                    const Moves *moves);

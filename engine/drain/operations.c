@@ -16,12 +16,10 @@
 
 #include "engine/drain/operation-step.h"
 
-enum {
-        TURN_WORK_MAX = 1 << 19,
-        PAUSE_US = 50 * US_PER_MS,
-        GATHER_US = 250 * US_PER_MS,
-        WORK_PER_US = 2, /* makes a pause about five times as long as the work took */
-};
+enum { TURN_WORK_MAX = 1 << 19 };
+constexpr uint64_t PAUSE_US = 50 * US_PER_MS;
+constexpr uint64_t GATHER_US = 250 * US_PER_MS;
+constexpr uint64_t WORK_PER_US = 2; /* makes a pause about five times as long as the work took */
 
 typedef struct OperationsEntry {
         ListNode node; /* Operations.all or Operations.unlisted */
@@ -301,9 +299,8 @@ void operations_committed(Operations *operations, bool is_stored) {
 
 /* The view */
 
-static void on_pause_over(LoopTimer *timer) {
+static void on_pause_over(LoopTimer *) {
         /* The timer only forces a turn of the loop. */
-        (void)timer;
 }
 
 void operations_init(Operations *operations, Registry *registry, Cluster *cluster) {

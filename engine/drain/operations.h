@@ -9,7 +9,7 @@
 #include "lib/registry/write.h"
 
 /* Automatic rebalancing begins when no machine, unit or operation has changed for this time. */
-enum { OPERATIONS_CALM_US = 30 * US_PER_S };
+constexpr uint64_t OPERATIONS_CALM_US = 30 * US_PER_S;
 
 /* Embed it. The members are private, except `moves`. */
 typedef struct Operations {
@@ -35,14 +35,14 @@ void operations_synced(Operations *operations);
 void operations_end(Operations *operations);
 
 /* Call it for every record of the view. Returns 0 or -ENOMEM. */
-int operations_apply(Operations *operations, const Record *record);
+[[nodiscard]] int operations_apply(Operations *operations, const Record *record);
 
 /* Call it after planning. */
 void operations_on_planned(Operations *operations);
 
 /* Begin and end moves in the view, which must be planned and committed. `is_troubled`: missing machines
  * keep their units. Returns 0 or a negative errno, after which the view must be read again. */
-int operations_turn(Operations *operations, bool is_troubled);
+[[nodiscard]] int operations_turn(Operations *operations, bool is_troubled);
 
 /* Is there progress to write? */
 bool operations_have_progress(const Operations *operations);

@@ -12,4 +12,4 @@
 /* Decide for each move that is not committed yet whether it tries its unit. Call it before a commit.
  * Returns 0; 1 if the commit must wait for the state of an old copy, whose arrival or timeout wakes the
  * loop; or a negative errno, after which the view must be read again. */
-int trials_decide(Moves *moves);
+[[nodiscard]] int trials_decide(Moves *moves);

@@ -21,12 +21,12 @@
 
 enum {
         PAUSE_NAMES_MAX = 8,              /* machines that one log line names */
-        PAUSE_RETRY_US = US_PER_S,        /* delay before deciding again when out of memory */
         PAUSE_EVICTS_PER_WRITE_MAX = 100, /* evict/ records removed by one transaction */
         /* For every this many machines in engine/brake, its next write waits one second. Otherwise
-         * thousands of machines that return one by one would fill the store's history with copies. */
+ * thousands of machines that return one by one would fill the store's history with copies. */
         PAUSE_MACHINES_PER_S = 500,
 };
+constexpr uint64_t PAUSE_RETRY_US = US_PER_S; /* delay before deciding again when out of memory */
 
 static uint64_t now_us(const EvictionPause *pause) {
         return loop_now_us(term_loop(pause->term));
@@ -48,10 +48,9 @@ static uint64_t rejoin_us(const EvictionPause *pause) {
         return MISSING_RETURN_US + store_rest_max_us(registry_store(pause->term->registry));
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
+static void on_connection(StoreListener *listener, bool is_connected, const char *) {
         EvictionPause *pause = container_of(listener, EvictionPause, connection);
 
-        (void)detail;
         if (is_connected && pause->was_away)
                 pause->fresh_until_us = MAX(pause->fresh_until_us,
                                             now_us(pause) + MISSING_RETURN_US);

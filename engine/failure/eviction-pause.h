@@ -22,13 +22,11 @@
 #include "engine/term.h"
 #include "engine/view/cluster.h"
 
-enum {
-        /* How long a new leader waits for machines that it finds missing: enough for those to
-         * return whose leases ended only because nobody could renew them. */
-        PAUSE_ELECTION_US = 2 * US_PER_S,
-        /* How much longer a lease may live than the store says, rounding included. */
-        PAUSE_SLACK_US = 2 * US_PER_S,
-};
+/* How long a new leader waits for machines that it finds missing: enough for those to
+ * return whose leases ended only because nobody could renew them. */
+constexpr uint64_t PAUSE_ELECTION_US = 2 * US_PER_S;
+/* How much longer a lease may live than the store says, rounding included. */
+constexpr uint64_t PAUSE_SLACK_US = 2 * US_PER_S;
 
 /* Embed it; pause_init() first. */
 typedef struct EvictionPause {
@@ -78,8 +76,8 @@ void pause_end(EvictionPause *pause);
 /* While leading: a list begins; a record arrives (kinds that do not concern the eviction pause are
  * ignored); the list is complete. The latter two return 0 or -ENOMEM. */
 void pause_on_reset(EvictionPause *pause);
-int pause_on_record(EvictionPause *pause, const Record *record);
-int pause_on_synced(EvictionPause *pause, const Cluster *cluster);
+[[nodiscard]] int pause_on_record(EvictionPause *pause, const Record *record);
+[[nodiscard]] int pause_on_synced(EvictionPause *pause, const Cluster *cluster);
 
 /* Decide which missing machines keep their units, and update the view. Call it before planning, with
  * a complete view. */

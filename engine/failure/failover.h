@@ -28,7 +28,7 @@ typedef struct Failover {
 
 /* How long a lost machine's units that are being updated wait, if a stored update is active. Its owner
  * may have been lost with the machine, so this leaves the leader time to take it over. */
-enum { FAILOVER_TAKEOVER_WAIT_US = 30 * US_PER_S };
+constexpr uint64_t FAILOVER_TAKEOVER_WAIT_US = 30 * US_PER_S;
 
 /* Bring ClusterMachine.is_just_lost up to date, if that is due. `has_updates` says whether a stored
  * update is active. Call it before planning. */

@@ -15,7 +15,7 @@
 
 #include "lib/model/cluster-ttl.h"
 
-enum { PROBE_TIMEOUT_US = US_PER_S };
+constexpr uint64_t PROBE_TIMEOUT_US = US_PER_S;
 
 int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn) {
         if (probe_is_pending(probe))

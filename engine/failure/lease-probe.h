@@ -41,7 +41,7 @@ struct LeaseProbe {
 };
 
 /* Begin a probe, with no leases yet. Returns 0, -EBUSY while another is in flight, or -ENOMEM. */
-int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn);
+[[nodiscard]] int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn);
 
 /* Add a lease, if there is room and the lease is known (not 0). Add those of missing machines first;
  * they get at most half of the room, since only the others show whether more are about to vanish. */
@@ -49,7 +49,7 @@ void probe_add(LeaseProbe *probe, int64_t lease, bool is_missing);
 
 /* Send the requests. `fn` runs once, in a later turn. Returns 0, or a negative errno, in which case the
  * probe is dropped. */
-int probe_send(LeaseProbe *probe);
+[[nodiscard]] int probe_send(LeaseProbe *probe);
 
 /* What the probe has found out about a lease; zeroed if it was not probed. For use in `fn`. */
 ProbedLease probe_result(const LeaseProbe *probe, int64_t lease);

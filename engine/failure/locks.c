@@ -25,7 +25,7 @@
 #include "lib/model/machine-name.h"
 #include "lib/unit/options/exclusive.h"
 
-enum { LOCKS_RETRY_US = US_PER_S };
+constexpr uint64_t LOCKS_RETRY_US = US_PER_S;
 
 struct Lock {
         HashNode node;          /* Locks.by_unit */
@@ -134,11 +134,10 @@ static uint64_t lock_due_us(const Lock *lock, uint64_t absent_us) {
 
 /* Removing */
 
-static void on_removed(RegistryWrite *write, int status, int64_t revision) {
+static void on_removed(RegistryWrite *write, int status, int64_t) {
         Locks *locks = container_of(write, Locks, write);
         Lock *lock = TAKE(locks->removing);
 
-        (void)revision;
         if (status == -ECANCELED)
                 return;
 

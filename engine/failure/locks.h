@@ -36,7 +36,7 @@ void locks_synced(Locks *locks);
 
 /* Apply a record of a lock or of a machine. Returns 0, or -ENOMEM: the view must then be read
  * again. */
-int locks_apply(Locks *locks, const Record *record);
+[[nodiscard]] int locks_apply(Locks *locks, const Record *record);
 
 /* Call once a turn while the view is complete: starts the next removal that is due. */
 void locks_turn(Locks *locks);

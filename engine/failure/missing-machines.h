@@ -21,12 +21,10 @@
 #include "lib/base/env.h"
 #include "lib/model/record/record.h"
 
-enum {
-        /* How long machines may take to return after a common failure has ended: a new connection
-         * to the store takes up to 2 s of back-off, and 3 s for itself and a lease. */
-        MISSING_RETURN_US = 6 * US_PER_S,
-        MISSING_OVERLOAD_TTLS = 3,
-};
+enum { MISSING_OVERLOAD_TTLS = 3 }; /* most leases that an overload adds to a wait */
+/* How long machines may take to return after a common failure has ended: a new connection
+ * to the store takes up to 2 s of back-off, and 3 s for itself and a lease. */
+constexpr uint64_t MISSING_RETURN_US = 6 * US_PER_S;
 
 /* A machine, present or missing. */
 typedef struct KnownMachine {
@@ -84,8 +82,8 @@ KnownMachine *missing_find(const MissingSet *missing_set, const char *id);
 
 /* A machine is present, with this record (NULL: it does not parse) on this lease. Cancels an
  * operator's eviction of it. Returns 0 or -ENOMEM. */
-int missing_seen(MissingSet *missing_set, const char *id, const MachineRecord *record,
-                 int64_t lease);
+[[nodiscard]] int missing_seen(MissingSet *missing_set, const char *id, const MachineRecord *record,
+                               int64_t lease);
 
 /* A machine's record was deleted: if the machine was present, it has vanished. */
 void missing_gone(MissingSet *missing_set, const char *id, uint64_t now_us, uint64_t wall_us);
@@ -101,8 +99,8 @@ void missing_end_list(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us
 /* Add a missing machine that this leader has never seen, but that assignments or the previous leader
  * name. `known` is what is known of it. Does nothing if the machine is in the set. Returns 0
  * or -ENOMEM. */
-int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *known,
-                        uint64_t now_us, uint64_t wall_us);
+[[nodiscard]] int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *known,
+                                      uint64_t now_us, uint64_t wall_us);
 
 /* Give every missing machine that awaits a lease probe at least until `until_us` to come back. */
 void missing_give_time(MissingSet *missing_set, uint64_t until_us);
@@ -123,8 +121,8 @@ void missing_set_given_up(MissingSet *missing_set, const StrList *ids);
 
 /* Decide: sets is_retaining, and is_retained of every missing machine. When retaining ends, they get
  * `return_us` to come back. Returns 0 or -ENOMEM, on which all missing machines are retained. */
-int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us,
-                     uint64_t return_us);
+[[nodiscard]] int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us,
+                                   uint64_t return_us);
 
 /* Move the missing machines that no longer count to `gone`. */
 void missing_forget(MissingSet *missing_set, uint64_t now_us);
@@ -144,7 +142,7 @@ void missing_drop_gone(MissingSet *missing_set, uint64_t for_us, uint64_t now_us
  * lost count as long as the leader remembers them: an outage is the worst time for more renewals and
  * new leases. */
 
-enum { TTL_SHRINK_US = 600 * US_PER_S /* how long the cluster must have been small */ };
+constexpr uint64_t TTL_SHRINK_US = 600 * US_PER_S; /* how long the cluster must have been small */
 
 /* State of that choice. Embed it, and reset it whenever leading begins. */
 typedef struct TtlChoice {

@@ -8,7 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
 
-enum { RETRY_US = 2 * US_PER_S };
+constexpr uint64_t RETRY_US = 2 * US_PER_S;
 
 /* An update that has work. */
 typedef struct Watched {
@@ -39,10 +39,9 @@ static uint64_t wall_s(const Takeovers *takeovers) {
 }
 
 /* A failed write needs no handling: either the record changes, or the `silence` timer fires again. */
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         Takeovers *takeovers = container_of(write, Takeovers, write);
 
-        (void)revision;
         if (status == 0 && takeovers->number > 0)
                 takeovers->on_takeover(takeovers->number, takeovers->next_term,
                                        takeovers->userdata);
@@ -158,7 +157,7 @@ void takeovers_note_failure(Takeovers *takeovers, uint32_t number, uint64_t term
         if (!watched->record.is_overruled)
                 (void)update_set_error(&watched->record, why);
         timer_set_in(term_loop(takeovers->term), &watched->silence,
-                     (uint64_t)RETRY_US * watched->record.n_tries);
+                     RETRY_US * watched->record.n_tries);
 }
 
 void takeovers_end(Takeovers *takeovers) {

@@ -36,7 +36,7 @@ void takeovers_init(Takeovers *takeovers, const Term *term, const Cluster *clust
 /* Call these from the watcher of update/: when a list begins, for each record, and when the list is
  * complete. takeovers_apply() returns 0 or -ENOMEM. */
 void takeovers_reset(Takeovers *takeovers);
-int takeovers_apply(Takeovers *takeovers, const Record *record);
+[[nodiscard]] int takeovers_apply(Takeovers *takeovers, const Record *record);
 void takeovers_synced(Takeovers *takeovers);
 
 /* Is any update active, or in a retry? */

@@ -12,10 +12,9 @@ static void log_failure(int status) {
                  store_outcome_to_string(status));
 }
 
-static void on_compacted(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_compacted(StoreRequest *request, int status, const StoreReply *) {
         Compactor *compactor = container_of(request, Compactor, request);
 
-        (void)reply;
         /* STORE_E_COMPACTED is no failure: another client has compacted that far already. */
         if (status != 0 && status != STORE_E_COMPACTED) {
                 compactor->compacted = 0;

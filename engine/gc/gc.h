@@ -10,7 +10,7 @@
 /* unused-files.c: the files that no unit uses. A file stays for UNUSED_FILE_GRACE_US, because a client
  * may have written it ahead of its unit. */
 
-enum { UNUSED_FILE_GRACE_US = 60 * US_PER_S /* far longer than a request takes */ };
+constexpr uint64_t UNUSED_FILE_GRACE_US = 60 * US_PER_S; /* far longer than a request takes */
 
 /* Put the files that have been unused for long enough into Cluster.unused. Call it while the view is
  * complete; `now_us` is the leader's clock. */

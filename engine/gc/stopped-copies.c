@@ -6,10 +6,8 @@
 
 #include "engine/gc/gc.h"
 
-enum {
-        POLL_US = US_PER_S,
-        POLL_GAP_MAX = 64, /* the longest gap between two reads of a unit, in polls */
-};
+enum { POLL_GAP_MAX = 64 }; /* the longest gap between two reads of a unit, in polls */
+constexpr uint64_t POLL_US = US_PER_S;
 
 void stopped_copies_stop(StoppedCopies *copies) {
         timer_clear(&copies->timer);
@@ -94,9 +92,8 @@ static void poll_units(StoppedCopies *copies) {
         read_next(copies);
 }
 
-static void on_timer(LoopTimer *timer) {
+static void on_timer(LoopTimer *) {
         /* The timer only forces a turn: stopped_copies_turn() polls again when it is no longer set. */
-        (void)timer;
 }
 
 void stopped_copies_init(StoppedCopies *copies, const Term *term, Cluster *cluster) {

@@ -52,10 +52,9 @@ static const char *failure(int status) {
 
 static void remove_unused(UnusedBlobs *blobs);
 
-static void on_removed(RegistryWrite *write, int status, int64_t revision) {
+static void on_removed(RegistryWrite *write, int status, int64_t) {
         UnusedBlobs *blobs = container_of(write, UnusedBlobs, write);
 
-        (void)revision;
         /* A conflict means that a content is in use again. The next scan retries the others. */
         if (status == 0 || status == REGISTRY_E_CONFLICT)
                 remove_unused(blobs);

@@ -31,8 +31,7 @@ static void scan_ended(UnusedSecrets *secrets, int status) {
         registry_write_clear(&secrets->write);
 }
 
-static void on_removed(RegistryWrite *write, int status, int64_t revision) {
-        (void)revision;
+static void on_removed(RegistryWrite *write, int status, int64_t) {
         scan_ended(container_of(write, UnusedSecrets, write), status);
 }
 

@@ -17,7 +17,7 @@ typedef struct Batch {
 } Batch;
 
 /* Append an entry. Returns as schema_append(); on error the batch is unchanged. */
-int batch_add(Batch *batch, const Event *entry);
+[[nodiscard]] int batch_add(Batch *batch, const Event *entry);
 
 /* Add the batch and its index to `write`, or their deletion if it is empty. Returns their size. */
 size_t batch_put(const Batch *batch, RegistryWrite *write);
@@ -45,11 +45,11 @@ typedef struct Batches {
 void batches_done(Batches *batches);
 
 /* Note a batch's index record from the store. Call it in key order. Returns 0 or -ENOMEM. */
-int batches_note(Batches *batches, const Record *index);
+[[nodiscard]] int batches_note(Batches *batches, const Record *index);
 
 /* Queue an entry. Returns 0 or -ENOMEM. */
-int batches_add(Batches *batches, const Event *entry);
+[[nodiscard]] int batches_add(Batches *batches, const Event *entry);
 
 /* Add as many queued batches to `write` as fit, and delete stored batches that are too old or exceed
  * the history's size limits. Assumes that the write will succeed. Returns 0 or -ENOMEM. */
-int batches_fill(Batches *batches, RegistryWrite *write, uint64_t now_ms);
+[[nodiscard]] int batches_fill(Batches *batches, RegistryWrite *write, uint64_t now_ms);

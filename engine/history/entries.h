@@ -57,24 +57,24 @@ typedef struct Entries {
 void entries_done(Entries *entries);
 
 /* Load a stored record of the history: a batch's index, or the open batch. Returns 0 or -ENOMEM. */
-int entries_load(Entries *entries, const Record *record);
+[[nodiscard]] int entries_load(Entries *entries, const Record *record);
 
 /* Mark all machines as gone. Call it before the machines are listed again. */
 void entries_forget_machines(Entries *entries);
 
 /* Note a machine record from a list. `is_ahead` means that the watch has yet to report the same record
  * as a change. Returns 0 or -ENOMEM. */
-int entries_list_machine(Entries *entries, const Record *record, bool is_ahead);
+[[nodiscard]] int entries_list_machine(Entries *entries, const Record *record, bool is_ahead);
 
 /* Add an entry for a changed record, if the change is worth keeping. Returns 0 or -ENOMEM. */
-int entries_add(Entries *entries, const Record *record, uint64_t now_ms);
+[[nodiscard]] int entries_add(Entries *entries, const Record *record, uint64_t now_ms);
 
 /* Has the unit failed on this machine lately? */
 bool repeats_have(const Repeats *repeats, const char *machine, const char *unit);
 
 /* Record a gap for revisions `first` to `last`, from the last entry to now. Returns 0 or -ENOMEM. */
-int entries_add_gap(Entries *entries, int64_t first, int64_t last, const char *why,
-                    uint64_t now_ms);
+[[nodiscard]] int entries_add_gap(Entries *entries, int64_t first, int64_t last, const char *why,
+                                  uint64_t now_ms);
 
 /* Is recording paused? Changes are then dropped, and the history shows a gap. */
 static inline bool entries_are_paused(const Entries *entries) {
@@ -82,12 +82,13 @@ static inline bool entries_are_paused(const Entries *entries) {
 }
 
 /* Pause recording after `revision`, or end the pause at `revision`. Both return 0 or -ENOMEM. */
-int entries_pause(Entries *entries, int64_t revision, const char *why, uint64_t now_ms);
-int entries_resume(Entries *entries, int64_t revision, uint64_t now_ms);
+[[nodiscard]] int entries_pause(Entries *entries, int64_t revision, const char *why,
+                                uint64_t now_ms);
+[[nodiscard]] int entries_resume(Entries *entries, int64_t revision, uint64_t now_ms);
 
 /* How long the next write may wait; UINT64_MAX if there is nothing to write. */
 uint64_t entries_delay_ms(const Entries *entries);
 
 /* Add the unwritten batches to `write`, but not the head. If they do not all fit, the rest remains for
  * another call. Assumes that the write will succeed. Returns 0 or -ENOMEM. */
-int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms);
+[[nodiscard]] int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms);

@@ -40,20 +40,20 @@
 #include "lib/store/space.h"
 
 enum {
-        GATHER_US = 200 * US_PER_MS, /* from an event to its write */
-        PACE_US = US_PER_S,          /* least time between two writes */
-        HURRY_BYTES = 256 * 1024,    /* with this much unwritten, write at once */
-        FILL_BYTES = 768 * 1024,     /* with this much unwritten, queue a complete transaction */
+        HURRY_BYTES = 256 * 1024, /* with this much unwritten, write at once */
+        FILL_BYTES = 768 * 1024,  /* with this much unwritten, queue a complete transaction */
         FILLED_MAX = 10,
-        /* A change read later than this is not dated with the present time. */
-        LATE_US = 2 * US_PER_S,
-        SPACE_US = 5 * US_PER_S, /* longest time for which the store's size is cached */
-        RETRY_MAX_US = 30 * US_PER_S,
         QUOTA_PERCENT = 80,
         PAGE_KEYS = 2000,
         FAR_BEHIND = 2000, /* in revisions; a slow watch further behind is given up */
-        SLOW_REPORT_US = 3 * US_PER_S,
 };
+constexpr uint64_t GATHER_US = 200 * US_PER_MS; /* from an event to its write */
+constexpr uint64_t PACE_US = US_PER_S;          /* least time between two writes */
+/* A change read later than this is not dated with the present time. */
+constexpr uint64_t LATE_US = 2 * US_PER_S;
+constexpr uint64_t SPACE_US = 5 * US_PER_S; /* longest time for which the store's size is cached */
+constexpr uint64_t RETRY_MAX_US = 30 * US_PER_S;
+constexpr uint64_t SLOW_REPORT_US = 3 * US_PER_S;
 
 typedef enum RecorderState {
         RECORDER_STOPPED,

@@ -9,7 +9,7 @@
 
 /* Decide whether the unit follows its service, and whether its activators follow it. Marks dirty the
  * activators that stop following. Returns 0 or -ENOMEM. */
-int pair_update(Cluster *cluster, ClusterUnit *unit);
+[[nodiscard]] int pair_update(Cluster *cluster, ClusterUnit *unit);
 
 /* The unit got a new machine: make its activators follow it there. */
 void pair_mark_activators(Cluster *cluster, const ClusterUnit *unit);
@@ -23,7 +23,8 @@ bool pair_can_try(const Cluster *cluster, const ClusterAssignment *assignment);
 
 /* A machine has returned with a running copy of the dirty unit: have its successor started, if that
  * can be tried. Returns 0 or -ENOMEM. */
-int pair_try_idle(const Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *returned);
+[[nodiscard]] int pair_try_idle(const Cluster *cluster, const ClusterUnit *unit,
+                                const ClusterMachine *returned);
 
 /* Stop following the service if the unit's own MachineMetadata or Conflicts rule out the service's
  * machine. Returns whether the two were separated. */

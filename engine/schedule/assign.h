@@ -18,10 +18,10 @@ void assign_drop(Cluster *cluster, ClusterUnit *unit, const ClusterMachine *keep
 void assign_mark_pushed(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* Plans the unit again whenever a machine may have room. Returns 0 or -ENOMEM. */
-int assign_set_waiting(Cluster *cluster, ClusterUnit *unit);
+[[nodiscard]] int assign_set_waiting(Cluster *cluster, ClusterUnit *unit);
 
 /* Undoes that. */
 void assign_stop_waiting(ClusterUnit *unit);
 
 /* Makes this the only machine of a non-global unit. Returns 0 or -ENOMEM. */
-int assign_place_on(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine);
+[[nodiscard]] int assign_place_on(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine);

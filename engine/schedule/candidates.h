@@ -63,23 +63,25 @@ void candidates_done(Candidates *candidates);
 
 /* Get the pool for a unit; the first call makes it. Valid until the next call. Returns 0 or
  * -ENOMEM. */
-int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool);
+[[nodiscard]] int candidates_pool(Candidates *candidates, const ClusterUnit *unit,
+                                  CandidatesPool **ret_pool);
 
 /* Get the machines of the unit's pool on which moving other units might make room for it, as
  * ascending ranks. A machine is left out if units that cannot move conflict with the unit, or have
  * its ports or the memory that it needs. The pool is searched once for all units with the same
  * Conflicts and ports. Valid until the next call. Returns 0 or -ENOMEM. */
-int candidates_open(Candidates *candidates, const ClusterUnit *unit, const uint32_t **ret_ranks,
-                    size_t *ret_n_ranks);
+[[nodiscard]] int candidates_open(Candidates *candidates, const ClusterUnit *unit,
+                                  const uint32_t **ret_ranks, size_t *ret_n_ranks);
 
 /* Get the ranking of the unit's pool, counting the instances of the unit's template; NULL if the pool
  * has fewer than two machines. Valid until the next call. Returns 0 or -ENOMEM. */
-int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking **ret_ranking);
+[[nodiscard]] int candidates_ranking(Candidates *candidates, const ClusterUnit *unit,
+                                     Ranking **ret_ranking);
 
 /* Choose the first machine that the unit fits on, by tier and in the order of
  * engine/schedule/ranking.h; NULL if there is none. Returns 0 or -ENOMEM. */
-int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
-                      ClusterMachine **ret_machine);
+[[nodiscard]] int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
+                                    ClusterMachine **ret_machine);
 
 /* Find the present machines that a MachineID matches, as a range of Cluster.by_id. Sorts by_id. */
 void candidates_named(Candidates *candidates, const char *machine_id, size_t *ret_first,

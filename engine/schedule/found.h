@@ -12,9 +12,9 @@ ClusterMachine *found_machine(const Cluster *cluster, const ClusterUnit *unit);
 /* Keeps a unit on the machine where it was found after a restore. Once the ordinary rules would
  * keep it there, the unit is no longer marked as found. The mark stays on a drained machine, since
  * the unit would otherwise move. */
-int found_keep(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine);
+[[nodiscard]] int found_keep(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine);
 
 /* After a restore, units run on other machines than the backup says. Those machines report them
  * (MachineRecord.found), and dirty units are moved there, so that they keep their processes. An
  * Exclusive unit has stopped, so only its data is a reason to move it. */
-int found_place_all(Cluster *cluster);
+[[nodiscard]] int found_place_all(Cluster *cluster);

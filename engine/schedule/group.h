@@ -58,11 +58,11 @@ uint64_t group_cooldown_s(const Group *group, uint64_t wall_s);
 bool group_fits(const Group *group, Cluster *cluster, const ClusterMachine *machine);
 
 /* Begin to move all units of the group to the machine `to`. Returns 0 or -ENOMEM. */
-int group_move(const Group *group, Cluster *cluster, ClusterMachine *to);
+[[nodiscard]] int group_move(const Group *group, Cluster *cluster, ClusterMachine *to);
 
 /* Add a copy of `entry` to `list` for each unit of the group, which may be broken. Returns 0 or
  * -ENOMEM. */
-int group_list(const Group *group, ProgressList *list, ProgressUnit entry);
+[[nodiscard]] int group_list(const Group *group, ProgressList *list, ProgressUnit entry);
 
 /* The target is the machine that a group should move to. A group costs a machine, in this order:
  *
@@ -98,9 +98,9 @@ bool target_may_gain(const Group *group, Aim aim, TargetFloor floor);
 
 /* Find the cheapest other machine that the group fits on, if that meets the aim; else NULL. The group
  * must be on a present machine, and not broken. Returns 0 or -ENOMEM. */
-int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
-                ClusterMachine **ret_machine);
+[[nodiscard]] int target_find(Candidates *candidates, const Group *group, Aim aim,
+                              TargetFloor floor, ClusterMachine **ret_machine);
 
 /* As target_find() with AIM_AWAY, but skips the machines whose IDs are in `avoided`. */
-int target_find_away(Candidates *candidates, const Group *group, const StrList *avoided,
-                     ClusterMachine **ret_machine);
+[[nodiscard]] int target_find_away(Candidates *candidates, const Group *group,
+                                   const StrList *avoided, ClusterMachine **ret_machine);

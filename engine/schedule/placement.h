@@ -21,7 +21,7 @@ enum {
  * yet may move (engine/schedule/layout.c). Global units get an assignment on every machine that they
  * fit on. Changes the wanted assignments and placements accordingly. Returns 0 or -ENOMEM. Some units
  * may still be dirty afterwards: call again, at once after 0. */
-int placement_plan(Cluster *cluster);
+[[nodiscard]] int placement_plan(Cluster *cluster);
 
 /* reasons.c: explains to people why a unit is on no machine. */
 
@@ -31,11 +31,11 @@ enum { REASON_BYTES_MAX = 2048 }; /* longest reason */
  * are and what they lack. The text depends only on what is present and wanted, so the same situation
  * gives the same text. `lost` is the absent machine that keeps the unit's assignment, or NULL. `out`
  * must be empty and have room for REASON_BYTES_MAX. Returns 0 or -ENOMEM. */
-int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
-                 Buf *out);
+[[nodiscard]] int reason_write(Candidates *candidates, const ClusterUnit *unit,
+                               const ClusterMachine *lost, Buf *out);
 
 /* As reason_write(), but explains why a group on a present machine fits on no other machine. */
-int reason_write_staying(Candidates *candidates, const Group *group, Buf *out);
+[[nodiscard]] int reason_write_staying(Candidates *candidates, const Group *group, Buf *out);
 
 /* layout.c: finds room for a unit that found none, by moving others that do not run yet. */
 
@@ -55,5 +55,5 @@ typedef struct LayoutMove {
  * round has left. `ret_moves` is an array of `ret_n_moves`, which the caller frees in any case.
  * `ret_n_moves` is 0 if there is no way, or none was found in the steps left. Deterministic.
  * Returns 0 or -ENOMEM. */
-int layout_find(Candidates *candidates, ClusterUnit *unit, size_t *io_steps, LayoutMove **ret_moves,
-                size_t *ret_n_moves);
+[[nodiscard]] int layout_find(Candidates *candidates, ClusterUnit *unit, size_t *io_steps,
+                              LayoutMove **ret_moves, size_t *ret_n_moves);

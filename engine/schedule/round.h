@@ -15,10 +15,10 @@ typedef struct Round {
 } Round;
 
 /* Takes the first step for one unit. Sets is_pending if it needs a machine. */
-int round_settle(Round *round, ClusterUnit *unit);
+[[nodiscard]] int round_settle(Round *round, ClusterUnit *unit);
 
 /* The second step for a global unit: assigns it to all machines that fit. Returns 0 or -ENOMEM. */
-int round_place_global(Cluster *cluster, ClusterUnit *unit);
+[[nodiscard]] int round_place_global(Cluster *cluster, ClusterUnit *unit);
 
 /* The second step for any other unit: finds it a machine, or lets it wait. Returns as above. */
-int round_place_single(Round *round, ClusterUnit *unit);
+[[nodiscard]] int round_place_single(Round *round, ClusterUnit *unit);

@@ -22,13 +22,13 @@ typedef struct StartFirstTarget {
 } StartFirstTarget;
 
 /* Find the target for the wanted assignment of a unit that is not global. Returns 0 or -ENOMEM. */
-int start_first_find(Candidates *candidates, const ClusterAssignment *current,
-                     StartFirstTarget *ret_target);
+[[nodiscard]] int start_first_find(Candidates *candidates, const ClusterAssignment *current,
+                                   StartFirstTarget *ret_target);
 
 /* Find another machine for new copies that have failed, but never that of their old copies; NULL if
  * none fits. The group is as for target_find(). Returns 0 or -ENOMEM. */
-int start_first_find_retry(Candidates *candidates, const Group *group,
-                           ClusterMachine **ret_machine);
+[[nodiscard]] int start_first_find_retry(Candidates *candidates, const Group *group,
+                                         ClusterMachine **ret_machine);
 
 /* Let a new copy pass only together with the others of its group (ScheduleRecord.trial_group). The
  * assignment must be wanted and not stored yet. */
@@ -41,4 +41,4 @@ enum {
 
 /* If the unit has a newer request than this wanted assignment, begin the move that it asks for, or the
  * return to the old copy. Returns one of the above, 0 if the ordinary rules apply, or -ENOMEM. */
-int start_first_plan(Candidates *candidates, ClusterAssignment *current);
+[[nodiscard]] int start_first_plan(Candidates *candidates, ClusterAssignment *current);

@@ -41,11 +41,12 @@ static inline const DataRecord *cluster_data_record(const ClusterData *data) {
 }
 
 /* Copy what the unit's record, or its content, says about its data. Return 0 or -ENOMEM. */
-int cluster_data_take_request(Cluster *cluster, ClusterUnit *unit, const UnitRecord *record);
-int cluster_data_take_content(Cluster *cluster, ClusterUnit *unit);
+[[nodiscard]] int cluster_data_take_request(Cluster *cluster, ClusterUnit *unit,
+                                            const UnitRecord *record);
+[[nodiscard]] int cluster_data_take_content(Cluster *cluster, ClusterUnit *unit);
 
 /* Apply a record from a list or a watch, unless the view has a newer one. Returns 0 or -ENOMEM. */
-int cluster_data_apply(Cluster *cluster, const Record *record);
+[[nodiscard]] int cluster_data_apply(Cluster *cluster, const Record *record);
 
 /* Call these before and after a list, to drop the records that it has not shown. */
 void cluster_data_refresh_begin(Cluster *cluster);
@@ -62,7 +63,7 @@ void cluster_data_list_marker(Cluster *cluster, const char *name);
 void cluster_data_check_markers(Cluster *cluster);
 
 /* Note that the pending commit writes this record, which is copied. Returns 0 or -ENOMEM. */
-int cluster_data_note_written(ClusterData *data, const DataRecord *record);
+[[nodiscard]] int cluster_data_note_written(ClusterData *data, const DataRecord *record);
 
 /* The pending commit has ended at `revision`; 0 if it has failed. Returns whether it had any data. */
 bool cluster_data_end_commit(Cluster *cluster, int64_t revision);

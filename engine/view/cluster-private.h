@@ -13,10 +13,11 @@ ClusterMachine *cluster_machine(Cluster *cluster, const char *id);
 ClusterUnit *cluster_unit(Cluster *cluster, const char *name);
 
 /* Note a machine's host name; NULL forgets it. Returns 0 or -ENOMEM. */
-int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname);
+[[nodiscard]] int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine,
+                                       const char *hostname);
 
 /* Note the host name of an absent machine, unless it is known. Both may be NULL. Returns as above. */
-int cluster_learn_hostname(Cluster *cluster, const char *id, const char *hostname);
+[[nodiscard]] int cluster_learn_hostname(Cluster *cluster, const char *id, const char *hostname);
 
 /* Drop what the view has copied from a machine's record, except its host name and its level. */
 void cluster_forget_machine_record(ClusterMachine *machine);
@@ -25,7 +26,7 @@ void cluster_forget_machine_record(ClusterMachine *machine);
 void cluster_machine_free(Cluster *cluster, ClusterMachine *machine);
 
 /* Add a machine to the present ones, or remove it. Returns 0 or -ENOMEM. */
-int cluster_set_present(Cluster *cluster, ClusterMachine *machine, bool is_present);
+[[nodiscard]] int cluster_set_present(Cluster *cluster, ClusterMachine *machine, bool is_present);
 
 /* Free a file that has no record and no units; does nothing for others. */
 void cluster_collect_file(Cluster *cluster, ClusterFile *file);

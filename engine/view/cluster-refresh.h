@@ -12,11 +12,11 @@
 void cluster_refresh_begin(Cluster *cluster);
 
 /* Apply a record of the list of files and machines. Returns 0 or -ENOMEM. */
-int cluster_refresh(Cluster *cluster, const Record *record);
+[[nodiscard]] int cluster_refresh(Cluster *cluster, const Record *record);
 
 /* The list is complete: remove what it did not have, and machines that nothing names. Nobody may hold a
  * pointer to a machine. Returns 0 or -ENOMEM. */
-int cluster_refresh_end(Cluster *cluster);
+[[nodiscard]] int cluster_refresh_end(Cluster *cluster);
 
 /* Units, placements and assignments: they are compared while planning, commits and watches continue. */
 
@@ -24,27 +24,27 @@ int cluster_refresh_end(Cluster *cluster);
 void cluster_compare_begin(Cluster *cluster);
 
 /* Compare a record, listed at `revision`, with the view, and correct the view. Returns 0 or -ENOMEM. */
-int cluster_compare(Cluster *cluster, const Record *record, int64_t revision);
+[[nodiscard]] int cluster_compare(Cluster *cluster, const Record *record, int64_t revision);
 
 /* End the list of units: it is complete as of `revision`, or abandoned if that is 0. */
 void cluster_compare_end(Cluster *cluster, int64_t revision);
 
 /* After a complete list, handle the next batch of units: remove their records that the list lacked, and
  * mark them dirty. `io_cursor` is 0 at first. Returns 1 if more remain, else 0; or -ENOMEM. */
-int cluster_compare_sweep(Cluster *cluster, size_t *io_cursor);
+[[nodiscard]] int cluster_compare_sweep(Cluster *cluster, size_t *io_cursor);
 
 /* Has a list already shown the change that a watch now reports in `record`, or a later change? */
 bool cluster_is_ahead_of(const Cluster *cluster, const Record *record);
 
 /* Note that the leader writes or removes the assignment, so that a list under way does not bring back
  * the older record. Returns 0 or -ENOMEM. */
-int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment);
+[[nodiscard]] int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment);
 
 /* A standby's view is a mirror (Cluster.is_mirror): it learns the leader's writes from watches, and
  * the standby plans nothing. */
 
 /* Apply a placement or an assignment, or its deletion, to a standby's view. Returns 0 or -ENOMEM. */
-int cluster_mirror(Cluster *cluster, const Record *record);
+[[nodiscard]] int cluster_mirror(Cluster *cluster, const Record *record);
 
 /* Free the dirty units that nothing refers to, and forget that the others are dirty. */
 void cluster_mirror_collect(Cluster *cluster);
@@ -53,4 +53,4 @@ void cluster_mirror_collect(Cluster *cluster);
 void cluster_mirror_end(Cluster *cluster);
 
 /* Drop all decisions that are not committed, and plan their units again. Returns 0 or -ENOMEM. */
-int cluster_revert(Cluster *cluster);
+[[nodiscard]] int cluster_revert(Cluster *cluster);

@@ -19,7 +19,7 @@
 #include "lib/unit/quadlet.h"
 
 /* How long failover waits for the outcome of an update. */
-enum { CLUSTER_UPDATE_WAIT_US = 10 * US_PER_S };
+constexpr uint64_t CLUSTER_UPDATE_WAIT_US = 10 * US_PER_S;
 
 typedef struct Cluster Cluster;
 typedef struct ClusterData ClusterData;
@@ -266,7 +266,7 @@ void cluster_done(Cluster *cluster);
  * three exceptions: a bad unit record freezes its unit, a bad drain is a drain, and a bad machine
  * record on a lease counts as a machine without metadata. Returns 0 or -ENOMEM; after -ENOMEM the view
  * is incomplete and must be rebuilt. */
-int cluster_apply(Cluster *cluster, const Record *record);
+[[nodiscard]] int cluster_apply(Cluster *cluster, const Record *record);
 
 /* Plan this unit in the next round. */
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit);
@@ -306,19 +306,19 @@ ClusterUnit *cluster_find_unit(const Cluster *cluster, const char *name);
 UnitRecord cluster_unit_record(const ClusterUnit *unit);
 
 /* Make the unit's `extra` writable, until cluster_trim_unit(). Returns 0 or -ENOMEM. */
-int cluster_extend_unit(ClusterUnit *unit);
+[[nodiscard]] int cluster_extend_unit(ClusterUnit *unit);
 
 /* Free the unit's `extra` if that is empty. */
 void cluster_trim_unit(ClusterUnit *unit);
 
 /* Make the unit follow the peer. Returns 0 or -ENOMEM. */
-int cluster_link_peer(Cluster *cluster, ClusterUnit *unit, ClusterUnit *peer);
+[[nodiscard]] int cluster_link_peer(Cluster *cluster, ClusterUnit *unit, ClusterUnit *peer);
 
 /* Remove the unit's links to the units that it follows. */
 void cluster_unlink_peers(Cluster *cluster, ClusterUnit *unit);
 
 /* Compare two ClusterUnit pointers by name, for qsort(). */
-int cluster_compare_units(const void *a, const void *b);
+[[nodiscard]] int cluster_compare_units(const void *a, const void *b);
 
 /* Is the unit known to be global? */
 static inline bool cluster_unit_is_global(const ClusterUnit *unit) {

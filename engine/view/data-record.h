@@ -26,5 +26,5 @@ typedef struct DataChange {
 } DataChange;
 
 /* Fill in a zeroed change. Returns 0 or -ENOMEM; call data_change_done() in either case. */
-int data_change_find(const ClusterUnit *unit, DataChange *ret_change);
+[[nodiscard]] int data_change_find(const ClusterUnit *unit, DataChange *ret_change);
 void data_change_done(DataChange *change);

@@ -20,7 +20,7 @@ ClusterData *rename_source(const ClusterUnit *unit);
 const ClusterUnit *rename_rival(const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* The unit was given a machine: keep other units from its source. Returns 0 or -ENOMEM. */
-int rename_claim(const ClusterUnit *unit);
+[[nodiscard]] int rename_claim(const ClusterUnit *unit);
 
 /* Has a unit on the machine data by the same name? Instances of one template do not count: they are
  * spread by their own rules. */

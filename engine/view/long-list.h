@@ -25,8 +25,8 @@ typedef struct LongList {
 /* List these kinds, at one revision, as registry_follow_start() does; nothing is watched. The caller
  * ends with long_list_stop(), also after `on_synced`. Returns 0, -ENOMEM, or -EBUSY while another list
  * is under way. */
-int long_list_start(LongList *list, const RecordKind *kinds, size_t n_kinds,
-                    const RegistryFollowFns *fns, void *owner);
+[[nodiscard]] int long_list_start(LongList *list, const RecordKind *kinds, size_t n_kinds,
+                                  const RegistryFollowFns *fns, void *owner);
 
 /* For callbacks: the `owner` that was passed to long_list_start(). */
 void *long_list_owner(RegistryFollow *follow);

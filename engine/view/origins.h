@@ -9,14 +9,15 @@
 /* Adds a machine to those that a unit comes from, unless it is listed already or the list is full. A
  * machine that is gone is left out: its states were deleted with its lease, so there is no copy to wait
  * for. */
-int origins_add(const Cluster *cluster, StrList *origins, const char *id);
+[[nodiscard]] int origins_add(const Cluster *cluster, StrList *origins, const char *id);
 
 /* Adds the machines on which the unit may still run, as far as its agent on the assignment's machine
  * knows: that machine, and those that the unit was coming from. `except` is the machine that the
  * unit goes to, or NULL if none. When the unit goes somewhere, a leaving machine is left out: it
  * keeps its own copy until the new one runs (agent/moves/handover.c), unless that stops first. */
-int origins_add_assignment(const Cluster *cluster, StrList *origins,
-                           const ClusterAssignment *assignment, const ClusterMachine *except);
+[[nodiscard]] int origins_add_assignment(const Cluster *cluster, StrList *origins,
+                                         const ClusterAssignment *assignment,
+                                         const ClusterMachine *except);
 
 /* Adds all leaving machines. Each may still have a copy that was waiting for the unit to run elsewhere,
  * and now stops instead. The unit's assignments do not name these machines. */
@@ -24,8 +25,8 @@ void origins_add_leaving(const Cluster *cluster, StrList *origins);
 
 /* The machines that the unit comes from when it is placed on `machine`: those it has assignments on,
  * and those it left while it was on none. */
-int origins_join(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine,
-                 const char **ret_origins);
+[[nodiscard]] int origins_join(Cluster *cluster, const ClusterUnit *unit,
+                               const ClusterMachine *machine, const char **ret_origins);
 
 /* Forgets the machines that the unit has left while it was on none. */
 void origins_clear_left(ClusterUnit *unit);

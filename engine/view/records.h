@@ -14,13 +14,13 @@
  * a map, even those that are still referenced. */
 
 /* Get a reference to the map's copy of `text`. Returns 0 or -ENOMEM. */
-int shared_text_get(HashMap *texts, const char *text, const char **ret_shared);
+[[nodiscard]] int shared_text_get(HashMap *texts, const char *text, const char **ret_shared);
 
 /* As shared_text_get(), for a list of machine IDs joined into one string; NULL if it is empty. */
-int shared_text_join(HashMap *texts, const StrList *ids, const char **ret_shared);
+[[nodiscard]] int shared_text_join(HashMap *texts, const StrList *ids, const char **ret_shared);
 
 /* Append the IDs in a string from shared_text_join() to a list. Returns 0 or -ENOMEM. */
-int shared_text_split(const char *shared, StrList *ids);
+[[nodiscard]] int shared_text_split(const char *shared, StrList *ids);
 
 /* Take another reference, or give one up. */
 void shared_text_ref(const char *shared);
@@ -114,12 +114,14 @@ static inline const char *cluster_placement_former(const ClusterPlacement *place
 
 /* Convert a record to its compact form, and back. A resulting record owns its lists, and borrows
  * its other strings. These return 0 or -ENOMEM; free the result in either case. */
-int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
-                                 ClusterSchedule *ret_schedule);
-int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *ret_record);
-int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
-                                  ClusterPlacement *ret_placement);
-int cluster_placement_to_record(const ClusterPlacement *placement, PlacementRecord *ret_record);
+[[nodiscard]] int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
+                                               ClusterSchedule *ret_schedule);
+[[nodiscard]] int cluster_schedule_to_record(const ClusterSchedule *schedule,
+                                             ScheduleRecord *ret_record);
+[[nodiscard]] int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
+                                                ClusterPlacement *ret_placement);
+[[nodiscard]] int cluster_placement_to_record(const ClusterPlacement *placement,
+                                              PlacementRecord *ret_record);
 
 /* Return a copy with references of its own. */
 ClusterSchedule cluster_schedule_copy(const ClusterSchedule *schedule);

@@ -11,38 +11,40 @@
 #include "lib/model/record/cluster.h"
 
 /* Create a token, list those that have not expired, or revoke one. */
-int client_create_token(Client *client, const char *id, const TokenRequest *request,
-                        TokenEntry *ret_entry, Diag *diag);
-int client_list_tokens(Client *client, TokenList *ret_tokens, Diag *diag);
-int client_revoke_token(Client *client, const char *id, Diag *diag);
+[[nodiscard]] int client_create_token(Client *client, const char *id, const TokenRequest *request,
+                                      TokenEntry *ret_entry, Diag *diag);
+[[nodiscard]] int client_list_tokens(Client *client, TokenList *ret_tokens, Diag *diag);
+[[nodiscard]] int client_revoke_token(Client *client, const char *id, Diag *diag);
 
 /* List the keys of people and machines, revoked ones included. */
-int client_list_keys(Client *client, KeyList *ret_keys, Diag *diag);
+[[nodiscard]] int client_list_keys(Client *client, KeyList *ret_keys, Diag *diag);
 
 /* Revoke keys, or change the role of a person. `ret_keys` gets the affected keys. */
-int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret_keys, Diag *diag);
-int client_set_role(Client *client, const char *name, const RoleRequest *request, KeyList *ret_keys,
-                    Diag *diag);
+[[nodiscard]] int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret_keys,
+                                Diag *diag);
+[[nodiscard]] int client_set_role(Client *client, const char *name, const RoleRequest *request,
+                                  KeyList *ret_keys, Diag *diag);
 
 /* Ask the server as which user it sees this client. */
-int client_whoami(Client *client, Whoami *ret_whoami, Diag *diag);
+[[nodiscard]] int client_whoami(Client *client, Whoami *ret_whoami, Diag *diag);
 
 /* Ask what the cluster would lose if the machine with this ID were removed. */
-int client_get_removal(Client *client, const char *machine, Removal *ret_removal, Diag *diag);
+[[nodiscard]] int client_get_removal(Client *client, const char *machine, Removal *ret_removal,
+                                     Diag *diag);
 
 /* Evict a machine that is gone, if it has units, and delete its drain, reboot request and metadata. */
-int client_finish_removal(Client *client, const char *machine, Diag *diag);
+[[nodiscard]] int client_finish_removal(Client *client, const char *machine, Diag *diag);
 
 /* Read the record `cluster`. */
-int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
+[[nodiscard]] int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
 /* The same, with the machines that are not back since a restore. This may
  * wait for a lease time. */
-int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag);
+[[nodiscard]] int client_list_awaited(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
 /* Returns -ENOSPC with a message if the store accepts no writes, so that no machine can report a state.
  * Otherwise 0, also if that cannot be found out. */
-int client_check_writable(Client *client, Diag *diag);
+[[nodiscard]] int client_check_writable(Client *client, Diag *diag);
 
 /* Call this before states are read for a plan. If the store has just refused writes or been away, it
  * waits for the machines to repeat their reports. Returns false if these may still be missing. */
@@ -52,4 +54,4 @@ bool client_await_reports(Client *client);
 bool client_may_be_restored(Client *client);
 
 /* Ask the replicated store to drop this machine as a member, if it is one. */
-int client_take_out(Client *client, const char *machine, Diag *diag);
+[[nodiscard]] int client_take_out(Client *client, const char *machine, Diag *diag);

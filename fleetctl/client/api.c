@@ -136,7 +136,7 @@ static bool leaves_doubt(const HttpRequest *request) {
 static void append_doubt(Diag *diag) {
         const Diag refusal = diag ? *diag : (Diag){ 0 };
 
-        (void)diag_set(diag, 0, "%s; %s", refusal.message, http_in_doubt);
+        diag_set(diag, 0, "%s; %s", refusal.message, http_in_doubt);
 }
 
 int api_not_understood(const HttpRequest *request, int error, Diag *diag) {

@@ -50,7 +50,7 @@ typedef struct ClientCall {
 /* Send the request, check the reply and decode it. The call may be run again. Returns as http_run() and
  * api_reply_check(), -EBADMSG with a message, -ENOBUFS if the request is too long, or -EOPNOTSUPP (see
  * `feature`). */
-int client_call(Client *client, ClientCall *call, Diag *diag);
+[[nodiscard]] int client_call(Client *client, ClientCall *call, Diag *diag);
 
 /* Decode an error reply. For a successful reply, the message is empty. */
 ApiRefusal api_refusal(const HttpRequest *request);
@@ -59,23 +59,25 @@ ApiRefusal api_refusal(const HttpRequest *request);
 void client_speak_plainly(void);
 
 /* Add the request to the message of a decoder's -EBADMSG. Returns `error`. */
-int api_not_understood(const HttpRequest *request, int error, Diag *diag);
+[[nodiscard]] int api_not_understood(const HttpRequest *request, int error, Diag *diag);
 
 /* Check a reply. Returns 0 for a success, -EAGAIN for a 503, or else -EREMOTEIO. Errors carry the
  * message of fleet 1.0 (section 2.5 of tests/compatibility.md). */
-int api_reply_check(const HttpRequest *request, Diag *diag);
+[[nodiscard]] int api_reply_check(const HttpRequest *request, Diag *diag);
 
 /* For a refusal that the caller does not treat as an error: clear the message, and return `outcome`. */
-static inline int api_tolerate(int outcome, Diag *diag) {
+[[nodiscard]] static inline int api_tolerate(int outcome, Diag *diag) {
         return diag_set(diag, outcome, "%s", "");
 }
 
 /* Read events, as client_read_events() describes. */
-int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener, Diag *diag);
+[[nodiscard]] int api_read_events(Client *client, const EventsQuery *query,
+                                  ClientListener *listener, Diag *diag);
 
 /* Append the bytes to `line`. For each complete line, call `on_line` without the newline, and empty
  * `line`. Returns 0, the first non-zero result of `on_line`, or an error of buf_append(). */
-int lines_split(Buf *line, const char *bytes, size_t n_bytes, int (*on_line)(Buf *line));
+[[nodiscard]] int lines_split(Buf *line, const char *bytes, size_t n_bytes,
+                              int (*on_line)(Buf *line));
 
 /* client_get_units() for a client that answers from Client.local. */
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units);

@@ -100,7 +100,8 @@ struct Client {
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
  * `relay` are as for http_new(). Returns 0, -ENOMEM, or -EINVAL with a message for an invalid flag. */
-int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag);
+[[nodiscard]] int client_new(const Options *options, HttpTunnel *relay, Client **ret_client,
+                             Diag *diag);
 
 /* Takes NULL; returns NULL. */
 Client *client_free(Client *client);
@@ -109,33 +110,36 @@ DEFINE_CLEANUP(Client, client_free)
 /* Read the named units into an array of names->n_items zeroed Units. A unit that the cluster does
  * not have stays zeroed. The caller calls unit_done() on each, even after an error. Also returns
  * -ENODATA if all were read, but some are damaged in the store: those have only their name. */
-int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
+[[nodiscard]] int client_get_units(Client *client, const StrList *names, Unit *ret_units,
+                                   Diag *diag);
 
 /* As client_get_units(), for a single unit. */
-int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag);
+[[nodiscard]] int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag);
 
 /* Create units, replace them or set their desired state: all of them or none (POST
  * /fleet/v1/units). Content without a `by` is sent with the name of the caller. */
-int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *diag);
+[[nodiscard]] int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *diag);
 
 /* Destroy the named units; one that does not exist is not an error. `ret_diags` gets an entry for
  * each name: empty, or why that unit was not destroyed although others were. `replaces` is NULL, or
  * has the hash of each unit's content: a unit whose content has changed is not destroyed. */
-int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
-                        Diag *ret_diags, Diag *diag);
+[[nodiscard]] int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
+                                      Diag *ret_diags, Diag *diag);
 
 /* Read a unit's latest contents (GET /fleet/v1/versions/UNIT). The caller calls
  * unit_versions_done(). Also returns -ENOENT if there is no such unit. */
-int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions, Diag *diag);
+[[nodiscard]] int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions,
+                                      Diag *diag);
 
 /* Record how the update of each named unit ended (PUT /fleet/v1/versions/UNIT). It is not an error if a
  * unit is gone. */
-int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
-                        Diag *diag);
+[[nodiscard]] int client_put_verdicts(Client *client, const StrList *names,
+                                      const VersionVerdict *verdicts, Diag *diag);
 
 /* Wait as `request` describes (POST /fleet/v1/wait). Returns 0 once the server has reported all
  * outcomes. */
-int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
+[[nodiscard]] int client_wait_units(Client *client, const WaitRequest *request,
+                                    ClientWaiter *waiter, Diag *diag);
 
 /* Have every wait call `on_wait` several times a second; it may use the client. NULL turns this off. */
 static inline void client_set_on_wait(Client *client, ClientOnWait on_wait, void *userdata) {
@@ -144,7 +148,7 @@ static inline void client_set_on_wait(Client *client, ClientOnWait on_wait, void
 }
 
 /* Call the `on_wait` callback, if any. For callers that wait without client_wait_units(). */
-static inline int client_waits(const Client *client, Diag *diag) {
+[[nodiscard]] static inline int client_waits(const Client *client, Diag *diag) {
         return client->on_wait ? client->on_wait(client->on_wait_userdata, diag) : 0;
 }
 
@@ -169,20 +173,21 @@ static inline bool client_lacks_store(const Client *client) {
 
 /* Read one reply of GET /fleet/v1/events to its end. Also returns -ESTALE if the store does not have
  * the revision. */
-int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
-                       Diag *diag);
+[[nodiscard]] int client_read_events(Client *client, const EventsQuery *query,
+                                     ClientListener *listener, Diag *diag);
 
 /* Read a list, sorted as sort_page() does. It has at least the entries within the scope, and may have
  * others. The caller calls page_done(), even after an error. */
-int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
+[[nodiscard]] int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page,
+                              Diag *diag);
 
 /* Sort machines by ID, units by name, and states by unit name, then by machine ID. */
 void sort_page(Page *page);
 
 /* The comparison functions of sort_page(), for qsort(3) and bsearch(3). */
-int sort_machines(const void *a, const void *b);
-int sort_units(const void *a, const void *b);
-int sort_states(const void *a, const void *b);
+[[nodiscard]] int sort_machines(const void *a, const void *b);
+[[nodiscard]] int sort_units(const void *a, const void *b);
+[[nodiscard]] int sort_states(const void *a, const void *b);
 
 /* Search a sorted page. Returns NULL if it has no such entry, or if `id` is NULL. */
 Unit *page_find_unit(const Page *page, const char *name);
@@ -196,7 +201,7 @@ const UnitState *states_of_unit(const Page *states, const char *name, size_t *re
 const UnitState *states_find(const Page *states, const char *name, const char *machine);
 
 /* Compare two UnitStates by their machines alone. */
-int sort_states_by_machine(const void *a, const void *b);
+[[nodiscard]] int sort_states_by_machine(const void *a, const void *b);
 
 /* From now on, read states with their facts, if the server has them. Without this they are zero. */
 static inline void client_want_facts(Client *client) {
@@ -205,50 +210,51 @@ static inline void client_want_facts(Client *client) {
 
 /* Read the states that machines report for one unit. The caller calls page_done(), even after an
  * error. */
-int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
+[[nodiscard]] int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
 
 /* The same for one machine, even if the unit is not placed on it, or was destroyed. */
-int client_get_copy(Client *client, const char *unit, const char *machine, Page *ret_page,
-                    Diag *diag);
+[[nodiscard]] int client_get_copy(Client *client, const char *unit, const char *machine,
+                                  Page *ret_page, Diag *diag);
 
 /* Have the machines measure their memory (GET /fleet/v1/memory). The list is sorted; the caller calls
  * usages_done(), even after an error.0.0 preview. */
-int client_memory(Client *client, Usages *ret_usages, Diag *diag);
+[[nodiscard]] int client_memory(Client *client, Usages *ret_usages, Diag *diag);
 
 /* Read which missing machines keep their units because too many vanished at once (GET
  * /fleet/v1/evictions). A server without that route yields none. The caller calls
  * pause_record_done(). */
-int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag);
+[[nodiscard]] int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag);
 
 /* Evict a missing machine, so that its units move (PUT /fleet/v1/evictions/MACHINE). */
-int client_evict(Client *client, const char *machine, Diag *diag);
+[[nodiscard]] int client_evict(Client *client, const char *machine, Diag *diag);
 
 /* Run the cluster's health checks (GET /fleet/v1/doctor). `on_reply` must remove the lines about
  * progress (HttpRequest.on_reply). The caller calls doctor_outcome_done(). */
-int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
-                  DoctorOutcome *ret_outcome, Diag *diag);
+[[nodiscard]] int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
+                                DoctorOutcome *ret_outcome, Diag *diag);
 
 /* Read all endpoints that units announce (GET /fleet/v1/endpoints). The caller calls
  * endpoint_list_done(). */
-int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
+[[nodiscard]] int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 
 /* As client_announced(), for all domains (GET /fleet/v1/domains). Free with domains_record_done(). */
-int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag);
+[[nodiscard]] int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag);
 
 /* Write the cluster's records to a file (docs/guides/backups.md), as backup_commit() does. */
-int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
-                  Diag *diag);
+[[nodiscard]] int client_backup(Client *client, const char *path, bool replaces,
+                                BackupHead *ret_head, Diag *diag);
 
 /* Upload the attached files of these units, each once. Those without `source` are already stored. */
-int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag);
+[[nodiscard]] int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag);
 
 /* Upload `content`, of at most ATTACHED_MAX_BYTES, as an attached file. `ret_hash` gets its hash. */
-int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES], Diag *diag);
+[[nodiscard]] int client_put_file(Client *client, const Buf *content,
+                                  char ret_hash[UNIT_HASH_BYTES], Diag *diag);
 
 /* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(), even after
  * an error. Returns as the other calls, and with a message -ENOENT if the store does not have it, or
  * -EPERM if the server sends no such files to this client. */
-int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
+[[nodiscard]] int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
 
 /* --- Without the store, a client can show a cluster of one machine: the machine that answers, from its
  * own memory. */
@@ -263,13 +269,14 @@ static inline bool client_is_local(const Client *client) {
 
 /* Read the answering machine and its units into Client.local (GET /fleet/v1/local/units). From then
  * on, the calls that read units, states and machines answer from Client.local. */
-int client_go_local(Client *client, Diag *diag);
+[[nodiscard]] int client_go_local(Client *client, Diag *diag);
 
 /* --- history.c: reads the events that the leader has recorded (GET /fleet/v1/history). */
 
 /* Read all events that match, as of one revision, and sort them by `at_ms`, oldest first. The query's
  * lists may have any length. The caller calls history_page_done(), even after an error. */
-int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
+[[nodiscard]] int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page,
+                                 Diag *diag);
 
 /* Replace the host names in the events by the names that machine_name() gives, for output as text.
  * A host name counts as shared if another machine in these events or in `known` has it too. */
@@ -296,47 +303,50 @@ typedef struct Selection {
 
 /* Add the selected units and their states to two sorted lists, which keep their present entries.
  * May also return SELECTION_E_WHOLE. */
-int client_select(Client *client, Selection selection, Page *units, Page *states, Diag *diag);
+[[nodiscard]] int client_select(Client *client, Selection selection, Page *units, Page *states,
+                                Diag *diag);
 
 /* Each of the following calls makes one request. The caller calls page_done(), even after an error.
  * A page has `next_page_token` if more pages follow. States come with their facts. */
 
 /* Read a unit's state on the machine with this ID, if it has one. If `machine` is NULL, read the first
  * page of the states of the unit, or of the instances of a template. */
-int client_get_state_on(Client *client, const char *unit, const char *machine, Page *ret_page,
-                        Diag *diag);
+[[nodiscard]] int client_get_state_on(Client *client, const char *unit, const char *machine,
+                                      Page *ret_page, Diag *diag);
 
 /* Read the first page of the instances of a template. */
-int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
+[[nodiscard]] int client_get_first_instances(Client *client, const char *template, Page *ret_page,
+                                             Diag *diag);
 
 /* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services
  * (docs/reference/api.md). */
 
 /* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
  * -ENOENT if there is none. */
-int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
+[[nodiscard]] int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
 
 /* Remove the record of the last apply. It is not an error if there is none. */
-int sets_delete(Client *client, const char *set, Diag *diag);
+[[nodiscard]] int sets_delete(Client *client, const char *set, Diag *diag);
 
 /* Read the set's releases, of which there may be none. Unless `number` is 0, also read the contents
  * of that release. The caller calls releases_record_done(). */
-int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
-                 Diag *diag);
+[[nodiscard]] int releases_get(Client *client, const char *set, uint64_t number,
+                               ReleasesRecord *ret_record, Diag *diag);
 
 /* Write the set's releases. Also returns -ESTALE unless the stored serial is `record->serial` - 1, and
  * -EPERM if the caller's role does not allow it. */
-int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag);
+[[nodiscard]] int releases_put(Client *client, const char *set, const ReleasesRecord *record,
+                               Diag *diag);
 
 /* Read the stored updates. The caller calls update_list_done(). */
-int updates_list(Client *client, UpdateList *ret_list, Diag *diag);
+[[nodiscard]] int updates_list(Client *client, UpdateList *ret_list, Diag *diag);
 
 /* Begin or join the update, or replace the client's own. On success `record` is replaced by the stored
  * one, and the client owns it. Also returns -EPERM if the caller's role does not allow it. */
-int updates_begin(Client *client, UpdateRecord *record, Diag *diag);
+[[nodiscard]] int updates_begin(Client *client, UpdateRecord *record, Diag *diag);
 
 /* Write an update. Also returns -ECANCELED if it has had another owner since `record->term`. */
-int updates_put(Client *client, const UpdateRecord *record, Diag *diag);
+[[nodiscard]] int updates_put(Client *client, const UpdateRecord *record, Diag *diag);
 
 /* Read all services. The caller calls service_list_done(). */
-int client_services(Client *client, ServiceList *ret_list, Diag *diag);
+[[nodiscard]] int client_services(Client *client, ServiceList *ret_list, Diag *diag);

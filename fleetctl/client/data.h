@@ -7,7 +7,7 @@
 #include "lib/model/record/data/data.h"
 
 /* List all records. The caller calls data_list_done(). */
-int client_list_data(Client *client, DataList *ret_list, Diag *diag);
+[[nodiscard]] int client_list_data(Client *client, DataList *ret_list, Diag *diag);
 
 /* Such as "3 h ago, failed" or "none yet". Empty if no backup was made, and none is scheduled. */
 typedef struct BackupAge {
@@ -18,7 +18,7 @@ typedef struct BackupAge {
 BackupAge data_backup_age(const DataRecord *record, uint64_t now_s);
 
 /* Let the unit begin without its data. */
-int client_forget_data(Client *client, const char *unit, Diag *diag);
+[[nodiscard]] int client_forget_data(Client *client, const char *unit, Diag *diag);
 
 /* Only remove the unit's diverged copies from its record. */
-int client_dismiss_diverged(Client *client, const char *unit, Diag *diag);
+[[nodiscard]] int client_dismiss_diverged(Client *client, const char *unit, Diag *diag);

@@ -58,7 +58,7 @@ static int reply_check(const HttpRequest *request, Diag *diag) {
 
         /* Omit the "googleapi:" prefix of fleet 1.0: the message may have to fit on one line of top. */
         if (*refusal.message)
-                (void)diag_set(diag, r, "%s%s", refusal.message, refusal.advice);
+                diag_set(diag, r, "%s%s", refusal.message, refusal.advice);
         return request->status == HTTP_STATUS_GONE ? -ESTALE : r;
 }
 

@@ -10,4 +10,5 @@
  * `order->request.terminal`, standard input and output must be a terminal. Returns the command's exit
  * code, or a negative errno with a message: -EHOSTUNREACH if the API was not reached, so nothing has
  * run; -ECONNRESET if the connection was lost; or another for a refusal. */
-int exec_run(const Options *options, const char *machine, const ExecOrder *order, Diag *diag);
+[[nodiscard]] int exec_run(const Options *options, const char *machine, const ExecOrder *order,
+                           Diag *diag);

@@ -20,10 +20,10 @@ enum {
         INTERVAL_S = 60,     /* minimum time between two refreshes */
         DUE_INTERVAL_S = 10, /* the same, while the certificate is due for renewal */
         AWAIT_MS = 250,
-        ATTEMPT_US = 5 * US_PER_S,
         LIMIT_S = 60, /* time limit of the background process */
         DONE_FD = 3,
 };
+constexpr uint64_t ATTEMPT_US = 5 * US_PER_S;
 
 void login_apply(const Login *login, Options *options) {
         options->endpoint = options->remembered_endpoint = login->endpoint_list;

@@ -43,8 +43,7 @@ int login_path(const char *below, char **ret_path, Diag *diag) {
         else if (home && *home == '/')
                 *ret_path = xformat("%s/.config/fleet%s", home, below);
         else {
-                (void)diag_set(diag, 0,
-                               "logins are kept in the home directory, but HOME is not set");
+                diag_set(diag, 0, "logins are kept in the home directory, but HOME is not set");
                 return -ENOENT;
         }
         return 0;

@@ -50,13 +50,13 @@ DEFINE_CLEANUP(Login, login_free)
 
 /* The path of ~/.config/fleet, followed by `below`; the caller frees it. Returns 0, or -ENOENT with
  * a message. */
-int login_path(const char *below, char **ret_path, Diag *diag);
+[[nodiscard]] int login_path(const char *below, char **ret_path, Diag *diag);
 
 /* Check the name of a cluster. Returns 0, or -EINVAL with a message. */
-int login_name_check(const char *name, Diag *diag);
+[[nodiscard]] int login_name_check(const char *name, Diag *diag);
 
 /* Read a login. Returns 0, or a negative errno with a message: -ENOENT if there is none. */
-int login_load(const char *name, Login **ret_login, Diag *diag);
+[[nodiscard]] int login_load(const char *name, Login **ret_login, Diag *diag);
 
 /* A login as one line, for FLEETCTL_LOGIN. `parts` are the key, the certificate, the machines'
  * authority and the endpoints, each on a line. The caller frees it. */
@@ -64,27 +64,29 @@ enum { LOGIN_PARTS = 4 };
 char *login_to_line(const char *const parts[LOGIN_PARTS]);
 
 /* Parse a line of login_to_line(), writing no files. Returns 0, or a negative errno with a message. */
-int login_from_line(const char *line, Login **ret_login, Diag *diag);
+[[nodiscard]] int login_from_line(const char *line, Login **ret_login, Diag *diag);
 
 /* Append the names of all logins, sorted. Returns 0, or a negative errno with a message. */
-int login_list(StrList *names, Diag *diag);
+[[nodiscard]] int login_list(StrList *names, Diag *diag);
 
 /* Delete a login, and the default if it is this one. Returns as login_load(). */
-int login_forget(const char *name, Diag *diag);
+[[nodiscard]] int login_forget(const char *name, Diag *diag);
 
 /* The name of the default cluster, which the caller frees. NULL if there is none, or if another user
  * has chosen it, so that `sudo fleetctl` uses the local socket. */
 char *login_default(void);
 
 /* Choose the default cluster; NULL = none. Returns 0, or a negative errno with a message. */
-int login_set_default(const char *name, Diag *diag);
+[[nodiscard]] int login_set_default(const char *name, Diag *diag);
 
 /* Read or write a file with one item per line. Both return 0, or a negative errno with a message. */
-int login_read_lines(const char *directory, const char *file, StrList *lines, Diag *diag);
-int login_write_lines(const char *directory, const char *file, const StrList *lines, Diag *diag);
+[[nodiscard]] int login_read_lines(const char *directory, const char *file, StrList *lines,
+                                   Diag *diag);
+[[nodiscard]] int login_write_lines(const char *directory, const char *file, const StrList *lines,
+                                    Diag *diag);
 
 /* Returns 0, or -EKEYEXPIRED with a message that says what to do. */
-int login_check_expiry(const Login *login, Diag *diag);
+[[nodiscard]] int login_check_expiry(const Login *login, Diag *diag);
 
 /* Remember that this endpoint has answered. Failures are ignored. */
 void login_note_answer(Login *login, const char *endpoint);
@@ -100,11 +102,11 @@ void login_refresh(const Options *options);
 void login_refresh_await(const Login *login);
 
 /* Learn the endpoints and the authorities now. Errors as client_list(). */
-int login_learn_endpoints(const Login *login, const Options *options, Diag *diag);
+[[nodiscard]] int login_learn_endpoints(const Login *login, const Options *options, Diag *diag);
 
 /* Set the endpoints and the files of `options` to those of the login, from which it then borrows. */
 void login_apply(const Login *login, Options *options);
 
 /* Lock the folder of a login against a refresh, waiting for one that runs. Returns a descriptor to
  * close, or -1. */
-int login_lock(const char *directory);
+[[nodiscard]] int login_lock(const char *directory);

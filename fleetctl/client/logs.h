@@ -10,4 +10,5 @@
  * stdout and stderr as it arrives. Returns the remote program's exit code, or a negative errno with a
  * message. -EHOSTUNREACH means that nothing was printed and access was not denied, so SSH may be tried.
  * A journal that is followed as JSON continues if the reply breaks off and the API is soon back. */
-int logs_fetch(const Options *options, const char *machine, const LogsRequest *logs, Diag *diag);
+[[nodiscard]] int logs_fetch(const Options *options, const char *machine, const LogsRequest *logs,
+                             Diag *diag);

@@ -31,26 +31,29 @@ enum {
 };
 
 /* Request an operation, or request it again; cancel it, if it exists. */
-int operations_request(const OperationsClient *operations, const OperationSpec *operation,
-                       Diag *diag);
-int operations_cancel(const OperationsClient *operations, const OperationSpec *operation,
-                      Diag *diag);
+[[nodiscard]] int operations_request(const OperationsClient *operations,
+                                     const OperationSpec *operation, Diag *diag);
+[[nodiscard]] int operations_cancel(const OperationsClient *operations,
+                                    const OperationSpec *operation, Diag *diag);
 
 /* Read the progress that the leader reports; after 0, the caller calls progress_record_done(). */
-int operations_progress(const OperationsClient *operations, const OperationSpec *operation,
-                        ProgressRecord *ret_progress, Diag *diag);
+[[nodiscard]] int operations_progress(const OperationsClient *operations,
+                                      const OperationSpec *operation, ProgressRecord *ret_progress,
+                                      Diag *diag);
 
 /* List the machines, even absent ones, under `route`: "drains" or "reboots". Free with page_done(). */
-int operations_list(const OperationsClient *operations, const char *route, Page *ret_machines,
-                    Diag *diag);
+[[nodiscard]] int operations_list(const OperationsClient *operations, const char *route,
+                                  Page *ret_machines, Diag *diag);
 
 /* Read the members of the replicated store. The caller calls quorum_done(). */
-int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum, Diag *diag);
+[[nodiscard]] int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum,
+                                         Diag *diag);
 
 /* A machine's reboot request: read it into `record`; ask for a stage, which fails with -EBUSY if the
  * server refuses it; remove it. */
-int operations_get_reboot(const OperationsClient *operations, const char *machine,
-                          RebootRecord *record, Diag *diag);
-int operations_put_reboot(const OperationsClient *operations, const char *machine,
-                          const RebootRecord *record, Diag *diag);
-int operations_delete_reboot(const OperationsClient *operations, const char *machine, Diag *diag);
+[[nodiscard]] int operations_get_reboot(const OperationsClient *operations, const char *machine,
+                                        RebootRecord *record, Diag *diag);
+[[nodiscard]] int operations_put_reboot(const OperationsClient *operations, const char *machine,
+                                        const RebootRecord *record, Diag *diag);
+[[nodiscard]] int operations_delete_reboot(const OperationsClient *operations, const char *machine,
+                                           Diag *diag);

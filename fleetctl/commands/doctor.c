@@ -15,7 +15,7 @@
 #include "lib/base/env.h"
 #include "lib/base/system/spawn.h"
 
-enum { PORTS_US = 60 * US_PER_S };
+constexpr uint64_t PORTS_US = 60 * US_PER_S;
 
 static void print_finding(const Finding *finding) {
         const char mark = finding->is_note ? '-' : '!';

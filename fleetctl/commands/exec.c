@@ -118,7 +118,7 @@ static int run_command(Cli *cli) {
         int r;
 
         if (order.is_copy && cli->args.n_items == 1) {
-                (void)diag_set(
+                diag_set(
                         &diag, 0,
                         "Name a command, as in: fleetctl run %s -- /bin/sh. To start the unit, use 'fleetctl start'.",
                         word);

@@ -205,8 +205,7 @@ const Command cmd_help = {
         .run = run,
 };
 
-static int run_version(Cli *cli) {
-        (void)cli;
+static int run_version(Cli *) {
         (void)puts("fleetctl version " FLEET_VERSION);
         return EXIT_OK;
 }

@@ -44,8 +44,7 @@ static int read_bytes(int fd, bool is_line, Buf *value) {
 }
 
 /* The signal only has to interrupt read(), so that read_terminal() can turn the echo on again. */
-static void on_signal(int number) {
-        (void)number;
+static void on_signal(int) {
 }
 
 static int read_terminal(int fd, const char *name, Buf *value, Diag *diag) {

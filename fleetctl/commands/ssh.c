@@ -96,8 +96,7 @@ static void on_end(Fan *fan, size_t job, int code) {
         container_of(fan, All, fan)->targets[job].code = code;
 }
 
-static int on_tick(Fan *fan) {
-        (void)fan;
+static int on_tick(Fan *) {
         return fflush(stdout) == 0 ? 0 : -errno;
 }
 

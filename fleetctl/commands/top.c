@@ -12,11 +12,11 @@
 #include "lib/base/env.h"
 
 enum {
-        PRINTED_COLUMNS = 512, /* width of the output if there is no terminal */
-        LOST_PACE_US = US_PER_S,
+        PRINTED_COLUMNS = 512,    /* width of the output if there is no terminal */
         LOOK_MS = 10 * 60 * 1000, /* how long after a key press memory and CPU are measured */
         CLOSED = 1,               /* result of on_tick() that ends the feed when the user quits */
 };
+constexpr uint64_t LOST_PACE_US = US_PER_S;
 
 typedef struct Top {
         Cli *cli;

@@ -13,12 +13,12 @@ typedef enum DiskMode {
 } DiskMode;
 
 /* Create the file `folder`/`name` and its parent directories. Returns -EEXIST if the file exists. */
-int disk_create(const char *folder, const char *name, const Buf *content, DiskMode mode,
-                Diag *diag);
+[[nodiscard]] int disk_create(const char *folder, const char *name, const Buf *content,
+                              DiskMode mode, Diag *diag);
 
 /* Create `name` in `folder` as a link to `target`. */
-int disk_link(const char *folder, const char *name, const char *target, Diag *diag);
+[[nodiscard]] int disk_link(const char *folder, const char *name, const char *target, Diag *diag);
 
 /* Move everything in the directory `from` into the directory `to`, or nothing if one of the names is
  * taken there. */
-int disk_move_all(const char *from, const char *to, Diag *diag);
+[[nodiscard]] int disk_move_all(const char *from, const char *to, Diag *diag);

@@ -27,8 +27,8 @@ void export_done(Export *export);
  * unless `n_instances` is 0. `ret_subfolder`, which the caller frees, is the directory with the unit
  * file. Returns 0, a negative errno with a message, or EXPORT_E_NO_FORM with the reason; in the last
  * case no file of the unit is left behind. */
-int export_unit(Export *export, const Unit *unit, size_t n_instances, const char *folder,
-                char **ret_subfolder, Diag *diag);
+[[nodiscard]] int export_unit(Export *export, const Unit *unit, size_t n_instances,
+                              const char *folder, char **ret_subfolder, Diag *diag);
 
 /* The set with which the unit is exported, or "" for no set. NULL if it is not exported: an instance
  * that `scale` has made of a set's template, which applying that set would adopt. */
@@ -36,5 +36,5 @@ const char *export_set_of(const Snapshot *cluster, const Unit *unit);
 
 /* Write the set's units into `folder`, which must be empty or not exist, and count them. Returns 0, or
  * a negative errno with a message. */
-int export_set(Export *export, const Snapshot *cluster, const char *set, const char *folder,
-               size_t *ret_n_units, Diag *diag);
+[[nodiscard]] int export_set(Export *export, const Snapshot *cluster, const char *set,
+                             const char *folder, size_t *ret_n_units, Diag *diag);

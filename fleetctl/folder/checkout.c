@@ -14,7 +14,8 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 
-enum { STATUS_MAX_BYTES = 16 * 1024, STATUS_TIMEOUT_US = 3 * US_PER_S };
+enum { STATUS_MAX_BYTES = 16 * 1024 };
+constexpr uint64_t STATUS_TIMEOUT_US = 3 * US_PER_S;
 
 enum {
         POINTER_MAX_BYTES = 1024, /* by the specification of Git LFS */

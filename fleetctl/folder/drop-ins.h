@@ -25,7 +25,7 @@ typedef struct DropIns {
 /* Append the names of the folders, without ".d", whose drop-ins apply to the unit `name`, the most
  * specific first, as in systemd.unit(5). For "a-b@1.service" these are "a-b@1.service",
  * "a-b@.service", "a-.service" and "service". Returns 0, or -EINVAL for an invalid name. */
-int drop_in_owners(const char *name, StrList *ret_owners);
+[[nodiscard]] int drop_in_owners(const char *name, StrList *ret_owners);
 
 /* Free everything and zero the struct. */
 void drop_ins_done(DropIns *drop_ins);

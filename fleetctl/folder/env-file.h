@@ -27,12 +27,12 @@ typedef struct EnvFile {
 
 /* Parse `text`, which has a NUL at text[n_bytes]. Returns 0, or -EINVAL with a message that begins with
  * "<path>:<line>: " and shows no value. The caller calls env_file_done(), even after an error. */
-int env_file_parse(const char *path, const char *text, size_t n_bytes, EnvFile *ret_file,
-                   Diag *diag);
+[[nodiscard]] int env_file_parse(const char *path, const char *text, size_t n_bytes,
+                                 EnvFile *ret_file, Diag *diag);
 
 /* Parse one line of fleet.set. There, "\n" is the only escape for a control character. Returns 0, or
  * -EINVAL with a message. The caller calls env_entry_done(), even after an error. */
-int env_entry_parse_line(const char *line, EnvEntry *ret_entry, Diag *diag);
+[[nodiscard]] int env_entry_parse_line(const char *line, EnvEntry *ret_entry, Diag *diag);
 
 /* The first $NAME or ${NAME} that Compose would expand in the value, or NULL. A default such as that of
  * ${NAME:-1} is left out. The caller frees the result. */

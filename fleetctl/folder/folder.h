@@ -48,11 +48,12 @@ typedef struct Folder {
  * appended to `ret_faults`, each as "PATH: what is wrong", sorted. With faults, the folder has only the
  * faultless units: they can be checked further, but the folder must not be applied. The caller calls
  * folder_done(), even after an error. */
-int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults);
+[[nodiscard]] int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults);
 
 /* As folder_read(), with --var-file and --var. After either function, call variables_finish(). */
-int folder_read_with(const char *path, const StrList *files, const StrList *assignments,
-                     Folder *ret_folder, StrList *ret_faults);
+[[nodiscard]] int folder_read_with(const char *path, const StrList *files,
+                                   const StrList *assignments, Folder *ret_folder,
+                                   StrList *ret_faults);
 
 /* Free everything and zero the struct. */
 void folder_done(Folder *folder);
@@ -85,8 +86,8 @@ void states_apply(const char *text, const char *path, Folder *folder, StrList *r
  * errno with a message. */
 
 /* Read the declarations in the fleet.set at `path` (may be NULL), then --var-file, then --var. */
-int variables_read(const char *path, const StrList *files, const StrList *assignments,
-                   Folder *folder, Diag *diag);
+[[nodiscard]] int variables_read(const char *path, const StrList *files, const StrList *assignments,
+                                 Folder *folder, Diag *diag);
 
 /* Assign these "NAME=VALUE" entries, but only to deployable variables that are not in `except`. */
 void variables_take(Variables *variables, const StrList *values, const StrList *except);
@@ -99,7 +100,7 @@ char *variables_expand(const char *text, const StrList *values, const StrList *e
 
 /* Substitute all but the deployable variables in a file that has just been parsed. Fails if a
  * deployable variable is used where it is not allowed, or if the file would become too large. */
-int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
+[[nodiscard]] int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
 
 /* The uses of the unit's service, as a view that is not to be freed. Variables.uses must be sorted,
  * as it is everywhere in fleetctl. */
@@ -123,8 +124,8 @@ void faults_sort(StrList *faults);
 /* --- set.c: the name of the set to which a folder's units belong. Pure. */
 
 /* Check the name of a set. Returns 0, or -EINVAL with a message that says what it may be. */
-int set_name_check(const char *name, Diag *diag);
+[[nodiscard]] int set_name_check(const char *name, Diag *diag);
 
 /* Read the name from the text of a file fleet.set, in which lines that begin with '#' are comments,
  * and those with '=' are variables. The caller frees it. Returns 0, or -EINVAL with a message. */
-int set_name_read(const char *text, char **ret_name, Diag *diag);
+[[nodiscard]] int set_name_read(const char *text, char **ret_name, Diag *diag);

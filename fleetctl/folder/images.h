@@ -30,7 +30,7 @@ char *image_of_unit(const char *name, const UnitFile *file);
 bool lock_read(const char *path, StrList *ret_lock, StrList *ret_faults);
 
 /* Sort the lock, and replace the folder's fleet.lock with it. Returns 0 or a negative errno. */
-int lock_write(const char *path, StrList *lock);
+[[nodiscard]] int lock_write(const char *path, StrList *lock);
 
 /* The digest of an image, borrowed; or NULL. */
 const char *lock_find(const StrList *lock, const char *image);

@@ -17,10 +17,11 @@ extern const char instances_option[];
 
 /* Append the names of the instances that the last Instances= gives, each once. "Instances=3" gives the
  * instances 1, 2 and 3; any other value is a list of names. Returns 0, or -EINVAL with a message. */
-int instances_read(const UnitFile *file, const char *template, StrList *ret_names, Diag *diag);
+[[nodiscard]] int instances_read(const UnitFile *file, const char *template, StrList *ret_names,
+                                 Diag *diag);
 
 /* Append the names of the instances 1 to `n`. Returns as instances_read(). */
-int instances_up_to(const char *template, size_t n, StrList *ret_names, Diag *diag);
+[[nodiscard]] int instances_up_to(const char *template, size_t n, StrList *ret_names, Diag *diag);
 
 /* Returns N if `name` is the template's instance N, from 1 to INSTANCES_MAX; otherwise 0. */
 size_t instances_number(const char *template, const char *name);

@@ -45,11 +45,10 @@ bool lock_is_possible(const char *image) {
                !*image_missing_prefix(image);
 }
 
-static int on_line(char *line, unsigned number, void *userdata, Diag *diag) {
+static int on_line(char *line, unsigned, void *userdata, Diag *diag) {
         const char *image = strsep(&line, " \t"), *value = line ? text_trim(line) : "";
         StrList *lock = userdata;
 
-        (void)number;
         if (image_is_valid(image) && volume_is_valid(value)) {
                 xstrlist_addf(lock, "%s %s", image, value);
                 return 0;

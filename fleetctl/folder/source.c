@@ -134,7 +134,7 @@ static int add_directory(Naming *naming, const char *source, const char *name) {
         if (n < 0)
                 return cannot_read(naming, source, -errno);
         if (n == 0 && (r = checkout_check_empty(source, naming->diag)) < 0)
-                (void)diag_wrap(naming->diag, r, "%.200s", name);
+                diag_wrap(naming->diag, r, "%.200s", name);
         for (int i = 0; i < n; i++) {
                 if (r == 0)
                         r = add_entry(naming, source, name, entries[i]->d_name);

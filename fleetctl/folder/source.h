@@ -20,19 +20,22 @@ enum {
 /* Read and parse the unit file at `path`. Returns 0, SOURCE_E_NO_FILE if there is nothing at `path`
  * or only a directory, or another negative errno with the cause; for a parse error this
  * includes the line number. `variables` may be NULL, here and below. */
-int source_read_unit(const char *path, const Variables *variables, UnitFile **ret_file, Diag *diag);
+[[nodiscard]] int source_read_unit(const char *path, const Variables *variables,
+                                   UnitFile **ret_file, Diag *diag);
 
 /* Append the names in the folder at `path` to `ret_names`, sorted, without hidden ones. Returns 0,
  * SOURCE_E_NO_FILE, or another negative errno with the cause. */
-int source_list(const char *path, StrList *ret_names, Diag *diag);
+[[nodiscard]] int source_list(const char *path, StrList *ret_names, Diag *diag);
 
 /* Add the drop-ins in the folder at `path`, and append their faults to `ret_faults`. Returns 0, even if
  * there is no such folder, or -E2BIG after adding the fault that a limit was reached. */
-int source_read_drop_ins(const char *path, const char *owner, const Variables *variables,
-                         DropIns *ret_drop_ins, StrList *ret_faults);
+[[nodiscard]] int source_read_drop_ins(const char *path, const char *owner,
+                                       const Variables *variables, DropIns *ret_drop_ins,
+                                       StrList *ret_faults);
 
 /* Append the fault "more than LIMIT WHAT". Returns -E2BIG. */
-int source_reach_limit(const char *path, int limit, const char *what, StrList *ret_faults);
+[[nodiscard]] int source_reach_limit(const char *path, int limit, const char *what,
+                                     StrList *ret_faults);
 
 /* Return "FOLDER/NAME", or just the name if the folder is ".". The caller frees it. */
 char *source_join(const char *folder, const char *name);
@@ -45,16 +48,17 @@ char *source_join(const char *folder, const char *name);
  * -EBADMSG with a message that names the kind of placeholder, and says how to get the real file. */
 
 /* Check that a file whose content is needed is not a placeholder. */
-int checkout_check_file(const char *path, const char *text, size_t n_bytes, Diag *diag);
+[[nodiscard]] int checkout_check_file(const char *path, const char *text, size_t n_bytes,
+                                      Diag *diag);
 
 /* Is the text a placeholder for what could be a unit file of the type that `path` has? */
 bool checkout_stands_for_unit(const char *path, const char *text, size_t n_bytes);
 
 /* Check that a file whose name makes fleet ignore it is not a placeholder for a folder to read. */
-int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *diag);
+[[nodiscard]] int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *diag);
 
 /* Check that an empty folder is not a submodule that has yet to be checked out. */
-int checkout_check_empty(const char *path, Diag *diag);
+[[nodiscard]] int checkout_check_empty(const char *path, Diag *diag);
 
 /* Return the commit of the git checkout that contains this folder, followed by "-dirty" if the
  * folder differs from the commit. The caller frees the result. Returns NULL if there is no
@@ -65,15 +69,16 @@ char *checkout_commit(const char *folder);
 
 /* Read the unit `name` from the file at `path`, which is its own or its template's. Instances= is
  * taken out. Returns as source_read_unit(). */
-int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Diag *diag);
+[[nodiscard]] int beside_read_unit(const char *path, const char *name, UnitFile **ret_file,
+                                   Diag *diag);
 
 /* Apply the drop-ins in NAME.d/ beside `path` to a copy of `file`, which may come from elsewhere.
  * `ret_file` is that copy, or NULL if the drop-ins add nothing that `file` lacks. Returns 0, or
  * -EBADMSG with what is wrong with them. */
-int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
-                   Diag *diag);
+[[nodiscard]] int beside_add_own(const char *path, const char *name, const UnitFile *file,
+                                 UnitFile **ret_file, Diag *diag);
 
 /* Call this if there is no unit file at `path`. Returns -EOPNOTSUPP with a message if the user meant an
  * unsupported Quadlet file, as when "shop.kube" was completed to "shop.kube.service". Otherwise returns
  * 0. */
-int beside_check_supported(const char *path, Diag *diag);
+[[nodiscard]] int beside_check_supported(const char *path, Diag *diag);

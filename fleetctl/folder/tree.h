@@ -54,7 +54,7 @@ void tree_done(Tree *tree);
  * the set, the places of drop-ins and the warnings. What cannot be read is appended to `ret_faults`.
  * Returns 0, or -E2BIG if a limit ended the search, which is one of the faults. The caller calls
  * tree_done(), even after an error. */
-int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults);
+[[nodiscard]] int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults);
 
 /* Does the file have a Quadlet suffix but belong to another program, and so must be ignored? Examples
  * are eth0.network of systemd-networkd, manual.pod and disk.image. */

@@ -54,11 +54,10 @@ static bool is_name(const char *text) {
 }
 
 /* Parses a line of fleet.set. The line without '=' is the name of the set, and is skipped. */
-static int on_declaration(char *line, unsigned number, void *userdata, Diag *diag) {
+static int on_declaration(char *line, unsigned, void *userdata, Diag *diag) {
         _cleanup_(env_entry_done) EnvEntry entry = { 0 };
         Variables *variables = userdata;
 
-        (void)number;
         if (!strchr(line, '='))
                 return 0;
         if (env_entry_parse_line(line, &entry, diag) < 0)
@@ -87,7 +86,7 @@ static int read_text(const char *path, char **ret_text, size_t *ret_n_bytes, Dia
         const int r = file_read(path, FILE_MAX_BYTES, ret_text, ret_n_bytes);
 
         if (r < 0)
-                (void)diag_set(diag, r, "%s: %s", path, strerror(-r));
+                diag_set(diag, r, "%s: %s", path, strerror(-r));
         return r;
 }
 

@@ -49,4 +49,4 @@ struct Feed {
 /* Deliver events up to the present, or for ever with `query.follows`. Once the feed has caught up, it
  * reconnects without limit. Returns 0, the result of a callback, or a negative errno with a message in
  * `trouble`. */
-int feed_run(Feed *feed, Client *client);
+[[nodiscard]] int feed_run(Feed *feed, Client *client);

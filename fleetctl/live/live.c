@@ -14,11 +14,11 @@ enum {
         BACK_REVISIONS = 100,
         LOST_SHOWN_MS = 24 * 3600 * 1000,
         UNWATCHED_DATA_MS = 60 * 1000, /* between two reads of the data while nobody looks */
-        PACE_US = 250 * US_PER_MS,
-        PACE_PER_STATE_US = 20,
-        READS_PER_INTERVAL = 5, /* limits refreshes of the applications per meter interval */
+        READS_PER_INTERVAL = 5,        /* limits refreshes of the applications per meter interval */
         SILENT_MS = (EVENTS_HEARTBEAT_S + 2) * 1000,
 };
+constexpr uint64_t PACE_US = 250 * US_PER_MS;
+constexpr uint64_t PACE_PER_STATE_US = 20;
 
 /* --- the meter --- */
 
@@ -159,7 +159,7 @@ static void measure(Live *live, Client *client) {
         if (r == 0)
                 meter_take(&live->meter, &usages, date_now_ms());
         else if (!*diag.message)
-                (void)diag_set(&diag, r, "%s", strerror(-r));
+                diag_set(&diag, r, "%s", strerror(-r));
         live->meter.trouble = r == 0 ? (Diag){ 0 } : diag;
         live->meter.tried_ms = date_now_ms();
 }
@@ -257,5 +257,5 @@ const News *live_news(const Live *live, size_t i) {
 }
 
 uint64_t live_pace_us(const Live *live) {
-        return PACE_US + (uint64_t)PACE_PER_STATE_US * live->picture.parts[PICTURE_STATES].n_nodes;
+        return PACE_US + PACE_PER_STATE_US * live->picture.parts[PICTURE_STATES].n_nodes;
 }

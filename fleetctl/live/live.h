@@ -83,7 +83,7 @@ void live_look(Live *live, uint64_t span_ms);
 /* Call this from the feed's on_tick(). It detects a silent daemon, and measures usage or refreshes the
  * applications when that is due. During those requests events still arrive, and on_tick() is called
  * recursively. Returns 0, or what the recursive on_tick() returned. */
-int live_tick(Live *live, Client *client);
+[[nodiscard]] int live_tick(Live *live, Client *client);
 
 /* Read what the feed does not carry: applications, data, machines lost earlier. Errors are ignored. */
 void live_read_details(Live *live, Client *client);

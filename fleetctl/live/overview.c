@@ -108,9 +108,8 @@ static void find_backup_alarm(const Live *live, Diag *alarm) {
                 const BackupState state = data_backup_state(data, live->data_as_of_s);
 
                 if (data->has_unit && state != BACKUP_IN_ORDER)
-                        (void)diag_set(alarm, 0, "The backup of %s %s. See: fleetctl doctor",
-                                       data->unit,
-                                       state == BACKUP_FAILED ? "has failed" : "is overdue");
+                        diag_set(alarm, 0, "The backup of %s %s. See: fleetctl doctor", data->unit,
+                                 state == BACKUP_FAILED ? "has failed" : "is overdue");
         }
 }
 
@@ -289,27 +288,25 @@ static void find_alarm(Overview *overview, const Live *live) {
                 }
 
         if (live_is_stale(live))
-                (void)diag_set(alarm, 0, "Out of date since %s, trying again: %s",
-                               news_time(live->feed.heard_ms, since),
-                               live->is_silent ? "fleetd is silent" : live->feed.trouble.message);
+                diag_set(alarm, 0, "Out of date since %s, trying again: %s",
+                         news_time(live->feed.heard_ms, since),
+                         live->is_silent ? "fleetd is silent" : live->feed.trouble.message);
         else if (live->feed.is_store_full)
-                (void)diag_set(
+                diag_set(
                         alarm, 0,
                         "The store is full, so nothing is placed or reported. See: fleetctl doctor");
         else if (retained)
-                (void)diag_set(alarm, 0,
-                               "Too many machines vanished at once, so the units of %" PRIu64
-                               " stay there. See: fleetctl evict --help",
-                               retained->n_machines);
+                diag_set(alarm, 0,
+                         "Too many machines vanished at once, so the units of %" PRIu64
+                         " stay there. See: fleetctl evict --help",
+                         retained->n_machines);
         else if (!live->feed.is_limited && !picture_next(&live->picture, PICTURE_LEADER, NULL))
-                (void)diag_set(alarm, 0,
-                               "No machine leads, so no unit is placed. See: fleetctl doctor");
+                diag_set(alarm, 0, "No machine leads, so no unit is placed. See: fleetctl doctor");
         else if (n_unhealthy > 1)
-                (void)diag_set(alarm, 0, "%zu machines are unhealthy. See: fleetctl doctor",
-                               n_unhealthy);
+                diag_set(alarm, 0, "%zu machines are unhealthy. See: fleetctl doctor", n_unhealthy);
         else if (unhealthy)
-                (void)diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor",
-                               unhealthy->name, unhealthy->verdict.why);
+                diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor", unhealthy->name,
+                         unhealthy->verdict.why);
         else
                 find_backup_alarm(live, alarm);
 }

@@ -189,8 +189,7 @@ static int on_probe_event(ClientListener *listener, Event *event) {
         return 1;
 }
 
-static int on_probe_tick(ClientListener *listener) {
-        (void)listener;
+static int on_probe_tick(ClientListener *) {
         return 0;
 }
 

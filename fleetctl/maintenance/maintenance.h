@@ -37,14 +37,15 @@ void maintenance_done(Maintenance *maintenance);
 
 /* Check the flags, connect, and look up the arguments among the cluster's machines and those listed
  * under `route` ("drains" or "reboots"). Returns an exit code, after printing any error. */
-int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
+[[nodiscard]] int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 
 /* As client_list(), with retries. Frees what `page` held before. */
-int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page);
+[[nodiscard]] int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope,
+                                   Page *page);
 
 /* Returns -ESTALE with a message if a unit is newer than a restored store, on the chosen machines or,
  * if none, on any; else 0. */
-int maintenance_check_newer(Maintenance *maintenance);
+[[nodiscard]] int maintenance_check_newer(Maintenance *maintenance);
 
 /* data.c: warn of units there that can move and have data that their files do not declare. */
 void maintenance_warn_of_data(Maintenance *maintenance);
@@ -56,7 +57,8 @@ void maintenance_add_recorded(Maintenance *maintenance, Machine *machine);
 /* Find the machine that the word means. A record keeps the host name from when it was written, which
  * may be another machine's by now, so the history decides. Errors as machines_find_one(), and the
  * transient ones of client_history(). */
-int maintenance_find(Maintenance *maintenance, const char *word, const Machine **ret_machine);
+[[nodiscard]] int maintenance_find(Maintenance *maintenance, const char *word,
+                                   const Machine **ret_machine);
 
 /* What messages call the machine. */
 MachineName maintenance_name(const Maintenance *maintenance, const char *id);
@@ -65,22 +67,25 @@ MachineName maintenance_name(const Maintenance *maintenance, const char *id);
 bool maintenance_pause(Maintenance *maintenance, const Deadline *deadline);
 
 /* Set the message for an unanswered request: a full store, or else `guess`. Returns -ENOMSG. */
-int maintenance_unanswered(Maintenance *maintenance, const char *guess);
+[[nodiscard]] int maintenance_unanswered(Maintenance *maintenance, const char *guess);
 
 /* Print "Error <doing> <machine>: <cause>"; `id` may be NULL. Returns EXIT_FAILED. */
-int maintenance_fail(const Maintenance *maintenance, const char *doing, const char *id, int error);
+[[nodiscard]] int maintenance_fail(const Maintenance *maintenance, const char *doing,
+                                   const char *id, int error);
 
 /* --- healthy.c: checks a machine by the states that it reports. After a reboot it is healthy when
  * the units that were active before are active again, so a unit that was already broken does not
  * block the reboot. The functions return 0, or a negative errno with a message. */
 
 /* Append the names of the units that are active on the machine. */
-int healthy_list_active(Maintenance *maintenance, const char *machine, StrList *names);
+[[nodiscard]] int healthy_list_active(Maintenance *maintenance, const char *machine,
+                                      StrList *names);
 
 /* Wait until these units have been active there for --healthy-for, except those that are no longer
  * meant to run there. One that systemd had to restart since the boot does not count, even while it is
  * up. -ETIMEDOUT if one is not healthy after --timeout. */
-int healthy_await(Maintenance *maintenance, const char *machine, const StrList *names);
+[[nodiscard]] int healthy_await(Maintenance *maintenance, const char *machine,
+                                const StrList *names);
 
 /* Units that still run on a machine although they are no longer assigned to it. Zeroed is empty. */
 typedef struct Remnants {
@@ -94,8 +99,8 @@ void remnants_done(Remnants *remnants);
 
 /* Wait until the machine has no remnants: for as long as one is stopping, otherwise for `answer_ms`,
  * and never beyond `end`. `remnants` is set to those that are left. */
-int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadline end,
-                           Remnants *remnants);
+[[nodiscard]] int healthy_await_remnants(Maintenance *maintenance, const char *machine,
+                                         Deadline end, Remnants *remnants);
 
 /* --- moves.c: follows the leader's progress with an operation, and prints each unit's moves. */
 
@@ -112,11 +117,11 @@ Deadline moves_deadline(const Maintenance *maintenance);
 /* Wait until the leader can do no more. Returns 0, or a negative errno with a message: -ENOMSG if no
  * leader answers, -ECANCELED if the operation was cancelled, -ETIMEDOUT at the deadline, or an error of
  * the client. */
-int moves_follow(Maintenance *maintenance, const OperationSpec *operation, Deadline deadline,
-                 MoveTally *ret_moves);
+[[nodiscard]] int moves_follow(Maintenance *maintenance, const OperationSpec *operation,
+                               Deadline deadline, MoveTally *ret_moves);
 
 /* Only wait until the leader has answered, and print nothing. Returns as moves_follow(). */
-int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation);
+[[nodiscard]] int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation);
 
 /* --- quorum.c: how reboot and remove wait for the members of a replicated store. The API applies the
  * same rule to the request (lib/model/quorum.h), but checking first avoids a useless drain. The
@@ -125,10 +130,10 @@ int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation)
 /* Wait until the action is safe: up to --timeout for members that are expected back, and briefly
  * for one that is down. Fails at once with -EDOM if there are too few members. Returns 1 instead of
  * 0 if the machine is a member. */
-int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction action);
+[[nodiscard]] int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction action);
 
 /* Wait up to --timeout until the member on this machine, if there is one, has caught up. */
-int quorum_await_caught_up(Maintenance *maintenance, const char *id);
+[[nodiscard]] int quorum_await_caught_up(Maintenance *maintenance, const char *id);
 
 /* --- reboot.c: takes one machine through its reboot. Its progress is in the store
  * (lib/model/record/record.h), so any later call can resume from there. The functions return 0, or a
@@ -143,11 +148,11 @@ typedef struct RebootTurn {
 } RebootTurn;
 
 /* Create the reboot request unless one is in progress, and wait until the machine confirms it. */
-int reboot_ask(Maintenance *maintenance, RebootTurn *turn);
+[[nodiscard]] int reboot_ask(Maintenance *maintenance, RebootTurn *turn);
 
 /* Drain the machine, reboot it, wait until it is back and healthy, and undrain it; or report why it is
  * skipped. The request stays in the store, as proof that this was done. */
-int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn);
+[[nodiscard]] int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn);
 
 /* End the machine's drain, if that was for a reboot, and remove its reboot request. */
-int reboot_forget(Maintenance *maintenance, const char *id);
+[[nodiscard]] int reboot_forget(Maintenance *maintenance, const char *id);

@@ -213,7 +213,7 @@ static int flag_unknown(const FlagParse *parse, const char *word, size_t n_bytes
                         if (parse->tables[t]->flags[i].help)
                                 suggestions_offer(&near, parse->tables[t]->flags[i].name);
 
-        (void)diag_set(diag, -EINVAL, "unknown flag: %.*s", (int)n_bytes, word);
+        diag_set(diag, -EINVAL, "unknown flag: %.*s", (int)n_bytes, word);
         if (parse->command && habit_append(parse->command, word, n_bytes, diag))
                 return -EINVAL;
         return suggestions_append(&near, "--", diag, -EINVAL);

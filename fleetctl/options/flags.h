@@ -91,7 +91,7 @@ typedef struct FlagTable {
 extern const FlagTable global_flags;
 
 /* Set one flag; `options` borrows the value. Returns 0, or -EINVAL with a message. */
-int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag);
+[[nodiscard]] int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag);
 
 /* Set the defaults of a table in `options`. */
 void flags_set_defaults(const FlagTable *table, Options *options);
@@ -118,11 +118,11 @@ typedef struct FlagParse {
         bool until_word;
         const char *command; /* whose flags these are, for hints; or NULL */
 } FlagParse;
-int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, size_t *ret_n_taken,
-                Diag *diag);
+[[nodiscard]] int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words,
+                              size_t *ret_n_taken, Diag *diag);
 
 /* Parse a timestamp of systemd.time(7) into milliseconds since the epoch, at least 1: "-2h", "2 hours
  * ago", "03:12", "yesterday", "2026-03-01 03:12:30", "@1771000000". Also "yesterday 22:00", "Mar 01
  * 03:12:30" as journals print it, and RFC 3339. Times are local unless a zone follows. Returns 0 or
  * -EINVAL. */
-int time_parse(const char *text, uint64_t now_ms, uint64_t *ret_ms);
+[[nodiscard]] int time_parse(const char *text, uint64_t now_ms, uint64_t *ret_ms);

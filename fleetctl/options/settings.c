@@ -36,7 +36,7 @@ static const Flag *flag_of(const char *name, Diag *diag) {
                         return flag;
                 suggestions_offer(&near, flag->name);
         }
-        (void)diag_set(diag, 0, "\"%s\" is not a global flag that can be set here", name);
+        diag_set(diag, 0, "\"%s\" is not a global flag that can be set here", name);
         (void)suggestions_append(&near, "", diag, 0);
         return NULL;
 }

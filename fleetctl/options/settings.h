@@ -17,12 +17,12 @@ typedef struct Settings {
 } Settings;
 
 /* Add the settings from the user's file, if any. Returns 0, or a negative errno with a message. */
-int settings_load(Settings *settings, Diag *diag);
+[[nodiscard]] int settings_load(Settings *settings, Diag *diag);
 
 /* Like settings_load(), for the text of the file at the absolute `path`. `text` is modified, and must
  * have a NUL at text[n_bytes]. `home` is what "~" stands for, or NULL. */
-int settings_parse(Settings *settings, const char *path, const char *home, char *text,
-                   size_t n_bytes, Diag *diag);
+[[nodiscard]] int settings_parse(Settings *settings, const char *path, const char *home, char *text,
+                                 size_t n_bytes, Diag *diag);
 
 /* Store the settings in `options`, which then borrows their strings. */
 void settings_apply(const Settings *settings, Options *options);

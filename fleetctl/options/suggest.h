@@ -26,7 +26,8 @@ void suggestions_offer(Suggestions *suggestions, const char *name);
 
 /* Append the collected names to the message, each on a line of its own after a tab and `prefix`.
  * Appends nothing if there are none. Returns `code`. */
-int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code);
+[[nodiscard]] int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag,
+                                     int code);
 
 /* If `word` comes from one of those other programs, append a line on what to use instead, and return
  * true. `word` is a flag of `command`, with its dashes, or a command if `command` is NULL. It need not

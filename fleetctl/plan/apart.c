@@ -261,15 +261,15 @@ static Diag advise(Node *unit, Node *other, bool by_instance) {
         Diag advice = { 0 };
 
         if (is_global(unit))
-                (void)diag_set(&advice, 0, "add Global=true to [X-Fleet] of %s", name);
+                diag_set(&advice, 0, "add Global=true to [X-Fleet] of %s", name);
         else if (are_pinned(unit, other))
-                (void)diag_set(&advice, 0, "give both the same MachineID=");
+                diag_set(&advice, 0, "give both the same MachineID=");
         else if (root_of(unit)->is_pinned ||
                  (unit->activated == other && !root_of(other)->is_pinned))
-                (void)diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet] of %s", first,
-                               name_for(other, unit, by_instance, &own_room), name);
+                diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet] of %s", first,
+                         name_for(other, unit, by_instance, &own_room), name);
         else
-                (void)diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet]", first, name);
+                diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet]", first, name);
 
         if (!is_global(unit) && !are_pinned(unit, other))
                 join(unit, other);
@@ -346,10 +346,9 @@ static void check_dependency(Graph *graph, Node *unit, const char *key, const ch
         /* Suggest a template, which is installed wherever it is needed, and not started by apply. */
         if (strncmp(key, "On", 2) == 0 && streq(strrchr(other->name, '.'), ".service") &&
             !strchr(other->name, '@'))
-                (void)diag_set(
-                        &advice, 0,
-                        "rename it to %1$.*2$s@.service, and write %3$s=%1$.*2$s@%%n.service",
-                        other->name, (int)(strlen(other->name) - strlen(".service")), key);
+                diag_set(&advice, 0,
+                         "rename it to %1$.*2$s@.service, and write %3$s=%1$.*2$s@%%n.service",
+                         other->name, (int)(strlen(other->name) - strlen(".service")), key);
         else
                 advice = advise(unit, other, strchr(word, '%'));
         faults_add(splits_of(graph, unit), unit->path,

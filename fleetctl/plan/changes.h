@@ -35,8 +35,9 @@ typedef struct ChangesOptions {
 /* Compare a folder with a cluster; both must outlive the result. The result has all units of the folder
  * and those to prune, sorted by name. Returns 0, or CHANGES_E_FAULTS with every problem appended to
  * `ret_faults`. The caller calls changes_done(), even after an error. */
-int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
-                 Changes *ret_changes, StrList *ret_faults);
+[[nodiscard]] int changes_find(const Folder *folder, const Snapshot *cluster,
+                               const ChangesOptions *options, Changes *ret_changes,
+                               StrList *ret_faults);
 
 /* How many units of the set are in the cluster but not in the folder, and are not being pruned? */
 size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, const char *set);

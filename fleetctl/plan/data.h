@@ -15,7 +15,7 @@ void data_names_after(const Intent *intent, const UnitFile *file, const char *un
 
 /* Read `intent->data`, if the changes can concern it, and set their `data_of`. An old server has no
  * records. Returns 0, or a negative errno with a message; `data_of` is set in either case. */
-int data_find_renames(Client *client, Intent *intent, Diag *diag);
+[[nodiscard]] int data_find_renames(Client *client, Intent *intent, Diag *diag);
 
 /* After the prediction, even one that has failed: have each renamed unit's pruned predecessor stop
  * first. */
@@ -40,7 +40,8 @@ const char *data_advise_removal(const Unit *old);
 /* Append "PATH: fault" for each new content that names the data of another unit without saying whether
  * they share it, has Data=shared without Exclusive=, or data that cannot be checked. Call it after
  * data_find_renames(). Returns as snapshot_read(). */
-int data_find_rivals(Client *client, const Intent *intent, StrList *ret_faults, Diag *diag);
+[[nodiscard]] int data_find_rivals(Client *client, const Intent *intent, StrList *ret_faults,
+                                   Diag *diag);
 
 /* The same for a folder alone, whose units all count as new. Pure. */
 void data_verify(const Folder *folder, StrList *ret_faults);
@@ -49,10 +50,10 @@ void data_verify(const Folder *folder, StrList *ret_faults);
 
 /* Refuse a rename whose old unit stays, and each of `intent->losses` unless --leave-data names its unit
  * or its machine finds the new folders filled. */
-int data_refuse_folder(const Cli *cli, const Intent *intent);
+[[nodiscard]] int data_refuse_folder(const Cli *cli, const Intent *intent);
 
 /* Refuse those, and what data_find_rivals() and resources_check() find, in submitted files. */
-int data_refuse_files(const Cli *cli, const Changes *changes);
+[[nodiscard]] int data_refuse_files(const Cli *cli, const Changes *changes);
 
 /* --- image-volumes.c */
 

@@ -96,11 +96,11 @@ void intent_read_updates(Client *client, Intent *intent);
 /* Read the folder or, if `may_be_saved`, the saved plan that the command's argument names, and the
  * cluster, and compare them. Returns 0, or a negative errno after printing the error. The caller
  * calls intent_done(), even after an error. */
-int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
+[[nodiscard]] int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
 /* Compare `intent->folder`, which the caller has built and sorted, with the cluster. Returns 0, or
  * -EINVAL with the first fault as its message. */
-int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
+[[nodiscard]] int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
 
 /* Call canaries_choose() for --canary. A second call with the same `cluster` makes the same choice. */
 void intent_choose_canaries(const Cli *cli, Intent *intent);
@@ -113,8 +113,8 @@ void intent_print(const Cli *cli, const Intent *intent);
  * which may be NULL or empty; the instances of the folder's templates; all units that these name,
  * directly or indirectly; and the units on their machines that activate them or have joined their
  * pods. Returns as snapshot_read(). */
-int scope_read(Client *client, const Folder *folder, const StrList *gone, const char *set,
-               Snapshot *ret_snapshot, Diag *diag);
+[[nodiscard]] int scope_read(Client *client, const Folder *folder, const StrList *gone,
+                             const char *set, Snapshot *ret_snapshot, Diag *diag);
 
 /* Predict where placement will fail (fleetctl/predict) and what happens to local data (data.h), and
  * note that in the changes. If the prediction fails, this only warns, since the engine decides in any
@@ -123,7 +123,7 @@ void forecast_placement(Client *client, Intent *intent);
 
 /* Returns -EBUSY with a message if a change would stop a unit for content that is known to fit on no
  * machine; else 0. */
-int forecast_check_stops(const Changes *changes, Diag *diag);
+[[nodiscard]] int forecast_check_stops(const Changes *changes, Diag *diag);
 
 /* --- linked.c */
 
@@ -142,18 +142,18 @@ void resources_check(Client *client, const Intent *intent, StrList *ret_faults);
 
 /* Write the changes to the file at `path`, which only its owner can read afterwards. Returns 0, or a
  * negative errno with a message. */
-int plan_file_write(const Intent *intent, const char *path, Diag *diag);
+[[nodiscard]] int plan_file_write(const Intent *intent, const char *path, Diag *diag);
 
 /* Read the file `intent->name`, and fill in the folder, the set and the units to destroy.
  * Returns 0, or a negative errno, with a message unless the errno says enough. */
-int plan_file_read(Intent *intent, Diag *diag);
+[[nodiscard]] int plan_file_read(Intent *intent, Diag *diag);
 
 /* Check that each unit still has the content and set that the plan replaces, or already the new ones.
  * Call it after comparing the intent with the cluster. Also finds attached files that have moved.
  * Returns 0, or -ESTALE after printing what is wrong. */
-int plan_file_check(Intent *intent);
+[[nodiscard]] int plan_file_check(Intent *intent);
 
 /* An intent without changes rests on the reported states, which freeze while the store accepts no
  * writes. In that case, and with `has_old_states`, print why and return EXIT_FAILED; otherwise EXIT_OK.
  */
-int intent_confirm_states(const Cli *cli, const Intent *intent);
+[[nodiscard]] int intent_confirm_states(const Cli *cli, const Intent *intent);

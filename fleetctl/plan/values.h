@@ -24,7 +24,7 @@ void values_of_content(const ReleasesRecord *releases, const char *unit, const U
 
 /* After a restore, the releases have the backup's values. Returns -ESTALE with a message if the changes
  * would replace a version that the store lacks by one with a deployable value that is not `given`. */
-int values_check_restored(const Intent *intent, const StrList *given, Diag *diag);
+[[nodiscard]] int values_check_restored(const Intent *intent, const StrList *given, Diag *diag);
 
 /* Has a failed deployment left the unit's service with this "NAME=VALUE", as its former one fails? */
 bool values_cannot_return(const ReleasesRecord *releases, const char *unit, const char *value);

@@ -35,5 +35,5 @@ void prediction_done(Prediction *prediction);
  * is LIST_MACHINES_AND_FACTS, best with machines_add_missing(). Without machines, nothing is
  * predicted. Returns 0, or -EEXIST if two items have one name; then all outputs are empty.
  * `data` has the records of data, or is NULL. */
-int predict_placement(const Page *units, const Page *states, const Page *machines,
-                      const DataList *data, Prediction *items, size_t n_items);
+[[nodiscard]] int predict_placement(const Page *units, const Page *states, const Page *machines,
+                                    const DataList *data, Prediction *items, size_t n_items);

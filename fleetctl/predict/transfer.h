@@ -18,8 +18,8 @@ void predict_group(const ClusterLists *lists, const char *name, StrList *ret_gro
 
 /* Would the group run on the transfer's machine? Returns 0, or with a message -EXDEV if MachineID=
  * forbids it, and else -ENOSPC. */
-int predict_transfer(const ClusterLists *lists, const StrList *group,
-                     const TransferRecord *transfer, Diag *diag);
+[[nodiscard]] int predict_transfer(const ClusterLists *lists, const StrList *group,
+                                   const TransferRecord *transfer, Diag *diag);
 
 /* Fill an empty list with the IDs of the machines that satisfy the MachineMetadata= of the whole group.
  * That costs as much as one predict_transfer(). */

@@ -59,7 +59,8 @@ typedef struct Table {
 
 /* Select the columns of `all` that the comma-separated `fields` name. Returns 0, or -EINVAL with the
  * message of fleet 1.0 for an empty or unknown field. The caller calls table_done(). */
-int table_init(Table *table, const Column *all, size_t n_all, const char *fields, Diag *diag);
+[[nodiscard]] int table_init(Table *table, const Column *all, size_t n_all, const char *fields,
+                             Diag *diag);
 
 /* Free everything and zero the table. */
 void table_done(Table *table);

@@ -25,15 +25,15 @@ typedef struct Deployment {
 void deployment_done(Deployment *deployment);
 
 /* Read the base and the cluster. The first time, note the way back in the update's progress. */
-int deployment_read(Deployment *deployment, Diag *diag);
+[[nodiscard]] int deployment_read(Deployment *deployment, Diag *diag);
 
 /* Fill in the intent and its changes for the update's values. Fails with -EBUSY if a unit is no longer
  * as the base has it, and names the command that helps. */
-int deployment_find_goal(Deployment *deployment, Diag *diag);
+[[nodiscard]] int deployment_find_goal(Deployment *deployment, Diag *diag);
 
 /* Fill in the intent's folder with what the units had before this deployment, and before the unfinished
  * ones that it has replaced. Units that an admin has changed since keep what they have. */
-int deployment_find_way_back(Deployment *deployment, Diag *diag);
+[[nodiscard]] int deployment_find_way_back(Deployment *deployment, Diag *diag);
 
 /* Has the unit a value from a release after the base that has not passed? */
 bool deployment_has_rejected_value(const Deployment *deployment, const Unit *unit);
@@ -46,7 +46,8 @@ void deployment_list_kept(const Deployment *deployment, StrList *ret_entries);
 
 /* Let the way back lead the service to the version that it has taken from it, unless that has failed by
  * itself. Returns 1 if it does so now. The caller saves the update. */
-int deployment_lead_to_newer(const Deployment *deployment, const char *service, Diag *diag);
+[[nodiscard]] int deployment_lead_to_newer(const Deployment *deployment, const char *service,
+                                           Diag *diag);
 
 /* Undo that. Returns whether there was anything to undo. */
 bool deployment_lead_to_former(UpdateRecord *update, const char *service);

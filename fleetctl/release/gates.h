@@ -9,4 +9,5 @@
 /* For the instances of `template` that the intent starts: those of the last complete release no longer
  * wait for the run of a failed one. Returns 0, or a negative errno with a message: -EBUSY if the job of
  * an instance's release has failed, and was taken back. */
-int gates_follow_releases(Client *client, const Unit *template, Intent *intent, Diag *diag);
+[[nodiscard]] int gates_follow_releases(Client *client, const Unit *template, Intent *intent,
+                                        Diag *diag);

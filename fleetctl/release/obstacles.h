@@ -7,4 +7,4 @@
 #include "fleetctl/plan/intent.h"
 
 /* Add the forecast to the intent's changes. Returns 0, or -EBUSY with a message. */
-int obstacles_check(Client *client, Intent *intent, Diag *diag);
+[[nodiscard]] int obstacles_check(Client *client, Intent *intent, Diag *diag);

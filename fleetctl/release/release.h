@@ -63,7 +63,7 @@ void release_log_rollback(ReleaseLog *log, uint64_t number);
 
 /* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one
  * has taken the set over. */
-int release_log_beat(ReleaseLog *log, Diag *diag);
+[[nodiscard]] int release_log_beat(ReleaseLog *log, Diag *diag);
 
 /* Record that the update was interrupted. */
 void release_log_interrupt(ReleaseLog *log);
@@ -99,13 +99,13 @@ bool set_log_is_latest(const SetRecord *record, const ReleasesRecord *releases);
 /* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a negative
  * errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(), even after an
  * error. */
-int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
-                    Folder *ret_formers, Diag *diag);
+[[nodiscard]] int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
+                                  Folder *ret_formers, Diag *diag);
 
 /* List the set's units with their contents before this apply, and without the changes in `undone`.
  * Includes the units that this apply takes into the set. Returns as set_log_formers(). */
-int contents_before(Client *client, const Intent *intent, const SetRecord *undone,
-                    Folder *ret_contents, Diag *diag);
+[[nodiscard]] int contents_before(Client *client, const Intent *intent, const SetRecord *undone,
+                                  Folder *ret_contents, Diag *diag);
 
 /* Before an apply that needs a release: if the record is the latest, record the contents before its
  * apply and after it as releases. Then delete it. Errors are only warnings. */
@@ -115,7 +115,7 @@ void set_log_migrate(ReleaseLog *log);
 
 /* Wait until the units that earlier commands have pruned from the set have stopped. `set` may be NULL
  * or empty. Prints what happens. Returns the exit code. */
-int release_await_pruned(const Cli *cli, const char *set, const Intent *intent);
+[[nodiscard]] int release_await_pruned(const Cli *cli, const char *set, const Intent *intent);
 
 /* Name those of them that may still run on a lost machine. Returns the exit code. */
-int release_confirm_pruned(const Cli *cli, const char *set, const Intent *intent);
+[[nodiscard]] int release_confirm_pruned(const Cli *cli, const char *set, const Intent *intent);

@@ -50,11 +50,11 @@ static void choose_former(Candidate *candidate) {
                         break;
         }
         if (number == versions->n_versions && n_failed > 0)
-                (void)diag_set(&candidate->why_not, 0,
-                               "all former versions of %s have failed; see: fleetctl history %s",
-                               name, name);
+                diag_set(&candidate->why_not, 0,
+                         "all former versions of %s have failed; see: fleetctl history %s", name,
+                         name);
         else if (number == versions->n_versions && n_alike > 0)
-                (void)diag_set(
+                diag_set(
                         &candidate->why_not, 0,
                         "the former versions of %s differ only in a secret, to which only --to=N returns%s%s; see: fleetctl history %s",
                         name, versions->set ? ". For an earlier release, use --set=" : "",

@@ -9,12 +9,13 @@
 #include "fleetctl/units/found.h"
 
 /* Find the destination for the units in `found`, from their versions and --to. */
-int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag *diag);
+[[nodiscard]] int rollback_find_units(const Cli *cli, const Found *found, Intent *intent,
+                                      Diag *diag);
 
 /* Find the destination for --set, from the set's releases and --release. Sets `intent->release`, unless
  * the last apply has recorded none. With --exact, the folder is the whole release, and `intent->gone`
  * has the set's other units. */
-int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag);
+[[nodiscard]] int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag);
 
 /* Warn that later releases and versions may be missing, if the store was restored after `made_s`,
  * the time when the rollback's destination was made. */

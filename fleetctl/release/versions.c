@@ -32,8 +32,7 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
 UnitFile *versions_get(const UnitVersions *versions, size_t number, Diag *diag) {
         if (number < versions->n_versions && versions->versions[number].options)
                 return versions->versions[number].options;
-        (void)diag_set(diag, -ENOENT,
-                       "the cluster keeps no version %zu of %s; see: fleetctl history %s", number,
-                       versions->name, versions->name);
+        diag_set(diag, -ENOENT, "the cluster keeps no version %zu of %s; see: fleetctl history %s",
+                 number, versions->name, versions->name);
         return NULL;
 }

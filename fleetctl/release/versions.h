@@ -10,7 +10,8 @@
 /* Read the versions of the unit that `word` of the command line means. The first is the present one.
  * Returns 0, or a negative errno with a message, also if there is no such unit. The caller calls
  * unit_versions_done(). */
-int versions_read(Client *client, const char *word, UnitVersions *ret_versions, Diag *diag);
+[[nodiscard]] int versions_read(Client *client, const char *word, UnitVersions *ret_versions,
+                                Diag *diag);
 
 /* Find a former version by its number in 'fleetctl history'. Returns its content, which the versions
  * own, or NULL with a message if the cluster does not have it. */

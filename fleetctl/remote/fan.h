@@ -35,7 +35,7 @@ struct Fan {
 
 /* Run all jobs, which may use `cli->ssh`. Returns 0 when all have ended, or a negative errno. Only an
  * error from cli_ssh() comes with a message. */
-int fan_run(Fan *fan, Cli *cli, Diag *diag);
+[[nodiscard]] int fan_run(Fan *fan, Cli *cli, Diag *diag);
 
 /* The processes of a set of jobs, for a caller that cannot block in fan_run(). */
 typedef struct FanPool FanPool;
@@ -47,7 +47,7 @@ FanPool *fan_pool_new(Fan *fan, Ssh *ssh);
 FanPool *fan_pool_free(FanPool *pool);
 
 /* Start a job, or wait up to `timeout_ms` for output and pass it on. Returns 0 or a negative errno. */
-int fan_pool_turn(FanPool *pool, int timeout_ms);
+[[nodiscard]] int fan_pool_turn(FanPool *pool, int timeout_ms);
 
 /* Have all jobs ended? */
 bool fan_pool_has_ended(const FanPool *pool);

@@ -19,15 +19,16 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        TIMEOUT_US = 400 * US_PER_MS,  /* journald announces new entries up to 250 ms late */
         QUEUE_MAX_BYTES = 1024 * 1024, /* stop reading a source whose queue is larger */
         TEXT_MAX_BYTES = 8 * FAN_LINE_MAX_BYTES,
         HEADING_MAX_BYTES = 1024,
         /* journalctl cannot leave podman's events out, so more lines are read. A container's start and
-         * end make under ten events, and at least three lines of systemd. */
+ * end make under ten events, and at least three lines of systemd. */
         EVENTS_FACTOR = 4,
         EVENTS_EXTRA = 20,
 };
+constexpr uint64_t TIMEOUT_US = 400 *
+                                US_PER_MS; /* journald announces new entries up to 250 ms late */
 
 /* --- merging */
 

@@ -14,8 +14,8 @@
 /* Print the journals of these units and of `places->formers`, and any errors; call places_read() first.
  * Units without a name or a machine are left out. A machine that fails does not stop the others. A
  * single unit on a single machine gets no headings. Returns the first nonzero exit code, or 0. */
-int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t n_units,
-                   Places *places);
+[[nodiscard]] int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units,
+                                 size_t n_units, Places *places);
 
 /* Does podman log events for this unit that are to be left out? Only journals_print() can do that. */
 bool journals_skip_events(const Cli *cli, const char *unit);
@@ -39,12 +39,13 @@ const EntryFormat *entry_format_find(const char *name);
 
 /* Append the entry as plain text in local time, with `heading` before each of its lines, and no
  * final newline. Errors as buf_append(). */
-int entry_format_append(const EntryFormat *format, const JournalEntry *entry, const char *heading,
-                        Buf *out);
+[[nodiscard]] int entry_format_append(const EntryFormat *format, const JournalEntry *entry,
+                                      const char *heading, Buf *out);
 
 /* Like entry_format_append(), for a single journal, as journalctl prints it: no heading or colours, and
  * further lines indented. The format `cat` is left unchanged unless stdout is a terminal. */
-int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out);
+[[nodiscard]] int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry,
+                                            Buf *out);
 
 /* --- Merges queues of lines by the time at which they were written. Each queue keeps its own
  * order, whatever its clock does. Pure: the time is an input. */

@@ -31,8 +31,8 @@ void formers_done(Formers *formers);
 /* Read the past stays of `units` (whole names or globs) on `machines` (ID prefixes; empty = all). Time
  * before `since_ms` is cut off. Errors as client_history(), and -E2BIG if there are more stays than can
  * be read at once. */
-int formers_read(Client *client, const StrList *units, const StrList *machines, uint64_t since_ms,
-                 Formers *ret_formers, Diag *diag);
+[[nodiscard]] int formers_read(Client *client, const StrList *units, const StrList *machines,
+                               uint64_t since_ms, Formers *ret_formers, Diag *diag);
 
 /* Remove the stays of these units. */
 void formers_drop(Formers *formers, const StrList *units);
@@ -68,14 +68,14 @@ void places_done(Places *places);
 
 /* Does the address lead to this machine and to no other? Returns 0, or -EHOSTUNREACH with a
  * message. */
-int place_check(const Place *place, Diag *diag);
+[[nodiscard]] int place_check(const Place *place, Diag *diag);
 
 /* Read the machines of the cluster, unless already done. Returns 0, or a negative errno after
  * printing the error. */
-int places_read(Cli *cli, Places *places);
+[[nodiscard]] int places_read(Cli *cli, Places *places);
 
 /* Like places_read(), but may read only the machines that places_get() needs for this ID. */
-int places_read_one(Cli *cli, const char *id, Places *places);
+[[nodiscard]] int places_read_one(Cli *cli, const char *id, Places *places);
 
 /* Look up a machine; the result borrows `id`. For a machine that has left the cluster, only the ID and
  * any host name in `formers` are known. */
@@ -88,4 +88,4 @@ MachineName place_heading(const Place *place);
  * and there may be several for a global unit. --machine restricts them. With --local, a unit still
  * has a place if its machine has unloaded it or holds it back, so that its journal can be read.
  * Returns 0, or a negative errno after printing the error. */
-int places_of_unit(Cli *cli, const Unit *unit, Places *places);
+[[nodiscard]] int places_of_unit(Cli *cli, const Unit *unit, Places *places);

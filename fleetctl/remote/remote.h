@@ -19,16 +19,16 @@
 /* Connect, and read the units that the arguments mean. With --local, or if the store is unreachable,
  * only the API's own machine is asked. Unless `wants_templates`, patterns skip templates. Returns 0, or
  * a negative errno after printing the error. The caller calls resolved_done(), even after an error. */
-int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved);
+[[nodiscard]] int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved);
 
 /* Report a name for which remote_resolve() has found no unit. Returns the exit code. */
-int remote_fail_unknown(const Cli *cli, const char *name);
+[[nodiscard]] int remote_fail_unknown(const Cli *cli, const char *name);
 
 /* Print the output for `logs` for every unit that the arguments mean; `logs->units` is ignored.
  * Journals are merged if there are several units, or several machines to follow. Otherwise units are
  * printed in order, separated by empty lines, until an explicitly named unit fails. Returns the exit
  * code. */
-int remote_run_all(Cli *cli, const LogsRequest *logs);
+[[nodiscard]] int remote_run_all(Cli *cli, const LogsRequest *logs);
 
 /* --- way.c: gets a journal or status from a machine by the best available transport: its API, a local
  * command if it is this machine, or SSH. */
@@ -42,4 +42,4 @@ const char *way_endpoint(const Options *options, const Place *place);
 bool way_is_api(const Cli *cli, const Place *place);
 
 /* Print the output for `logs`, and any errors. Returns the exit code. */
-int way_read(Cli *cli, const Place *place, const LogsRequest *logs);
+[[nodiscard]] int way_read(Cli *cli, const Place *place, const LogsRequest *logs);

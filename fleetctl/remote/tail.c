@@ -18,9 +18,10 @@ enum {
         SEARCHED_LINES = 200,
         FAILURE_LINES = 10,
         FAILURE_TIMEOUT_MS = 3000,
-        MEANWHILE_US = 500 * US_PER_MS, /* less than the delay before TryElsewhere= moves it */
-        POLL_TURNS = 64,                /* per tail_poll(); each reads up to 16 KiB */
+        POLL_TURNS = 64, /* per tail_poll(); each reads up to 16 KiB */
 };
+constexpr uint64_t MEANWHILE_US = 500 *
+                                  US_PER_MS; /* less than the delay before TryElsewhere= moves it */
 
 struct Tail {
         Fan fan;
@@ -53,21 +54,19 @@ static void tail_done(Tail *tail) {
         strlist_done(&tail->own);
 }
 
-static int run(Fan *fan, size_t job) {
+static int run(Fan *fan, size_t) {
         Tail *tail = container_of(fan, Tail, fan);
         const Place place = places_get(&tail->places, tail->machine_id);
 
-        (void)job;
         return way_read(tail->cli, &place, &tail->logs);
 }
 
-static int on_out(Fan *fan, size_t job, const Buf *line) {
+static int on_out(Fan *fan, size_t, const Buf *line) {
         Tail *tail = container_of(fan, Tail, fan);
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
         _cleanup_(buf_done) Buf text = xbuf_make();
         int r = -EBADMSG;
 
-        (void)job;
         if (tail->logs.fields)
                 r = journal_entry_decode(line->data, line->n_bytes, tail->logs.units, &entry, NULL);
         if (r == -EBADMSG) {
@@ -85,17 +84,15 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         return 0;
 }
 
-static int on_err(Fan *fan, size_t job, const Buf *line) {
+static int on_err(Fan *fan, size_t, const Buf *line) {
         Tail *tail = container_of(fan, Tail, fan);
         const Diag before = tail->errors;
 
-        (void)job;
         return diag_set(&tail->errors, 0, "%s\n%.*s", before.message,
                         (int)strcspn(line->data, "\r"), line->data);
 }
 
-static void on_end(Fan *fan, size_t job, int code) {
-        (void)job;
+static void on_end(Fan *fan, size_t, int code) {
         container_of(fan, Tail, fan)->code = code;
 }
 

@@ -145,8 +145,8 @@ bool unit_state_is_skipped(const UnitState *state);
 
 /* Read what changes_examine() needs, including the units that activate a changed unit or join a changed
  * pod. Returns as snapshot_read(). */
-int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
-                          Diag *diag);
+[[nodiscard]] int changes_read_snapshot(Client *client, const Changes *changes,
+                                        Snapshot *ret_snapshot, Diag *diag);
 
 /* How many changes are of this kind? */
 size_t changes_count(const Changes *changes, ChangeKind kind);

@@ -78,7 +78,7 @@ typedef struct RolloutPolicy {
 RolloutPolicy rollout_policy(const Options *options);
 
 /* Check --parallel. Returns 0, or -EINVAL with a message. */
-int rollout_check_flags(const Options *options, Diag *diag);
+[[nodiscard]] int rollout_check_flags(const Options *options, Diag *diag);
 
 /* The row of --healthy-for. */
 #define HEALTHY_FOR_FLAG(fallback_text, help_text)                                        \

@@ -50,7 +50,8 @@ typedef struct Rollout {
 
 /* Make a step for each change that needs an action or a health check. Returns 0, or as
  * global_init(). The caller calls rollout_done(), even after an error. */
-int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout);
+[[nodiscard]] int rollout_make(const Changes *changes, const RolloutPolicy *policy,
+                               Rollout *ret_rollout);
 
 /* The pace of a unit with these options. `has_stakes`: does the rollout put a running unit at risk? */
 UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options, bool has_stakes);

@@ -31,8 +31,8 @@ static inline void rollout_result_done(RolloutResult *result) {
 /* Carry out the changes with cli->client. `snapshot` is the one given to changes_examine(). A unit is
  * written only when its turn comes, so a new comparison with the cluster finds any unfinished work.
  * `ret_result` may be NULL; else the caller calls rollout_result_done(). Returns the exit code. */
-int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
-                const RolloutPolicy *policy, RolloutResult *ret_result);
+[[nodiscard]] int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
+                              const RolloutPolicy *policy, RolloutResult *ret_result);
 
 /* Which copies of UpdateProgress.dependents are brought back. */
 typedef enum RecoveryScope {
@@ -45,7 +45,8 @@ enum { RECOVERY_E_DOWN = 1 }; /* a copy has not come back */
 
 /* Await these copies of `policy->update`, and start those that are down once more. Any copy that runs
  * or was stopped leaves the list. Returns 0; or RECOVERY_E_DOWN or a negative errno, with a message. */
-int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag);
+[[nodiscard]] int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope,
+                                  Diag *diag);
 
 /* Add the services among `changes` whose states name units that they have stopped by Conflicts=. */
 void rollout_list_excluding(const Changes *changes, const Page *states, StrList *services);
@@ -92,4 +93,4 @@ bool interrupt_is_by_user(void);
 void interrupt_release(void);
 
 /* Run the command, and return its exit code. With --trace, export one trace for all of its rollouts. */
-int trace_run(Cli *cli, const Command *command);
+[[nodiscard]] int trace_run(Cli *cli, const Command *command);

@@ -16,7 +16,8 @@ typedef struct Snapshot {
 
 /* Read at least the units whose names begin with one of `prefixes`, or all if it is NULL. Returns 0, or
  * a negative errno with a message. The caller calls snapshot_done(), even after an error. */
-int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag);
+[[nodiscard]] int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot,
+                                Diag *diag);
 
 /* Free both lists. */
 void snapshot_done(Snapshot *snapshot);

@@ -457,7 +457,7 @@ void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage);
 
 /* Turn the step into one that proceeds machine by machine. Returns 0, or -EBADMSG if the cluster names
  * no valid former content. */
-int global_init(Step *step, const RolloutPolicy *policy);
+[[nodiscard]] int global_init(Step *step, const RolloutPolicy *policy);
 
 /* As step_advance() and step_take_machines(). */
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);

@@ -27,11 +27,11 @@ void ssh_host_done(SshHost *host);
 
 /* Parse "HOST", "HOST:PORT", "[IPV6]", "[IPV6]:PORT" or a bare IPv6 address. Returns 0, or
  * -EINVAL with a message. */
-int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag);
+[[nodiscard]] int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag);
 
 /* Check that this can only be a host name or address, and means nothing else to ssh or a shell.
  * Returns 0, or -EINVAL with a message. */
-int ssh_host_check(const char *name, Diag *diag);
+[[nodiscard]] int ssh_host_check(const char *name, Diag *diag);
 
 /* The purpose of a connection. */
 typedef enum SshPurpose {
@@ -61,15 +61,15 @@ typedef struct SshCall {
 } SshCall;
 
 /* Append ssh's argv. Returns 0, or -ENOBUFS if an argument exceeds the kernel's limit. */
-int ssh_argv(const SshCall *call, StrList *argv);
+[[nodiscard]] int ssh_argv(const SshCall *call, StrList *argv);
 
 /* Append a configuration file for ssh -F. It includes the configuration of the user and of the
  * system, then sets ssh_default_user. The first setting wins in ssh, so a User that they configured
  * takes precedence. `home` is the user's home directory. Errors as buf_append(). */
-int ssh_config_text(const char *home, Buf *text);
+[[nodiscard]] int ssh_config_text(const char *home, Buf *text);
 
 /* Append `word`, quoted so that a POSIX shell reads it unchanged. Errors as buf_append(). */
-int shell_quote(Buf *out, const char *word);
+[[nodiscard]] int shell_quote(Buf *out, const char *word);
 
 /* Append words separated by blanks, quoting those that need it. Errors as buf_append(). */
-int shell_quote_all(Buf *out, const StrList *words);
+[[nodiscard]] int shell_quote_all(Buf *out, const StrList *words);

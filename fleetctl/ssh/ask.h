@@ -28,7 +28,7 @@ typedef struct Ask {
 #define ASK_CLOSED ((Ask){ .listen_fd = -1, .peer_fd = -1 })
 
 /* Listen for helpers in the scratch folder. Returns 0, or a negative errno with a message. */
-int ask_open(Ask *ask, Diag *diag);
+[[nodiscard]] int ask_open(Ask *ask, Diag *diag);
 
 /* Close the sockets and free the text. `ask` is then ASK_CLOSED. */
 void ask_close(Ask *ask);
@@ -48,13 +48,13 @@ bool ask_is_helper(const char *argv0);
 
 /* Run as the helper: read the question from `argv[1]` and write the answer to stdout. Returns the
  * exit code. */
-int ask_help(char *const *argv);
+[[nodiscard]] int ask_help(char *const *argv);
 
 /* Does ssh ask whether to trust a host key? */
 bool ask_is_host_key(const char *question);
 
 /* Append the question as fleet 1.0 words it. Errors as buf_append(). */
-int ask_append_question(Buf *out, const char *question);
+[[nodiscard]] int ask_append_question(Buf *out, const char *question);
 
 /* Translate the user's line for ssh: "yes" for yes and y, a fingerprint unchanged (ssh compares
  * it), and "no" for anything else. */

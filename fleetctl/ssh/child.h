@@ -30,15 +30,15 @@ typedef struct Escaper {
 #define ESCAPER_CLOSED ((Escaper){ { { -1, -1 }, { -1, -1 } } })
 
 /* Make the pipes. Returns 0 or a negative errno. */
-int escaper_open(Escaper *escaper);
+[[nodiscard]] int escaper_open(Escaper *escaper);
 
 /* Close the pipes. */
 void escaper_done(Escaper *escaper);
 
 /* Start a program as spawn_program() does. Returns 0 once it runs, -ENOENT with a message and a
  * remedy if it is not installed, or another negative errno with a message. */
-int child_start(const Spawn *spawn, char *const *argv, char *const *environment, pid_t *ret_pid,
-                Diag *diag);
+[[nodiscard]] int child_start(const Spawn *spawn, char *const *argv, char *const *environment,
+                              pid_t *ret_pid, Diag *diag);
 
 /* Why child_wait() returned. */
 typedef enum ChildEvent {
@@ -58,11 +58,11 @@ typedef struct ChildWait {
 
 /* Wait for the child. Signals that would end fleetctl go to the child during the wait. Returns a
  * ChildEvent or a negative errno. */
-int child_wait(ChildWait *wait);
+[[nodiscard]] int child_wait(ChildWait *wait);
 
 /* Start a program and wait until it ends. Returns its code as in ChildWait, or a negative errno
  * with a message. */
-int child_run(const Spawn *spawn, char *const *argv, Escaper *escaper, Diag *diag);
+[[nodiscard]] int child_run(const Spawn *spawn, char *const *argv, Escaper *escaper, Diag *diag);
 
 /* End a child with SIGTERM, and wait for that. Does nothing for 0. */
 void child_end(pid_t pid);

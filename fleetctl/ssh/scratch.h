@@ -19,11 +19,11 @@ typedef enum ScratchFile {
 } ScratchFile;
 
 /* Create the folder, unless it exists. Returns 0, or a negative errno with a message. */
-int scratch_open(Diag *diag);
+[[nodiscard]] int scratch_open(Diag *diag);
 
 /* After fork(2): get a folder of this process's own for the files from SCRATCH_CONFIG on. The others
  * remain the parent's. Returns as scratch_open(). */
-int scratch_fork(Diag *diag);
+[[nodiscard]] int scratch_fork(Diag *diag);
 
 /* The absolute path of a file in the folder. Call scratch_open() first. */
 const char *scratch_path(ScratchFile file);

@@ -18,7 +18,7 @@ typedef struct Ssh Ssh;
 /* Prepare for connections; this does not connect yet. `options` is borrowed. Returns 0, or a
  * negative errno with a message, for example if --tunnel names no host or the private folder cannot
  * be created. */
-int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag);
+[[nodiscard]] int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag);
 
 /* Close the tunnel. Takes NULL; returns NULL. */
 Ssh *ssh_free(Ssh *ssh);
@@ -26,14 +26,14 @@ DEFINE_CLEANUP(Ssh, ssh_free)
 
 /* Connect to the host of --tunnel, unless already connected, and let the user answer ssh's
  * questions. Returns 0, or a negative errno with a message. */
-int ssh_open_tunnel(Ssh *ssh, Diag *diag);
+[[nodiscard]] int ssh_open_tunnel(Ssh *ssh, Diag *diag);
 
 /* The relay that carries API connections through the tunnel. Owned by `ssh`. */
 HttpTunnel *ssh_relay(Ssh *ssh);
 
 /* After fork(2): prepare this process for ssh_run(). It shares the parent's tunnel, and the parent
  * answers ssh's questions. End with scratch_close() instead of ssh_free(). Returns as ssh_new(). */
-int ssh_fork(Ssh *ssh, Diag *diag);
+[[nodiscard]] int ssh_fork(Ssh *ssh, Diag *diag);
 
 /* The listener for ssh's questions, including those from forked processes. Owned by `ssh`. */
 Ask *ssh_ask(Ssh *ssh);
@@ -52,4 +52,4 @@ typedef struct SshJob {
 /* Run the job and wait until it ends. Returns its exit code, 0 for a login that succeeded, 128 + N
  * if signal N ended it, or a negative errno with a message. If there was no connection, ssh has
  * already printed the cause on stderr. */
-int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag);
+[[nodiscard]] int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag);

@@ -47,8 +47,8 @@ static void add_heading(StrList *page, const char *what, const char *subject, co
         char when[NEWS_TIME_BYTES];
         Diag heading = { 0 };
 
-        (void)diag_set(&heading, 0, "%s %s%s%s, as of %s", what, subject, machine ? " on " : "",
-                       machine ?: "", news_time(date_now_ms(), when));
+        diag_set(&heading, 0, "%s %s%s%s, as of %s", what, subject, machine ? " on " : "",
+                 machine ?: "", news_time(date_now_ms(), when));
         add_line(page, heading.message);
 }
 
@@ -266,7 +266,7 @@ void act(Cli *cli, const Live *live, View *view) {
                 r = diag_set(&view->notice, -ENOENT, "No unit or machine is selected.");
 
         if (r < 0 && !*view->notice.message)
-                (void)diag_set(&view->notice, r, "%s", strerror(-r));
+                diag_set(&view->notice, r, "%s", strerror(-r));
         /* The messages of ssh have several lines. */
         for (char *end = view->notice.message; (end = strchr(end, '\n'));)
                 *end = ' ';

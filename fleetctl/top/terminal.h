@@ -19,13 +19,13 @@ typedef struct Terminal {
 bool terminal_is_there(void);
 
 /* Switch to full-screen mode until terminal_close() is called. Returns 0 or a negative errno. */
-int terminal_open(Terminal *terminal);
+[[nodiscard]] int terminal_open(Terminal *terminal);
 void terminal_close(Terminal *terminal);
 
 /* Let other code print and read lines, as ssh does to ask about a host, until terminal_take() is
  * called. terminal_take() returns 0 or a negative errno. */
 void terminal_lend(Terminal *terminal);
-int terminal_take(Terminal *terminal);
+[[nodiscard]] int terminal_take(Terminal *terminal);
 
 enum { TERMINAL_KEYS_BYTES = 4096 }; /* with the NUL */
 

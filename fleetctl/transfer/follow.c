@@ -162,8 +162,8 @@ static int follow(Follower *follower, Diag *diag) {
                                                  .reads = { &transfer_record_schema, now } },
                                    diag);
                 if (r != 0) {
-                        (void)diag_wrap(diag, r,
-                                        "its outcome is unknown (see later: fleetctl data list)");
+                        diag_wrap(diag, r,
+                                  "its outcome is unknown (see later: fleetctl data list)");
                         break;
                 }
                 show(follower, now);

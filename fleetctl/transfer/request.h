@@ -23,15 +23,16 @@ typedef struct Request {
 /* request.c */
 
 /* Read the cluster, and make the unit the only part. Call request_done() in any case. */
-int request_begin(Request *request, Client *client, const char *word, Diag *diag);
+[[nodiscard]] int request_begin(Request *request, Client *client, const char *word, Diag *diag);
 void request_done(Request *request);
 
 /* Like request_begin(), for a request without parts. */
-int request_begin_without_unit(Request *request, Client *client, Diag *diag);
+[[nodiscard]] int request_begin_without_unit(Request *request, Client *client, Diag *diag);
 
 /* The name of the unit that a word of the command line means, which need not exist. The caller frees
  * it. */
-int request_name_unit(const Request *request, const char *word, char **ret_name, Diag *diag);
+[[nodiscard]] int request_name_unit(const Request *request, const char *word, char **ret_name,
+                                    Diag *diag);
 
 /* Is the machine in the cluster? */
 bool request_has_machine(const Request *request, const char *id);
@@ -40,11 +41,11 @@ bool request_has_machine(const Request *request, const char *id);
 MachineName request_machine_name(const Request *request, const char *id);
 
 /* Set the machine to that which `to` names. */
-int request_name_machine(Request *request, const char *to, Diag *diag);
+[[nodiscard]] int request_name_machine(Request *request, const char *to, Diag *diag);
 
 /* The data is to change its machine. Add the group's parts. Then check the request's machine, or if it
  * has none, choose the one with the fewest units on which the group fits. */
-int request_relocate(Request *request, Diag *diag);
+[[nodiscard]] int request_relocate(Request *request, Diag *diag);
 
 /* Then, for a move: fill in `fallbacks` with the source, and other machines on which the group fits. */
 void request_choose_fallbacks(Request *request);
@@ -52,14 +53,14 @@ void request_choose_fallbacks(Request *request);
 /* follow.c */
 
 /* Send the request with this verb, show its progress, and wait for its end. */
-int request_run(Request *request, TransferVerb verb, Diag *diag);
+[[nodiscard]] int request_run(Request *request, TransferVerb verb, Diag *diag);
 
 /* After a move that is DONE with a `why`: follow the moves that its target asks for, until one of
  * them switches. The request's machine then has the data. `diag` has that `why` at first. */
-int request_follow_back(Request *request, Diag *diag);
+[[nodiscard]] int request_follow_back(Request *request, Diag *diag);
 
 /* Fill in `starts` and `is_down` of a move, from the states on its source. */
 void request_note_states(Request *request);
 
 /* Wait until the group's launched units have run for a moment on the request's machine. */
-int request_await_units(Request *request, Diag *diag);
+[[nodiscard]] int request_await_units(Request *request, Diag *diag);

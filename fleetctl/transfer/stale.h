@@ -9,4 +9,4 @@
 
 /* Have the machines with stale copies of this record of `list` look for them. Prints a message for each
  * that is, or may be, still in its place. Returns the exit code. */
-int stale_refuse(Client *client, const DataList *list, const DataRecord *record);
+[[nodiscard]] int stale_refuse(Client *client, const DataList *list, const DataRecord *record);

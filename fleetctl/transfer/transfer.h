@@ -11,22 +11,23 @@
 #include "lib/model/record/data/transfer.h"
 
 /* Make a backup now. */
-int transfer_backup(const Cli *cli, const char *unit, Diag *diag);
+[[nodiscard]] int transfer_backup(const Cli *cli, const char *unit, Diag *diag);
 
 /* List the unit's snapshots, or all if it is NULL. */
-int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *diag);
+[[nodiscard]] int transfer_snapshots(const Cli *cli, const char *unit, const char *to, Diag *diag);
 
 /* Restore the unit, and wait until it runs. `snapshots` has the beginnings of IDs; it may be empty.
  * `from` names another unit whose snapshots to take, or is NULL. */
-int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots, const char *from,
-                     const char *to, Diag *diag);
+[[nodiscard]] int transfer_restore(const Cli *cli, const char *unit, const StrList *snapshots,
+                                   const char *from, const char *to, Diag *diag);
 
 /* Move the unit with those that belong with it, and wait until they run. */
-int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag);
+[[nodiscard]] int transfer_move(const Cli *cli, const char *unit, const char *to, Diag *diag);
 
 /* Move all units with local data off the machine with this ID. One failure does not stop the rest. */
-int transfer_move_all(const Cli *cli, const char *machine, Diag *diag);
+[[nodiscard]] int transfer_move_all(const Cli *cli, const char *machine, Diag *diag);
 
 /* Returns 0 if the part passes TRANSFER_INSPECT on the machine. Its names are as from unit_data_list(),
  * but with podman's names of volumes. */
-int transfer_inspect(Client *client, const char *machine, const TransferPart *part, Diag *diag);
+[[nodiscard]] int transfer_inspect(Client *client, const char *machine, const TransferPart *part,
+                                   Diag *diag);

@@ -17,18 +17,18 @@ enum {
 uint64_t data_edition(const Live *live);
 
 /* Append the overview, filtered by `match` as in overview_make(). */
-int data_append_overview(Buf *out, const Live *live, const char *match);
+[[nodiscard]] int data_append_overview(Buf *out, const Live *live, const char *match);
 
 /* Append the page's events that match, and all its gaps, latest first. `limit` is the limit of the
  * query that returned the page. */
-int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit,
-                         const Applications *applications, const char *match);
+[[nodiscard]] int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit,
+                                       const Applications *applications, const char *match);
 
 /* Append the lines of `why`, each split into its label and its text. */
-int data_append_why(Buf *out, const Why *why);
+[[nodiscard]] int data_append_why(Buf *out, const Why *why);
 
 /* Append a unit's description and its latest contents. */
-int data_append_unit(Buf *out, const UnitVersions *versions);
+[[nodiscard]] int data_append_unit(Buf *out, const UnitVersions *versions);
 
 /* --- Which events of the history the page's timeline shows. */
 

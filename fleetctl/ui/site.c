@@ -65,12 +65,11 @@ struct Site {
 };
 
 /* The body stays empty if the parameter `seen` shows that the page is up to date. */
-static int get_overview(Site *site, HttpExchange *exchange, Buf *body, Diag *diag) {
+static int get_overview(Site *site, HttpExchange *exchange, Buf *body, Diag *) {
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
         _cleanup_(freep) char *seen = http_exchange_parameter(exchange, "seen", 0);
         _cleanup_(freep) char *visibility = http_exchange_parameter(exchange, "visibility", 0);
 
-        (void)diag;
         if (streq_optional(visibility, "visible"))
                 live_look(site->live, LOOK_MS);
         if (seen && strtoull(seen, NULL, 10) == data_edition(site->live))

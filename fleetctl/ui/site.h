@@ -10,7 +10,7 @@ typedef struct Site Site;
 
 /* Listen on a port of 127.0.0.1; 0 = any free one. `cli`, which must have its client, and `live` are
  * borrowed. Returns 0, -ENOMEM, or another negative errno with a message. */
-int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag);
+[[nodiscard]] int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag);
 
 /* Takes NULL; returns NULL. */
 Site *site_free(Site *site);
@@ -19,7 +19,7 @@ Site *site_free(Site *site);
 const char *site_url(const Site *site);
 
 /* Answer the requests that have arrived. Returns 0 or a negative errno. */
-int site_serve(Site *site);
+[[nodiscard]] int site_serve(Site *site);
 
 /* --- Decides which requests get an answer. Any user of the workstation can reach the port, and any
  * web site can make a browser send requests there. Pure. */

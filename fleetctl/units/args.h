@@ -11,7 +11,8 @@
  * mention, with braces expanded (expand.h). Unless `ret_paths` is NULL, append the path where each
  * unit's file would be: the word's directory with the unit's name. A pattern is appended unchanged
  * to both lists. Returns 0, or -E2BIG from expand_braces() with its message. */
-int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag);
+[[nodiscard]] int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
+                                 Diag *diag);
 
 /* The path where the file of unit `name` would be if the user typed `word`: in the same directory.
  * The caller frees it. */

@@ -287,11 +287,11 @@ static void check_relative(const UnitFile *file, const char *key, const char *pa
                 return;
 
         if (*name && !attached_name_is_valid(name, strlen(name)))
-                (void)diag_set(
+                diag_set(
                         &warning, 0,
                         "rename it to letters, digits and \"-_.+@\", and name it with File= in [X-Fleet]");
         else
-                (void)diag_set(
+                diag_set(
                         &warning, 0, "add File=%s to [X-Fleet]%s", path,
                         streq(key, "EnvironmentFile")
                                 ? ""

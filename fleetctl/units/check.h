@@ -68,7 +68,8 @@ UnitFile *analyze_list_keys(void);
  * that of its template is in the same folder. Drop-ins are also looked for in `places`. The output is
  * appended to `ret_text` in whole lines, without the values of options. Returns 0, one of the above, or
  * a negative errno with a message. */
-int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag);
+[[nodiscard]] int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text,
+                                Diag *diag);
 
 /* --- services.c: makes the services of Quadlet files in a private directory, as a machine would, for
  * verify. */

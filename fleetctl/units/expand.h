@@ -19,7 +19,7 @@ enum {
  * "{01..10}" pads with zeros. Other braces stay as they are, and so does a word without braces.
  * Returns 0, or -E2BIG with a message if a limit above is exceeded. Words that `ret_words`
  * already contains count towards EXPAND_MAX_WORDS. */
-int expand_braces(const char *word, StrList *ret_words, Diag *diag);
+[[nodiscard]] int expand_braces(const char *word, StrList *ret_words, Diag *diag);
 
 /* A pattern for unit names. Owns its strings; a zeroed one is empty. */
 typedef struct UnitPattern {
@@ -34,7 +34,7 @@ bool unit_pattern_is_one(const char *word);
  * classes "[a-z]", "[!a]" and "[^a]"; a backslash is literal, because unit names contain them. A
  * word without wildcards matches the unit of that name. The caller calls unit_pattern_done().
  * Returns 0, or -EINVAL with a message for a class without its closing bracket. */
-int unit_pattern_init(UnitPattern *pattern, const char *word, Diag *diag);
+[[nodiscard]] int unit_pattern_init(UnitPattern *pattern, const char *word, Diag *diag);
 
 /* Free the strings and zero the pattern. */
 void unit_pattern_done(UnitPattern *pattern);

@@ -24,15 +24,18 @@ typedef struct Filter {
 /* Create the filter for lists of units from --state, --dstate, --machine and `words`, which are
  * unit names and may contain braces and patterns. The caller calls filter_done(), even after an
  * error. Returns 0, or -EINVAL or -E2BIG with a message. */
-int filter_init_units(Filter *filter, const Options *options, const StrList *words, Diag *diag);
+[[nodiscard]] int filter_init_units(Filter *filter, const Options *options, const StrList *words,
+                                    Diag *diag);
 
 /* Create the filter for list-machines from --metadata and `words`, which name machines.
  * Otherwise as above. */
-int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag);
+[[nodiscard]] int filter_init_machines(Filter *filter, const Options *options, const StrList *words,
+                                       Diag *diag);
 
 /* Append the parts of a flag's value "a,b", which may be NULL. Returns 0, or -EINVAL with a
  * message for an empty part, which would match nothing. */
-int filter_read_list(const char *flag, const char *text, StrList *ret_parts, Diag *diag);
+[[nodiscard]] int filter_read_list(const char *flag, const char *text, StrList *ret_parts,
+                                   Diag *diag);
 
 /* Free everything and zero the filter. */
 void filter_done(Filter *filter);

@@ -24,12 +24,13 @@ void resolved_done(Resolved *resolved);
 /* Resolve the words of a command line. The list of units is read only if a word is a pattern. A
  * name may be invalid as a unit name. Returns 0, or a negative errno with a message. The caller
  * calls resolved_done(), even after an error. */
-int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag);
+[[nodiscard]] int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved,
+                                Diag *diag);
 
 /* Read the units into `units`, from which the caller may take them. Call this only once. A unit that
  * the cluster does not have, or whose name is invalid, stays zeroed. For very many names the whole list
  * is read, which is faster. Returns as client_get_units(). */
-int resolved_read_units(Resolved *resolved, Client *client, Diag *diag);
+[[nodiscard]] int resolved_read_units(Resolved *resolved, Client *client, Diag *diag);
 
 /* Drop the units that only a pattern selected and for which `is_unwanted` returns true. Their
  * patterns still count as matched. */
@@ -50,10 +51,10 @@ void found_done(Found *found);
 /* Connect, and look up the units that the command's arguments mean, with braces and patterns. Unknown
  * units are left out; a pattern that matches nothing is reported on stderr. With --strict both are
  * errors. Returns 0, with cli->client set, or a negative errno after printing the error. */
-int found_look_up(Cli *cli, Found *ret_found);
+[[nodiscard]] int found_look_up(Cli *cli, Found *ret_found);
 
 /* Like found_look_up(), but a unit whose record is damaged is returned too, with only its name. */
-int found_look_up_even_damaged(Cli *cli, Found *ret_found);
+[[nodiscard]] int found_look_up_even_damaged(Cli *cli, Found *ret_found);
 
 /* Is it such a unit? */
 static inline bool found_is_damaged(const Unit *unit) {
@@ -65,7 +66,7 @@ static inline bool found_is_damaged(const Unit *unit) {
 
 /* Report that the cluster has none of the units. Returns the exit code, which is EXIT_OK (section 3
  * of tests/compatibility.md, stop). */
-int found_fail_empty(void);
+[[nodiscard]] int found_fail_empty(void);
 
 /* Is this a global unit, according to its [X-Fleet] section? */
 bool found_is_global(const Unit *unit);
@@ -75,7 +76,7 @@ bool found_is_global(const Unit *unit);
 
 /* Append ".service" to each argument that is short for such a service. Asks the cluster only about
  * words with a Quadlet suffix that match no local file. Returns the exit code. */
-int former_complete_args(Cli *cli);
+[[nodiscard]] int former_complete_args(Cli *cli);
 
 /* --- service-name.c: people call a service "app" or "app@", while the cluster has app@1.service
  * and app@2.service. Commands that only explain take such a word for the instances; the others
@@ -100,7 +101,7 @@ typedef enum ServiceNameUse {
 } ServiceNameUse;
 
 /* Put patterns for the instances of such templates into `words`. Returns how many. */
-int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
+[[nodiscard]] int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 
 /* "blog" and "web@1" mean services, although the user may think of blog.container. Returns the name of
  * such a container or pod of the cluster, which the caller frees; else NULL, also after an error. */

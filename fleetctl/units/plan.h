@@ -80,8 +80,8 @@ void plan_done(Plan *plan);
 /* Plan for the units that `words` mean, PLAN_MAX_UNITS at most. New contents are checked the way
  * the server checks them. Returns 0, or a negative errno with the message of fleet 1.0 for the
  * first faulty unit. The caller calls plan_done(), even after an error. */
-int plan_make(Client *client, const StrList *words, const PlanOptions *options, Plan *ret_plan,
-              Diag *diag);
+[[nodiscard]] int plan_make(Client *client, const StrList *words, const PlanOptions *options,
+                            Plan *ret_plan, Diag *diag);
 
 /* --- offer.c: when a template is replaced, offers to replace its instances as well. */
 

@@ -9,4 +9,5 @@
 /* After the wait for a stop of the units `stopped`: warn of launched units that pull one in, and give
  * those that are being started a few seconds. Adds the pulled-in units that run then to `ret_running`.
  * Returns 0, or a negative errno with a message: -EINPROGRESS if such a start is still to come. */
-int pulled_find_running(Client *client, const StrList *stopped, StrList *ret_running, Diag *diag);
+[[nodiscard]] int pulled_find_running(Client *client, const StrList *stopped, StrList *ret_running,
+                                      Diag *diag);

@@ -255,7 +255,7 @@ static void name_option(const char *path, unsigned long line, Diag *ret_label) {
             unit_file_parse(text, n_bytes, &file, NULL) < 0)
                 return;
         for (size_t i = 0; i < file->n_options && file->options[i].line <= line; i++)
-                (void)diag_set(ret_label, 0, "%.100s=: ", file->options[i].name);
+                diag_set(ret_label, 0, "%.100s=: ", file->options[i].name);
 }
 
 void services_report(const Services *services, const Folder *folder, const char *line,

@@ -244,10 +244,9 @@ static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
 }
 
 /* Adds the machine only once: the server names it again after a reply broke off. */
-static void on_scheduled(Wait *wait, Awaited *unit, const WaitResult *result) {
+static void on_scheduled(Wait *wait, Awaited *, const WaitResult *result) {
         StrList *machines = wait->spec->ret_machines;
 
-        (void)unit;
         if (machines && result->machine_id)
                 xstrlist_add_once(machines, result->machine_id);
 }

@@ -103,13 +103,13 @@ extern const FlagTable destroy_flags;
  * stderr, where a terminal also shows progress. Each unit needs its name, and for "gone" or a copy of a
  * global unit also its machine ID; copies of one unit must be adjacent. Returns 0 if all reached the
  * state, WAIT_E_UNITS with a summary in `diag`, or a negative errno with a message. */
-int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
-                   Diag *diag);
+[[nodiscard]] int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units,
+                                 size_t n_units, Diag *diag);
 
 /* Wait for at most WAIT_MAX_UNITS items with distinct names, printing as wait_for_units() does. Sets
  * `end` in each item that has an outcome. Returns 0, or a negative errno with a message. */
-int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
-                   Diag *diag);
+[[nodiscard]] int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
+                                 size_t n_items, Diag *diag);
 
 /* The combined outcome of the waits for some units. */
 typedef struct WaitTally {
@@ -125,7 +125,7 @@ void wait_tally_add(WaitTally *tally, const WaitItem *item);
 
 /* Returns 0 if all have reached `state`; else WAIT_E_UNITS with a summary in `diag`, after printing
  * advice. */
-int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
+[[nodiscard]] int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
 
 /* Print that a unit has failed, where, and why. */
 void wait_print_failed(const WaitResult *result);
@@ -133,15 +133,16 @@ void wait_print_failed(const WaitResult *result);
 /* Wait until it is known which machines will run a global unit, and add their IDs. If there are none,
  * the reason is printed, but the call succeeds: machines that fit may join. Returns as
  * wait_for_units(). */
-int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
-                       StrList *ret_machines, Diag *diag);
+[[nodiscard]] int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
+                                     StrList *ret_machines, Diag *diag);
 
 /* Stop the units and remove them, for destroy and apply. Unless --no-block is given, wait for them
  * to end: as long as --block-attempts says, or else for `timeout_ms` (0 = no limit). Each unit
  * needs its name; its `machine_id` says where to wait. Set `replaces` in all units or in none; with
  * it, a unit that has other content is left alone. Prints what happens. Returns the exit code. */
-int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms);
+[[nodiscard]] int remove_units(const Cli *cli, const Unit *units, size_t n_units,
+                               uint64_t timeout_ms);
 
 /* Finish the wait of an earlier remove_units(): wait for the copies in `states` of those of `names`
  * that the cluster no longer has. Prints what happens. Returns the exit code. */
-int remove_await_earlier(const Cli *cli, const Page *states, const StrList *names);
+[[nodiscard]] int remove_await_earlier(const Cli *cli, const Page *states, const StrList *names);

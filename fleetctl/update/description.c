@@ -306,7 +306,7 @@ static void check_later_requests(Update *update, Changes *changes) {
                 }
                 if (!what || record->state != UPDATE_RUNNING)
                         continue;
-                (void)diag_set(&why, 0, "somebody has %s %s meanwhile", what, change->name);
+                diag_set(&why, 0, "somebody has %s %s meanwhile", what, change->name);
                 must(update_set_error(record, why.message));
                 (void)update_tell(update, UPDATE_EVENT_OVERRULE, &why);
         }

@@ -367,8 +367,8 @@ static void note_error(Update *update, UpdateEvent event) {
         Diag why = update->result.why;
 
         if (event == UPDATE_EVENT_FAIL && failed->n_items > 0)
-                (void)diag_set(&why, 0, "%s has failed; see: fleetctl why %s", failed->items[0],
-                               failed->items[0]);
+                diag_set(&why, 0, "%s has failed; see: fleetctl why %s", failed->items[0],
+                         failed->items[0]);
         if (*why.message || (!update->record.is_overruled &&
                              (event == UPDATE_EVENT_PASS || event == UPDATE_EVENT_CANARY)))
                 must(update_set_error(&update->record, *why.message ? why.message : NULL));

@@ -39,16 +39,16 @@ typedef struct Update {
 /* --- update.c: owning an update. */
 
 /* Call `once` until it returns an exit code, and then update_end(). */
-int update_run(Update *update, int (*once)(Update *update));
+[[nodiscard]] int update_run(Update *update, int (*once)(Update *update));
 
 /* Store the intent as the update; call update_name_*() first. This stops earlier updates that overlap
  * with it, or joins an update of the same command. Returns EXIT_OK, UPDATE_PLANS_AGAIN, or EXIT_FAILED
  * after printing why. */
-int update_begin(Update *update, Intent *intent);
+[[nodiscard]] int update_begin(Update *update, Intent *intent);
 
 /* As update_begin(), for a secret that the services in `record.services` use. Returns 0, or a negative
  * errno with a message. */
-int update_begin_secret(Update *update, const char *name, Diag *diag);
+[[nodiscard]] int update_begin_secret(Update *update, const char *name, Diag *diag);
 
 /* The policy for the command's flags and this update. */
 RolloutPolicy update_policy(Update *update);
@@ -66,11 +66,11 @@ static inline bool update_awaits_dependents(const Update *update) {
 }
 
 /* Write the record, if it is stored. Returns as updates_put(). */
-int update_save(Update *update, Diag *diag);
+[[nodiscard]] int update_save(Update *update, Diag *diag);
 
 /* Apply the event to the record, and report it to the cluster. Returns as update_save(). After an
  * error, the next write reports it again. */
-int update_tell(Update *update, UpdateEvent event, Diag *diag);
+[[nodiscard]] int update_tell(Update *update, UpdateEvent event, Diag *diag);
 
 /* Begin or end sending heartbeats during all requests, not only during waits. Reading a large cluster
  * may take longer than the leader waits. */
@@ -80,36 +80,37 @@ void update_beat_while_reading(Update *update, bool beats);
 UpdateEvent update_final_event(const Update *update, int code);
 
 /* Call cli_fail_because(), and note the error as the update's result. */
-int update_fail(Update *update, const char *context, int error, const Diag *diag);
+[[nodiscard]] int update_fail(Update *update, const char *context, int error, const Diag *diag);
 
 /* Must another owner finish the update? True if one has taken over, or the cluster does not answer. */
 bool update_is_handed_over(const Update *update);
 
 /* Record the outcome, and free everything. If another owner has continued the update, wait for its
  * outcome instead. Returns the exit code. */
-int update_end(Update *update, int code);
+[[nodiscard]] int update_end(Update *update, int code);
 
 /* Wait until another owner has ended the update, and print its log meanwhile. Returns 0, or a negative
  * errno with a message. */
-int update_await(Update *update, Diag *diag);
+[[nodiscard]] int update_await(Update *update, Diag *diag);
 
 /* Print a line with the prefix and update_append_status(). */
 void update_print_status(FILE *stream, const char *prefix, const UpdateRecord *record);
 
 /* Print how the update has ended. Returns the exit code. */
-int update_report(const Update *update);
+[[nodiscard]] int update_report(const Update *update);
 
 /* --- others.c: the updates that a command meets. Errors are negative errnos with a message. */
 
 /* Stop the running updates of this service for `command`, which is no update itself. Does nothing to
  * deployments, or if the user is no admin. */
-int update_stop_all(Client *client, const char *service, const char *command, Diag *diag);
+[[nodiscard]] int update_stop_all(Client *client, const char *service, const char *command,
+                                  Diag *diag);
 
 /* Wait until no deployment is changing any of these services. Returns 1 if it had to wait. */
-int update_await_deployments(Client *client, const StrList *services, Diag *diag);
+[[nodiscard]] int update_await_deployments(Client *client, const StrList *services, Diag *diag);
 
 /* For a deployment: wait until the later updates that have interrupted it have ended. Likewise. */
-int update_await_later(Client *client, const UpdateRecord *own, Diag *diag);
+[[nodiscard]] int update_await_later(Client *client, const UpdateRecord *own, Diag *diag);
 
 /* Print a note on stderr for each update of `set` or `services` that is running, or that has failed
  * after its client was gone. `set` and `services` may be NULL. */
@@ -127,55 +128,57 @@ void update_name_secret(Update *update, const char *secret);
 
 /* Upload the description of the intent or, if that is NULL, of the secret, and the attached files. Sets
  * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
-int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
+[[nodiscard]] int update_describe(Update *update, const Intent *intent, const char *secret,
+                                  Diag *diag);
 
 /* After update_begin(): replace the intent by the one that its stored description gives, so that the
  * first owner does just what a later one would. Returns EXIT_OK, or EXIT_FAILED after printing why. */
-int update_adopt_description(Update *update, Intent *intent);
+[[nodiscard]] int update_adopt_description(Update *update, Intent *intent);
 
 /* Become the owner of an update that the leader has taken over in this term. Restores the command's
  * flags and, for an apply or a rollback, compares the stored description with the cluster. Also
  * returns -ECANCELED if the term has ended. The caller calls intent_done(). */
-int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag);
+[[nodiscard]] int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent,
+                              Diag *diag);
 
 /* A second rollback of units would undo the first. So if an earlier run of the same command is
  * unfinished, or was finished by the leader, fill in the intent's folder and cluster from that run's
  * description. Otherwise returns -ENOENT. */
-int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
+[[nodiscard]] int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
 
 /* --- carry-out.c, deploy.c and secret.c: the rollout with its records. These print what happens, and
  * return the exit code. */
 
 /* For the leader: carry out a deployment, or continue to take it back. */
-int carry_out_deployment(Update *update);
+[[nodiscard]] int carry_out_deployment(Update *update);
 
 /* Carry out an apply or a rollback. These two may also return UPDATE_PLANS_AGAIN. */
-int carry_out_apply(Update *update, Intent *intent);
-int carry_out_rollback(Update *update, Intent *intent);
+[[nodiscard]] int carry_out_apply(Update *update, Intent *intent);
+[[nodiscard]] int carry_out_rollback(Update *update, Intent *intent);
 
 /* After a takeover: update the units that use the secret, or continue to revert them. */
-int carry_out_secret(Update *update, const char *name);
+[[nodiscard]] int carry_out_secret(Update *update, const char *name);
 
 /* Before the rollout, which removes the traces: store the secrets whose `secret set` the update has cut
  * short. Returns the exit code. */
-int secret_note_inherited(Update *update, const Changes *changes);
+[[nodiscard]] int secret_note_inherited(Update *update, const Changes *changes);
 
 /* After the update has failed: if units are left with the former value of such a secret, return the
  * secret and its other users to that value. Returns 0, or a negative errno with a message. */
-int secret_take_back(Update *update, Diag *diag);
+[[nodiscard]] int secret_take_back(Update *update, Diag *diag);
 
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
-int secret_update(Cli *cli, const char *name, const Buf *value);
+[[nodiscard]] int secret_update(Cli *cli, const char *name, const Buf *value);
 
 /* The whole `destroy --set` command: destroy the set's units, and delete its releases. */
-int set_remove(Cli *cli);
+[[nodiscard]] int set_remove(Cli *cli);
 
 /* --- take-back.c: the second rollout of an update that has failed. */
 
 /* Give the units of `intent->cluster` the contents of `intent->folder`, and run no job. Returns the
  * number of units that had other contents, or a negative errno. Prints what happens, and the plan
  * unless `is_repeated`. Replaces `result.down`. */
-int take_back(Update *update, Intent *intent, bool is_repeated);
+[[nodiscard]] int take_back(Update *update, Intent *intent, bool is_repeated);
 
 /* After the rollout of `intent` has failed and reverted its services: return its failed jobs to the
  * set's last complete release, and the copies that earlier updates left untried to their last versions

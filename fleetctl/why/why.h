@@ -29,7 +29,8 @@ void why_done(Why *why);
  * the API and none to the unit's machine, and prints nothing. Returns 0, -ENOENT if neither the cluster
  * nor its history knows the unit, or another negative errno; errors come with a message. The caller
  * calls why_done(), even after an error. */
-int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why, Diag *diag);
+[[nodiscard]] int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why,
+                           Diag *diag);
 
 /* The same for a machine, also a missing one, by any word that names it (client/machines.h). */
-int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag);
+[[nodiscard]] int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag);

@@ -47,7 +47,7 @@ void daemon_report_access(Daemon *daemon, ReportRecord *report);
 
 /* Load the roles and revoked keys, and follow them, if clients are admitted by their certificates.
  * Returns 0 or -ENOMEM. */
-int daemon_start_keys(Daemon *daemon);
+[[nodiscard]] int daemon_start_keys(Daemon *daemon);
 
 /* Stop watching the keys. Save unsaved changes, after the loop has ended. Free the table, after the
  * store has closed. */
@@ -66,8 +66,8 @@ bool daemon_has_authority(const Daemon *daemon);
 
 /* Read the authority's pin (fingerprint) and addresses, as saved by `fleetd init` or `fleetd join`
  * (ApiAuthorityFn). `userdata` is the daemon, or NULL if the order of the addresses does not matter. */
-int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
-                          void *userdata);
+[[nodiscard]] int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
+                                        void *userdata);
 
 /* Keep this machine's certificate renewed from now on, if the configuration uses the certificate
  * from fleet's authority. If the last renewal has failed, try again now. */

@@ -22,10 +22,8 @@
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
 
-enum {
-        EXPEL_US = 500 * US_PER_MS,
-        RETRY_US = 5 * US_PER_S,
-};
+constexpr uint64_t EXPEL_US = 500 * US_PER_MS;
+constexpr uint64_t RETRY_US = 5 * US_PER_S;
 
 typedef enum ListState {
         LIST_RUNNING,
@@ -123,10 +121,9 @@ static void load(KeyTable *table) {
 
 /* --- restoring lost revocations, one at a time: the watch reports each write, which starts the next */
 
-static void repair_on_written(RegistryWrite *write, int status, int64_t revision) {
+static void repair_on_written(RegistryWrite *write, int status, int64_t) {
         KeyWatch *watch = container_of(write, KeyWatch, write);
 
-        (void)revision;
         if (status == 0)
                 log_line(LOG_NOTICE, "The store had lost the revocation of the key %s: restored it",
                          watch->repaired);

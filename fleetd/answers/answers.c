@@ -11,7 +11,9 @@
 #include "lib/base/system/ip-route.h"
 #include "lib/base/text.h"
 
-enum { RETRY_US = US_PER_S, SWEEP_US = 500 * US_PER_MS, ROUTES_US = US_PER_S };
+constexpr uint64_t RETRY_US = US_PER_S;
+constexpr uint64_t SWEEP_US = 500 * US_PER_MS;
+constexpr uint64_t ROUTES_US = US_PER_S;
 
 void answers_work_at(Answers *answers, uint64_t at_us) {
         if (at_us != UINT64_MAX &&

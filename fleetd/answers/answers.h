@@ -6,11 +6,9 @@
 
 #include "lib/registry/registry.h"
 
-enum {
-        /* How long the names stay after the resolver has ended. It ends with the last unit that needs
-         * it, which may only be restarting. */
-        ANSWERS_LINGER_US = 60 * US_PER_S,
-};
+/* How long the names stay after the resolver has ended. It ends with the last unit that needs
+ * it, which may only be restarting. */
+constexpr uint64_t ANSWERS_LINGER_US = 60 * US_PER_S;
 
 typedef struct Answers Answers;
 
@@ -33,7 +31,7 @@ bool answers_are_needed(const AnswersOptions *options);
 
 /* Create the object, loading existing answer files. Call answers_set_store() next. Returns 0 or
  * -ENOMEM. */
-int answers_new(Answers **ret_answers, const AnswersOptions *options);
+[[nodiscard]] int answers_new(Answers **ret_answers, const AnswersOptions *options);
 
 /* Stop and free; the files stay. Takes NULL; returns NULL. */
 Answers *answers_free(Answers *answers);

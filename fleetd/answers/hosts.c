@@ -10,13 +10,11 @@
 #include "fleetd/answers/private.h"
 #include "lib/base/address.h"
 
-enum {
-        /* The pause between searches: FIRST_* for a name that has no answer yet, else PAUSE_*. */
-        FIRST_PAUSE_US = 100 * US_PER_MS,
-        FIRST_PAUSE_PER_MACHINE_US = US_PER_MS,
-        PAUSE_US = 700 * US_PER_MS,
-        PAUSE_PER_MACHINE_US = 10 * US_PER_MS,
-};
+/* The pause between searches: FIRST_* for a name that has no answer yet, else PAUSE_*. */
+constexpr uint64_t FIRST_PAUSE_US = 100 * US_PER_MS;
+constexpr uint64_t FIRST_PAUSE_PER_MACHINE_US = US_PER_MS;
+constexpr uint64_t PAUSE_US = 700 * US_PER_MS;
+constexpr uint64_t PAUSE_PER_MACHINE_US = 10 * US_PER_MS;
 
 bool hosts_key(const MachineRecord *record, char ret_key[static ANSWER_KEY_BYTES]) {
         char label[ENDPOINT_LABEL_BYTES];

@@ -127,7 +127,7 @@ void answers_work_at(Answers *answers, uint64_t at_us);
 void answers_retry(Answers *answers);
 
 /* Add a name, with the entries of its file if it has one. Returns 0 or -ENOMEM. */
-int name_add(Answers *answers, const char *key);
+[[nodiscard]] int name_add(Answers *answers, const char *key);
 
 /* Is it ANSWER_ALL_MACHINES? That follows the records of all machines, and needs no search. */
 bool name_is_of_all_machines(const Name *name);
@@ -136,7 +136,7 @@ bool name_is_of_all_machines(const Name *name);
 void name_free(Name *name, bool with_file);
 
 /* Start to follow the name's records, if not started yet. Returns 0 or a negative errno. */
-int name_follow(Name *name);
+[[nodiscard]] int name_follow(Name *name);
 
 /* Take note of an endpoint's or a machine's record. */
 void name_on_record(Name *name, const Record *record);
@@ -145,7 +145,7 @@ void name_on_record(Name *name, const Record *record);
 void name_remove_entry(Name *name, size_t i);
 
 /* Write the file and the saved answer if they are outdated. Returns 0 or a negative errno. */
-int name_publish(Name *name);
+[[nodiscard]] int name_publish(Name *name);
 
 /* The key of a machine's host name; false if it has none, or no address. */
 bool hosts_key(const MachineRecord *record, char ret_key[static ANSWER_KEY_BYTES]);

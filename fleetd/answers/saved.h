@@ -15,10 +15,10 @@ enum { SAVED_MAX_BYTES = 2 * 1024 * 1024 }; /* limit of the packed text; more na
 
 /* Make these lines the saved answer of a name; NULL removes it. Returns 1 if that changed it, 0, or an
  * error of file_write(). */
-int saved_set(const char *directory, const char *key, const char *lines);
+[[nodiscard]] int saved_set(const char *directory, const char *key, const char *lines);
 
 /* Append the text of all saved answers. Returns 0, or as buf_append(). */
-int saved_pack(const char *directory, Buf *out);
+[[nodiscard]] int saved_pack(const char *directory, Buf *out);
 
 /* Call `fn` for each name in a text of saved_pack(), even a damaged one. `lines` has no final NUL. */
 void saved_each(const char *text,
@@ -27,4 +27,4 @@ void saved_each(const char *text,
 
 /* Write each entry of a text of saved_pack() both as an answer and as a saved answer. Returns the
  * number of names, or the error of the last file that could not be written. */
-int saved_unpack(const char *directory, const char *text);
+[[nodiscard]] int saved_unpack(const char *directory, const char *text);

@@ -16,10 +16,9 @@
 #include "lib/base/text.h"
 #include "lib/loop/periodic.h"
 
-enum {
-        POLL_US = 3 * US_PER_S,   /* least time between looks at the files; never wakes the loop */
-        AGAIN_US = 10 * US_PER_S, /* interval of the checks while something is wrong */
-};
+constexpr uint64_t POLL_US =
+        3 * US_PER_S; /* least time between looks at the files; never wakes the loop */
+constexpr uint64_t AGAIN_US = 10 * US_PER_S; /* interval of the checks while something is wrong */
 
 typedef struct DiskState {
         Daemon *daemon;
@@ -65,10 +64,9 @@ static void read_witness(DiskState *state) {
 }
 
 /* Replacing the built-in store's witness would drop what the daemon has noted since the fork. */
-static void saver_run(int fd, void *userdata) {
+static void saver_run(int, void *userdata) {
         const DiskState *state = userdata;
 
-        (void)fd;
         if (state->daemon->sqlite)
                 (void)witness_sync();
         else
@@ -76,10 +74,9 @@ static void saver_run(int fd, void *userdata) {
 }
 
 /* A failure leaves the previous witness on disk. That one detects less, but is still correct. */
-static void saver_on_end(size_t n_bytes, void *userdata) {
+static void saver_on_end(size_t, void *userdata) {
         DiskState *state = userdata;
 
-        (void)n_bytes;
         state->saver = child_free(state->saver);
 }
 

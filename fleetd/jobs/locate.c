@@ -14,14 +14,12 @@
 #include "lib/loop/periodic.h"
 #include "programs/admin/commands.h"
 
-enum {
-        /* First pause if the store was closed for a move: Exclusive units cannot wait long. */
-        CLOSED_FIRST_US = 500 * US_PER_MS,
-        OPEN_FIRST_US = 4 * US_PER_S, /* otherwise; longer than a restart of the store */
-        PAUSE_MAX_US = 60 * US_PER_S,
-        TRIES_PER_STEP = 8, /* tries before the pause doubles */
-        REPLICATED_PAUSE_MAX_US = 600 * US_PER_S,
-};
+enum { TRIES_PER_STEP = 8 }; /* tries before the pause doubles */
+/* First pause if the store was closed for a move: Exclusive units cannot wait long. */
+constexpr uint64_t CLOSED_FIRST_US = 500 * US_PER_MS;
+constexpr uint64_t OPEN_FIRST_US = 4 * US_PER_S; /* otherwise; longer than a restart of the store */
+constexpr uint64_t PAUSE_MAX_US = 60 * US_PER_S;
+constexpr uint64_t REPLICATED_PAUSE_MAX_US = 600 * US_PER_S;
 
 typedef struct StoreSearch {
         Daemon *daemon; /* borrowed */

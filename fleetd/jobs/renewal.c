@@ -38,8 +38,7 @@ uint64_t renewal_delay_s(unsigned n_failures, uint64_t lifetime_s, uint64_t due_
 static void note_failure(Renewal *renewal, const char *why) {
         Diag failure;
 
-        (void)diag_set(&failure, 0, "%.*s", (int)strcspn(why, "\n"),
-                       *why ? why : "fleet-admin failed");
+        diag_set(&failure, 0, "%.*s", (int)strcspn(why, "\n"), *why ? why : "fleet-admin failed");
         if (renewal->n_failures++ == 0 || !streq(failure.message, renewal->failure.message))
                 log_line(LOG_WARNING,
                          "Cannot renew the certificate of this machine, and will try again: %s",
@@ -118,7 +117,7 @@ const char *renewal_fault(Renewal *renewal, uint64_t expires_s) {
         else if (expires_s > now_s)
                 (void)snprintf(when, sizeof(when), "expires in %u min",
                                (unsigned)((left_s + MINUTE_S - 1) / MINUTE_S));
-        (void)diag_set(&renewal->fault, 0, "its certificate %s, and cannot be renewed: %s", when,
-                       renewal->failure.message);
+        diag_set(&renewal->fault, 0, "its certificate %s, and cannot be renewed: %s", when,
+                 renewal->failure.message);
         return renewal->fault.message;
 }

@@ -11,7 +11,7 @@ typedef struct Renewal Renewal;
 
 /* Create the object, and schedule the first run. `program` is the path of fleet-admin, and is
  * borrowed. Returns 0 or -ENOMEM. */
-int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program);
+[[nodiscard]] int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program);
 
 /* Free it, and end a run. Takes NULL; returns NULL. */
 Renewal *renewal_free(Renewal *renewal);

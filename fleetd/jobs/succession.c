@@ -78,8 +78,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
                 periodic_run_in(periodic, (uint64_t)(n < 10 ? 1U << n : RETRY_MAX_S) * US_PER_S);
 }
 
-static int add_words(Periodic *periodic, StrList *words) {
-        (void)periodic;
+static int add_words(Periodic *, StrList *words) {
         return strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "succession");
 }
 

@@ -36,8 +36,7 @@ static void on_end(int code, void *userdata) {
         Resumed *resumed = userdata;
 
         if (code > 128 || !*resumed->last_error.message)
-                (void)diag_set(&resumed->last_error, 0, "fleetctl has ended with the code %d",
-                               code);
+                diag_set(&resumed->last_error, 0, "fleetctl has ended with the code %d", code);
         resumed_fail(resumed, resumed->last_error.message);
 }
 

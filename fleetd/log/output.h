@@ -18,7 +18,7 @@ typedef struct Nonblock {
 
 /* Prepare to write to what `fd` refers to. `fd` itself stays open and unchanged, since its other
  * users may want it to block. Returns 0 or a negative errno. */
-int nonblock_open(Nonblock *ret_nonblock, int fd);
+[[nodiscard]] int nonblock_open(Nonblock *ret_nonblock, int fd);
 
 /* Like write(2), but returns -1 with EAGAIN instead of blocking. Files are written at once. */
 ssize_t nonblock_write(const Nonblock *nonblock, const void *data, size_t n_bytes);
@@ -41,13 +41,13 @@ typedef struct Output {
 } Output;
 
 /* If the reader takes nothing for this long, the rest is dropped. */
-enum { OUTPUT_TIMEOUT_US = 10000 * US_PER_MS };
+constexpr uint64_t OUTPUT_TIMEOUT_US = 10000 * US_PER_MS;
 
 /* Write `text`, whose ownership passes to the output, to `fd`: as much as possible at once, the
  * rest from the loop. Returns 0; -EBUSY if another text is still being written; or the error of
  * opening or writing, and then the text is dropped. `fd` stays open and unchanged, since its other
  * users may want it to block. */
-int output_write(Output *output, Loop *loop, int fd, Buf *text);
+[[nodiscard]] int output_write(Output *output, Loop *loop, int fd, Buf *text);
 
 /* Drop the rest of the text. */
 void output_done(Output *output);

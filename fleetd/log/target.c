@@ -113,11 +113,10 @@ static bool stderr_write(const char *line, size_t n_bytes, uint64_t until_us) {
 }
 
 static bool target_write(int priority, const LogSubject *subject, const char *text,
-                         uint64_t until_us, void *userdata) {
+                         uint64_t until_us, void *) {
         char line[LOG_LINE_BYTES];
         int r, n;
 
-        (void)userdata;
         if (!target.journal)
                 return stderr_write(line, log_format(line, sizeof(line), priority, subject, text),
                                     until_us);

@@ -17,14 +17,12 @@
 #include "lib/base/system/file.h"
 #include "lib/host/systemd/systemd.h"
 
-enum {
-        ADDRESS_LOOK_US = 60 * US_PER_S,
-        CLOCK_STEP_S = 60,
+enum { CLOCK_STEP_S = 60 };
+constexpr uint64_t ADDRESS_LOOK_US = 60 * US_PER_S;
 
-        /* Delay of the look-up after a change: routes appear after their address does, and a new
-         * address after the old one is gone. */
-        ADDRESS_SETTLE_US = 500 * US_PER_MS,
-};
+/* Delay of the look-up after a change: routes appear after their address does, and a new
+ * address after the old one is gone. */
+constexpr uint64_t ADDRESS_SETTLE_US = 500 * US_PER_MS;
 
 const char *daemon_address(const Daemon *daemon) {
         return *daemon->address.own.text ? daemon->address.own.text : NULL;

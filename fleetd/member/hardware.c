@@ -6,7 +6,7 @@
 
 #include "fleetd/daemon-private.h"
 
-enum { RECHECK_US = 2 * US_PER_S };
+constexpr uint64_t RECHECK_US = 2 * US_PER_S;
 
 /* A copy of a machine that shares its store with nobody takes nothing from its original. */
 static bool is_alone(const Daemon *daemon, bool has_builtin) {

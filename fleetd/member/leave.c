@@ -31,12 +31,12 @@
 
 #include "fleetd/daemon-private.h"
 
-enum {
-        LEAVE_BEAT_US = US_PER_S,
-        LEAVE_EXTEND_US = 5 * US_PER_S, /* extra time requested from systemd at every tick */
-        LEAVE_STORE_US = 5 * US_PER_S,  /* how long to go without the store or the membership */
-        LEAVE_STOP_US = 120 * US_PER_S, /* for units to stop; a unit's default is 90 s */
-};
+constexpr uint64_t LEAVE_BEAT_US = US_PER_S;
+constexpr uint64_t LEAVE_EXTEND_US = 5 *
+                                     US_PER_S; /* extra time requested from systemd at every tick */
+constexpr uint64_t LEAVE_STORE_US =
+        5 * US_PER_S; /* how long to go without the store or the membership */
+constexpr uint64_t LEAVE_STOP_US = 120 * US_PER_S; /* for units to stop; a unit's default is 90 s */
 
 static void end_as_it_is(Daemon *daemon) {
         timer_clear(&daemon->leave.beat);
@@ -51,10 +51,9 @@ static void leave_finish(Daemon *daemon) {
         end_as_it_is(daemon);
 }
 
-static void on_left(Agent *agent, void *userdata) {
+static void on_left(Agent *, void *userdata) {
         Daemon *daemon = userdata;
 
-        (void)agent;
         if (!daemon->leave.takeover || takeover_is_done(daemon->leave.takeover)) {
                 leave_finish(daemon);
                 return;
@@ -149,7 +148,7 @@ static void leave_check(Daemon *daemon) {
 static void outlast_reloads(Daemon *daemon) {
         const int r = host_set_stop_timeout(daemon->host,
                                             daemon->config->leave_timeout_us + LEAVE_STOP_US +
-                                                    2 * (uint64_t)LEAVE_STORE_US + LEAVE_EXTEND_US);
+                                                    2 * LEAVE_STORE_US + LEAVE_EXTEND_US);
 
         daemon->leave.outlasts_reloads = true;
         if (r < 0)

@@ -12,7 +12,7 @@
 #include "lib/model/cluster-ttl.h"
 
 /* How long the store may be unreachable after the start before the log says so. */
-enum { MEMBER_TIMEOUT_US = 3000 * US_PER_MS };
+constexpr uint64_t MEMBER_TIMEOUT_US = 3000 * US_PER_MS;
 
 int64_t daemon_lease(const Daemon *daemon) {
         return daemon->membership ? membership_lease(daemon->membership) : 0;

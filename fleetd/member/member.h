@@ -30,7 +30,7 @@ void daemon_try_joining(Daemon *daemon);
 
 /* Update this machine's record in the cluster to match the configuration. Returns 0, or a negative
  * errno, and then nothing changes. */
-int daemon_update_member(Daemon *daemon);
+[[nodiscard]] int daemon_update_member(Daemon *daemon);
 
 /* The lease under which this machine is a member of the cluster; 0 if it is not a member. */
 int64_t daemon_lease(const Daemon *daemon);

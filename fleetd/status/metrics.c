@@ -170,8 +170,7 @@ static int append_states(const DumpUnit *units, size_t n_units, Buf *out) {
         return r;
 }
 
-static double has_failed(const DumpUnit *unit, const HostUnit *host_unit) {
-        (void)host_unit;
+static double has_failed(const DumpUnit *unit, const HostUnit *) {
         return health_of(unit) == HEALTH_FAILED;
 }
 
@@ -180,8 +179,7 @@ static double has_ended(const DumpUnit *unit, const HostUnit *host_unit) {
         return health_of(unit) == HEALTH_ENDED && host_unit && host_unit->was_active;
 }
 
-static double count_restarts(const DumpUnit *unit, const HostUnit *host_unit) {
-        (void)unit;
+static double count_restarts(const DumpUnit *, const HostUnit *host_unit) {
         return host_unit ? host_unit->n_auto_restarts : 0;
 }
 

@@ -14,14 +14,14 @@
 #include "lib/store/space.h"
 
 enum {
-        /* Maximum age of the store's space usage: while the store is full or a client is following
-         * events or waiting, and while it is needed only for metrics_listen. */
-        SPACE_FOLLOWED_US = 5 * US_PER_S,
-        SPACE_MONITORED_US = 30 * US_PER_S,
 
         DUMP_MAX_BYTES = 64 * 1024 * 1024, /* about 100,000 units */
         PHASE_TEXT_BYTES = 256,
 };
+/* Maximum age of the store's space usage: while the store is full or a client is following
+ * events or waiting, and while it is needed only for metrics_listen. */
+constexpr uint64_t SPACE_FOLLOWED_US = 5 * US_PER_S;
+constexpr uint64_t SPACE_MONITORED_US = 30 * US_PER_S;
 
 static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_TEXT_BYTES]) {
         static const struct {

@@ -45,20 +45,20 @@ void daemon_start_status(Daemon *daemon);
 DaemonPhase daemon_phase(const Daemon *daemon);
 
 /* Append the daemon's metrics (ApiMetricsFn). */
-int daemon_on_metrics(Buf *out, void *userdata);
+[[nodiscard]] int daemon_on_metrics(Buf *out, void *userdata);
 
 /* Handler of SIGUSR1: write the state as one line to standard output. */
 void daemon_on_dump(void *userdata);
 
 /* Take part in doctor runs of the cluster. Returns 0 or -ENOMEM. */
-int daemon_start_doctor(Daemon *daemon);
+[[nodiscard]] int daemon_start_doctor(Daemon *daemon);
 
 /* What keeps this machine out of the cluster although it reaches the store (ApiObstacleFn). */
 ApiObstacle daemon_obstacle(void *userdata);
 
 /* Describe this machine and its units, and measure their memory (ApiOptions.local and .measure). */
-int daemon_read_local(ApiLocal *ret_local, void *userdata);
-int daemon_measure(Usages *ret_usages, void *userdata);
+[[nodiscard]] int daemon_read_local(ApiLocal *ret_local, void *userdata);
+[[nodiscard]] int daemon_measure(Usages *ret_usages, void *userdata);
 
 /* Report the state of this daemon (ApiReportFn). */
 void daemon_report(ReportRecord *ret_report, void *userdata);

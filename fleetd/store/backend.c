@@ -300,20 +300,18 @@ StateDisk daemon_store_disk(const Daemon *daemon) {
         };
 }
 
-static void on_store_closed(Store *store, void *userdata) {
+static void on_store_closed(Store *, void *userdata) {
         Daemon *daemon = userdata;
 
-        (void)store;
         daemon->is_closed = true;
         loop_exit(daemon->loop, daemon->exit_code);
 }
 
 /* The server has closed its connections, so the store can be closed now. Clients repeat their
  * unanswered requests later. */
-static void on_serve_closed(Serve *serve, void *userdata) {
+static void on_serve_closed(Serve *, void *userdata) {
         Daemon *daemon = userdata;
 
-        (void)serve;
         store_close(daemon->store, on_store_closed, daemon);
 }
 

@@ -23,11 +23,11 @@ typedef struct StateDisk {
 } StateDisk;
 
 /* Choose the store and create its client. Returns 0 or a negative errno; logs errors. */
-int daemon_make_store(Daemon *daemon);
+[[nodiscard]] int daemon_make_store(Daemon *daemon);
 
 /* Apply the store's settings from the new configuration `next`. Returns 0, or a negative errno with a
  * message, in which case nothing has changed. */
-int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag);
+[[nodiscard]] int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag);
 
 /* The URLs of etcd: the members of a replicated store, else the configured servers, else the local ones
  * that were found. The list is borrowed from the configuration or the daemon. */

@@ -48,9 +48,9 @@ bool backup_entry_is(const BackupEntry *entry, BackupType type, const char *name
 
 /* Append the entry to `out`. Returns 0, -EFBIG if its name or value is too long, or an error of
  * buf_append(). */
-int backup_entry_encode(const BackupEntry *entry, Buf *out);
+[[nodiscard]] int backup_entry_encode(const BackupEntry *entry, Buf *out);
 
 /* Decode the entry at the start of `bytes`, and set `*ret_n_bytes` to its size. Returns 0; -EBADMSG; or
  * -EAGAIN if the entry is incomplete, in which case `*ret_n_bytes` is a lower bound of its size. */
-int backup_entry_decode(const char *bytes, size_t n_bytes, BackupEntry *ret_entry,
-                        size_t *ret_n_bytes);
+[[nodiscard]] int backup_entry_decode(const char *bytes, size_t n_bytes, BackupEntry *ret_entry,
+                                      size_t *ret_n_bytes);

@@ -36,39 +36,41 @@ typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *dia
  * not NULL, then call `visit` for each record, member and encrypted file, in the file's order.
  * Returns -ENOEXEC if the file is not in this format (it may be a copy of a built-in store);
  * -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or truncated. */
-int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit, void *userdata,
-                Diag *diag);
+[[nodiscard]] int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit,
+                              void *userdata, Diag *diag);
 
 /* As backup_read(), for an open file, which must be seekable. `name` is used in messages. */
-int backup_read_stream(FILE *file, const char *name, BackupHead *ret_head, BackupVisitFn visit,
-                       void *userdata, Diag *diag);
+[[nodiscard]] int backup_read_stream(FILE *file, const char *name, BackupHead *ret_head,
+                                     BackupVisitFn visit, void *userdata, Diag *diag);
 
 /* ---- writing */
 
 typedef struct BackupWriter BackupWriter;
 
 /* Create the temporary file PATH.partial-XXXXXX, which only its owner can read. */
-int backup_writer_new(BackupWriter **ret_writer, const char *path, Diag *diag);
+[[nodiscard]] int backup_writer_new(BackupWriter **ret_writer, const char *path, Diag *diag);
 
 /* Free the writer, and remove its file unless that was committed. Accepts NULL; returns NULL. */
 BackupWriter *backup_writer_free(BackupWriter *writer);
 DEFINE_CLEANUP(BackupWriter, backup_writer_free)
 
 /* Write the line with the format's version, and the BACKUP_HEAD entries. */
-int backup_write_head(BackupWriter *writer, const BackupHead *head, Diag *diag);
+[[nodiscard]] int backup_write_head(BackupWriter *writer, const BackupHead *head, Diag *diag);
 
 /* Write an entry. */
-int backup_write_entry(BackupWriter *writer, const BackupEntry *entry, Diag *diag);
+[[nodiscard]] int backup_write_entry(BackupWriter *writer, const BackupEntry *entry, Diag *diag);
 
 /* Write the checksum. */
-int backup_write_end(BackupWriter *writer, Diag *diag);
+[[nodiscard]] int backup_write_end(BackupWriter *writer, Diag *diag);
 
 /* Write raw bytes. To copy an existing backup, use this instead of the three functions above. */
-int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag);
+[[nodiscard]] int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes,
+                                     Diag *diag);
 
 /* Sync the file, verify it as backup_read() does, and rename it atomically. Returns -EEXIST if the
  * name is taken, unless `replaces` is set. */
-int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag);
+[[nodiscard]] int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head,
+                                Diag *diag);
 
 /* pages.c: makes a backup from the pages of GET backup (docs/reference/api.md), for fleetctl and
  * fleet-admin. It blocks. */
@@ -86,5 +88,5 @@ typedef struct BackupSource {
 
 /* Fetch all pages, and write the file as backup_commit() does. If the store compacts the revision
  * meanwhile, start again, up to a few times. Returns 0, or a negative errno with a message. */
-int backup_from_pages(const BackupSource *source, const char *path, bool replaces,
-                      BackupHead *ret_head, Diag *diag);
+[[nodiscard]] int backup_from_pages(const BackupSource *source, const char *path, bool replaces,
+                                    BackupHead *ret_head, Diag *diag);

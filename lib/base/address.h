@@ -71,9 +71,9 @@ bool address_is_reachable(const char *text);
 /* Open a non-blocking socket of this family and type, for outgoing connections. It avoids temporary
  * IPv6 addresses, because other machines need the permanent address, and a connection hangs when
  * its address expires. Returns as socket(2). */
-int address_socket(int family, int type);
+[[nodiscard]] int address_socket(int family, int type);
 
 /* Open a non-blocking TCP socket that listens on `address`; "::" accepts IPv4 as well, also on a
  * kernel without IPv6. With `is_early`, the machine need not have the address yet (IP_FREEBIND).
  * Returns the socket, or a negative errno. */
-int address_listen(const Address *address, bool is_early);
+[[nodiscard]] int address_listen(const Address *address, bool is_early);

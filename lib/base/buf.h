@@ -29,21 +29,22 @@ void buf_clear(Buf *buf);
 
 /* Append bytes. Returns 0, -ENOMEM, or -ENOBUFS when the limit would be exceeded; on error nothing
  * was appended. */
-int buf_append(Buf *buf, const void *bytes, size_t n_bytes);
+[[nodiscard]] int buf_append(Buf *buf, const void *bytes, size_t n_bytes);
 
 /* Append a string without its NUL. Errors as buf_append(). */
-int buf_append_string(Buf *buf, const char *string);
+[[nodiscard]] int buf_append_string(Buf *buf, const char *string);
 
 /* Append a string, percent-encoding everything but ASCII letters, digits and the characters in `kept`.
  * Errors as buf_append(), after which a part may have been appended. */
-int buf_append_encoded(Buf *buf, const char *string, const char *kept);
+[[nodiscard]] int buf_append_encoded(Buf *buf, const char *string, const char *kept);
 
 /* Append everything up to the end of the file. Returns 0, or an error of buf_append() or read(2),
  * after which part of the file may have been appended. */
-int buf_append_fd(Buf *buf, int fd);
+[[nodiscard]] int buf_append_fd(Buf *buf, int fd);
 
 /* Append formatted text. Errors as buf_append(), and -EINVAL for a format that libc refuses. */
-int buf_printf(Buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
+[[nodiscard]] int buf_printf(Buf *buf, const char *format, ...)
+        __attribute__((format(printf, 2, 3)));
 
 /* Return the bytes as a NUL-terminated string that the caller frees; the buffer is empty
  * afterwards. Returns NULL when out of memory, which can happen only if nothing was appended. */

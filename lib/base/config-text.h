@@ -31,12 +31,12 @@ const char *config_text_warning(const ConfigAssignment *assignment, bool has_pai
 
 /* Parse `text`, which is modified and must have a NUL at text[n_bytes]. Returns 0, what `fn`
  * returned, or -EINVAL with a message that begins with "<path>:<line>: ". */
-int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn fn, void *userdata,
-                      Diag *diag);
+[[nodiscard]] int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn fn,
+                                    void *userdata, Diag *diag);
 
 /* Receives each line that is neither empty nor a comment, trimmed, and may modify it. */
 typedef int (*ConfigLineFn)(char *line, unsigned number, void *userdata, Diag *diag);
 
 /* As config_text_parse(), for a file whose lines are not assignments. */
-int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn fn, void *userdata,
-                      Diag *diag);
+[[nodiscard]] int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn fn,
+                                    void *userdata, Diag *diag);

@@ -40,20 +40,17 @@ uint64_t env_monotonic_us(void) {
         return clock_us(CLOCK_MONOTONIC);
 }
 
-static uint64_t system_now_us(Env *env) {
-        (void)env;
+static uint64_t system_now_us(Env *) {
         return clock_us(CLOCK_BOOTTIME);
 }
 
-static uint64_t system_wall_us(Env *env) {
-        (void)env;
+static uint64_t system_wall_us(Env *) {
         return clock_us(CLOCK_REALTIME);
 }
 
-static void system_random_bytes(Env *env, void *bytes, size_t n_bytes) {
+static void system_random_bytes(Env *, void *bytes, size_t n_bytes) {
         char *next = bytes;
 
-        (void)env;
         while (n_bytes > 0) {
                 ssize_t n = getrandom(next, n_bytes, 0);
 

@@ -87,7 +87,7 @@ void log_unit(int priority, const char *unit, const char *format, ...) {
         va_end(args);
 }
 
-enum { RATE_PERIOD_US = 60 * US_PER_S };
+constexpr uint64_t RATE_PERIOD_US = 60 * US_PER_S;
 
 bool rate_limit_pass(RateLimit *limit, unsigned n_max, uint64_t now_us, unsigned *ret_n_dropped) {
         *ret_n_dropped = 0;

@@ -71,7 +71,7 @@ static inline void free_text(const char *text) {
 }
 
 /* Copy a string, which may be NULL. Returns 0, or -ENOMEM with NULL as the copy. */
-static inline int text_copy(const char *text, const char **ret_copy) {
+[[nodiscard]] static inline int text_copy(const char *text, const char **ret_copy) {
         *ret_copy = text ? strdup(text) : NULL;
         return text && !*ret_copy ? -ENOMEM : 0;
 }

@@ -31,7 +31,7 @@ typedef struct MetricsSample {
 } MetricsSample;
 
 /* Append samples. Errors as buf_append(). */
-int metrics_append(Buf *out, const MetricsSample *samples, size_t n_samples);
+[[nodiscard]] int metrics_append(Buf *out, const MetricsSample *samples, size_t n_samples);
 
 /* A metric family with one label, whose values may be any text. Printed only if it has samples. */
 typedef struct MetricsFamily {
@@ -40,9 +40,10 @@ typedef struct MetricsFamily {
 } MetricsFamily;
 
 /* Append a sample of the family, with `text` as the label's value. Errors as buf_append(). */
-int metrics_append_labelled(Buf *out, MetricsFamily *family, const char *text, double value);
+[[nodiscard]] int metrics_append_labelled(Buf *out, MetricsFamily *family, const char *text,
+                                          double value);
 
 /* Append a histogram in seconds. `label` is NAME="VALUE", without braces, or empty; `help` is NULL
  * for all but the first of a family. Errors as buf_append(). */
-int metrics_append_histogram(Buf *out, const char *family, const char *label, const char *help,
-                             const MetricsHistogram *histogram);
+[[nodiscard]] int metrics_append_histogram(Buf *out, const char *family, const char *label,
+                                           const char *help, const MetricsHistogram *histogram);

@@ -24,5 +24,5 @@ bool option_matches(const Option *option, const char *word);
 /* Set the option's field in `arguments`. `word` is the argument that matches the option, and `next`
  * is the argument after it, or NULL. Returns 1 if `next` was used as the value, else 0; or -EINVAL
  * with a message, or the error of `read`. */
-int option_take(const Option *option, const char *word, const char *next, void *arguments,
-                Diag *diag);
+[[nodiscard]] int option_take(const Option *option, const char *word, const char *next,
+                              void *arguments, Diag *diag);

@@ -21,7 +21,7 @@ void text_mask(char *text);
 
 /* Parse a boolean as systemd does. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
  * upper or lower case, or -EINVAL for anything else. */
-int boolean_parse(const char *text);
+[[nodiscard]] int boolean_parse(const char *text);
 
 /* Parse a decimal number from 1 to INT64_MAX, without leading zeros, such as that of a version or an
  * update. Returns 0 for any other text. */

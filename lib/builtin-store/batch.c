@@ -18,11 +18,12 @@
 enum {
         BATCH_CALLS_MAX = 256,             /* per transaction */
         BATCH_BYTES_MAX = 4 * 1024 * 1024, /* a batch takes no more calls beyond this size */
-        /* History is kept this long, unless it has too many revisions. */
-        HISTORY_US = 600 * US_PER_S,
-        HISTORY_SLACK = 1000,      /* revisions above the limit before history is compacted */
-        BUSY_REPORT_US = US_PER_S, /* how long the file may be locked before that is reported */
+        HISTORY_SLACK = 1000, /* revisions above the limit before history is compacted */
 };
+/* History is kept this long, unless it has too many revisions. */
+constexpr uint64_t HISTORY_US = 600 * US_PER_S;
+constexpr uint64_t BUSY_REPORT_US =
+        US_PER_S; /* how long the file may be locked before that is reported */
 
 typedef struct SqliteBatch {
         Builtin *builtin;   /* borrowed */

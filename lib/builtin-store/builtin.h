@@ -40,7 +40,7 @@ typedef struct BuiltinOptions {
 
 /* Create a store. The file is opened from the loop; until that succeeds, the store keeps trying and
  * reports the reason to its clients. Returns 0 or -ENOMEM. */
-int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options);
+[[nodiscard]] int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options);
 
 /* Close the file cleanly and free the store. All its clients must have been freed. Accepts NULL
  * and returns NULL. */
@@ -48,13 +48,13 @@ Builtin *builtin_free(Builtin *builtin);
 DEFINE_CLEANUP(Builtin, builtin_free)
 
 /* Create a client of the store. Returns 0 or -ENOMEM. */
-int builtin_client_new(Store **ret_store, Builtin *builtin);
+[[nodiscard]] int builtin_client_new(Store **ret_store, Builtin *builtin);
 
 /* Check a file that no process uses: does it contain keys without a lease, that is, more than the
  * membership of machines? Keys that contain the string `ignored` are skipped. Returns 0, or a negative
  * errno with a message if the file cannot be opened or read. */
-int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
-                        Diag *diag);
+[[nodiscard]] int builtin_has_lasting(const BuiltinOptions *options, const char *ignored,
+                                      bool *ret_has, Diag *diag);
 
 /* The identity and revision of the store's file; zeroed while the file is not open. */
 BuiltinPosition builtin_position(const Builtin *builtin);

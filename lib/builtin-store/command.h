@@ -102,7 +102,7 @@ typedef struct SqliteRows {
 } SqliteRows;
 
 /* Append a copy of a row. Returns 0 or -ENOMEM. */
-int sqlite_rows_add(SqliteRows *rows, const StoreKv *kv);
+[[nodiscard]] int sqlite_rows_add(SqliteRows *rows, const StoreKv *kv);
 
 /* Remove the last row. There must be one. */
 void sqlite_rows_drop_last(SqliteRows *rows);
@@ -129,14 +129,15 @@ typedef struct StoreAnswer {
  * comparisons and as many commands in each branch. For the transactions nested in it, the
  * longest of these three lists is subtracted from `max_ops`, as in etcd. Returns 0, a
  * STORE_E_*, or -ENOMEM. */
-int store_command_check(const StoreCommand *command, size_t max_ops);
+[[nodiscard]] int store_command_check(const StoreCommand *command, size_t max_ops);
 
 /* Can the command write? */
 bool store_command_writes(const StoreCommand *command);
 
 /* Copy a command and everything in it, as one allocation that the caller frees with free().
  * `*ret_n_bytes` is its size. Returns 0 or -ENOMEM. */
-int store_command_copy(StoreCommand **ret_copy, const StoreCommand *command, size_t *ret_n_bytes);
+[[nodiscard]] int store_command_copy(StoreCommand **ret_copy, const StoreCommand *command,
+                                     size_t *ret_n_bytes);
 
 /* Free what an answer owns. */
 void store_answer_done(StoreAnswer *answer);

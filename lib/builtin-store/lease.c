@@ -7,7 +7,7 @@
 #include "lib/base/collections/array.h"
 #include "lib/store/backend.h"
 
-enum { SCAN_INTERVAL_US = 500 * US_PER_MS /* as in etcd */ };
+constexpr uint64_t SCAN_INTERVAL_US = 500 * US_PER_MS; /* as in etcd */
 
 /* ---- the list */
 

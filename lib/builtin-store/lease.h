@@ -50,7 +50,7 @@ int64_t store_lease_grantable_ttl_s(int64_t ttl_s);
 
 /* Add a lease that expires in `left_us`. Its id and TTL must be set, and the id must be unused. The
  * lease is borrowed until it is removed. Returns 0, or -ENOMEM and the lease is not added. */
-int store_leases_add(StoreLeases *leases, StoreLease *lease, uint64_t left_us);
+[[nodiscard]] int store_leases_add(StoreLeases *leases, StoreLease *lease, uint64_t left_us);
 
 /* Remove a lease. */
 void store_leases_remove(StoreLeases *leases, StoreLease *lease);

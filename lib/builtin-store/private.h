@@ -64,7 +64,7 @@ static inline BuiltinClient *builtin_client(Store *store) {
 
 /* builtin.c: load the engine once; `module` NULL = the installed one. Returns 0, or a negative errno
  * with a message and no engine. */
-int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag);
+[[nodiscard]] int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag);
 
 /* The file cannot be opened or used any more, for the reason in `r` and the message: close it
  * and retry later. */
@@ -91,7 +91,7 @@ void builtin_on_batch(LoopDeferred *deferred);
 void builtin_wake(Builtin *builtin);
 
 /* watch.c: the watch_start and watch_stop operations of StoreVtable. */
-int builtin_client_watch_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
+[[nodiscard]] int builtin_client_watch_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
 void builtin_client_watch_stop(StoreWatch *watch);
 
 /* Notify the watches of all commits from revision `from` on. */

@@ -17,10 +17,10 @@
 #include "lib/store/store.h"
 
 /* Compare in byte order. Returns less than, equal to or more than 0, as memcmp(3) does. */
-int store_bytes_compare(StoreBytes a, StoreBytes b);
+[[nodiscard]] int store_bytes_compare(StoreBytes a, StoreBytes b);
 
 /* Compare two numbers. Returns -1, 0 or 1. */
-static inline int store_numbers_compare(int64_t a, int64_t b) {
+[[nodiscard]] static inline int store_numbers_compare(int64_t a, int64_t b) {
         return (a > b) - (a < b);
 }
 

@@ -74,8 +74,8 @@ struct SqliteRequest {
 /* Start a request, with a deadline `timeout_us` (> 0) from now. Arguments are copied. If a command
  * fails store_command_check() with STORE_TXN_OPS_MAX, the request ends with that error, and nothing is
  * carried out. Returns 0 (started) or -ENOMEM. */
-int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
-                        uint64_t timeout_us, SqliteRequestDone done);
+[[nodiscard]] int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
+                                      uint64_t timeout_us, SqliteRequestDone done);
 
 /* Cancel a request: its callback runs from the loop with -ECANCELED. Does nothing if the request is
  * idle or already ending. A write may be carried out all the same. */
@@ -105,7 +105,7 @@ void builtin_size(Builtin *builtin, int64_t *ret_bytes, int64_t *ret_used_bytes)
 /* Append a key's contents before the change `kv` (from a watch, for example): one row, or none if the
  * key did not exist or that revision has been compacted. The caller frees the rows. Returns 0, or
  * STORE_E_UNREACHABLE or a negative errno if it cannot be read now. */
-int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *rows);
+[[nodiscard]] int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *rows);
 
 /* The revision up to which a watch has received all its events. The watch must be active and belong
  * to a client of the built-in store. */

@@ -108,10 +108,9 @@ static int check_query(Check *check, const char *sql,
 
 /* ---- SQLite's own check */
 
-static void on_integrity(Check *check, sqlite3_stmt *s, void *userdata) {
+static void on_integrity(Check *check, sqlite3_stmt *s, void *) {
         const char *line = (const char *)sqlite3_column_text(s, 0);
 
-        (void)userdata;
         if (line && !streq(line, "ok"))
                 check_find(check, line);
 }
@@ -173,10 +172,9 @@ static int check_invariants(Check *check) {
         return r;
 }
 
-static void on_counts(Check *check, sqlite3_stmt *s, void *userdata) {
+static void on_counts(Check *, sqlite3_stmt *s, void *userdata) {
         SqliteSummary *summary = userdata;
 
-        (void)check;
         summary->n_keys = sqlite3_column_int64(s, 0);
         summary->n_leased = sqlite3_column_int64(s, 1);
         summary->n_leases = sqlite3_column_int64(s, 2);

@@ -150,9 +150,7 @@ int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag) {
                        : sqlite_file_error(file, diag);
 }
 
-static int on_row(void *text, int n_columns, char **columns, char **names) {
-        (void)n_columns;
-        (void)names;
+static int on_row(void *text, int, char **columns, char **) {
         return diag_set(text, 0, "%s", columns[0] ?: "");
 }
 

@@ -111,28 +111,29 @@ struct SqliteFile {
 
 /* Set the message for SQLite's last error, or for a system error, and return the matching negative
  * errno. */
-int sqlite_file_error(const SqliteFile *file, Diag *diag);
-int sqlite_system_error(int error, const char *what, const char *path, Diag *diag);
+[[nodiscard]] int sqlite_file_error(const SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_system_error(int error, const char *what, const char *path, Diag *diag);
 
 /* Get a statement, ready for its parameters. The file owns it; the caller resets it after use, with
  * _cleanup_(sqlite_resetp). Returns 0, or a negative errno with a message. */
-int sqlite_statement(SqliteFile *file, Statement statement, sqlite3_stmt **ret_s, Diag *diag);
+[[nodiscard]] int sqlite_statement(SqliteFile *file, Statement statement, sqlite3_stmt **ret_s,
+                                   Diag *diag);
 void sqlite_resetp(sqlite3_stmt **s);
 
 /* Step a statement. Returns 1 for a row, 0 at the end, or a negative errno with a message. */
-int sqlite_step(SqliteFile *file, sqlite3_stmt *s, Diag *diag);
+[[nodiscard]] int sqlite_step(SqliteFile *file, sqlite3_stmt *s, Diag *diag);
 
 /* Run a statement without parameters or rows. */
-int sqlite_run(SqliteFile *file, Statement statement, Diag *diag);
+[[nodiscard]] int sqlite_run(SqliteFile *file, Statement statement, Diag *diag);
 
 /* Run a statement that returns no rows, with up to two integers as parameters. */
-int sqlite_run_with(SqliteFile *file, Statement statement, int64_t first, int64_t second,
-                    Diag *diag);
+[[nodiscard]] int sqlite_run_with(SqliteFile *file, Statement statement, int64_t first,
+                                  int64_t second, Diag *diag);
 
 /* Run a statement with at most one integer as parameter. Returns 1 and the first column in
  * `*ret_value` if there is a row, 0 if there is none, or a negative errno with a message. */
-int sqlite_ask(SqliteFile *file, Statement statement, int64_t parameter, int64_t *ret_value,
-               Diag *diag);
+[[nodiscard]] int sqlite_ask(SqliteFile *file, Statement statement, int64_t parameter,
+                             int64_t *ret_value, Diag *diag);
 
 /* Bind bytes, which must stay valid until the statement is reset. */
 void sqlite_bind_bytes(sqlite3_stmt *s, int parameter, StoreBytes bytes);
@@ -142,23 +143,25 @@ void sqlite_bind_number(sqlite3_stmt *s, int parameter, int64_t number);
 
 /* As sqlite_statement(), for a ranged statement or, if the range has no end, its _OPEN variant.
  * Parameters 1 and 2 are bound to the range. Reset it after an error, too. */
-int sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBytes end,
-                  sqlite3_stmt **ret_s, Diag *diag);
+[[nodiscard]] int sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key,
+                                StoreBytes end, sqlite3_stmt **ret_s, Diag *diag);
 
 /* The current row of a ranged statement; borrowed until the next step. */
 StoreKv sqlite_row(sqlite3_stmt *s);
 
 /* Append the rows of a statement to `rows`, with or without values. Returns 0, or a negative errno
  * with a message (-ENOMEM may have none). */
-int sqlite_collect(SqliteFile *file, sqlite3_stmt *s, SqliteRows *rows, bool keys_only, Diag *diag);
+[[nodiscard]] int sqlite_collect(SqliteFile *file, sqlite3_stmt *s, SqliteRows *rows,
+                                 bool keys_only, Diag *diag);
 
 /* sqlite-open.c, sqlite-command.c: the engine's operations. */
-int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag);
+[[nodiscard]] int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag);
 void sqlite_file_close(SqliteFile *file); /* takes NULL */
-int sqlite_file_command(SqliteFile *file, const StoreCommand *command, StoreAnswer *ret_answer,
-                        Diag *diag);
-int sqlite_file_lease_keys(SqliteFile *file, int64_t id, SqliteRows *ret_rows, Diag *diag);
-int sqlite_file_lease_end(SqliteFile *file, int64_t id, Diag *diag);
+[[nodiscard]] int sqlite_file_command(SqliteFile *file, const StoreCommand *command,
+                                      StoreAnswer *ret_answer, Diag *diag);
+[[nodiscard]] int sqlite_file_lease_keys(SqliteFile *file, int64_t id, SqliteRows *ret_rows,
+                                         Diag *diag);
+[[nodiscard]] int sqlite_file_lease_end(SqliteFile *file, int64_t id, Diag *diag);
 DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
 
 /* sqlite-stamp.c: note the state of the open files after a write, and compare them with that. */
@@ -169,41 +172,41 @@ SqliteChange sqlite_file_change(const SqliteFile *file);
 bool sqlite_has_room(const SqliteFile *file);
 
 /* The engine's `verify`. */
-int sqlite_file_verify(SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_file_verify(SqliteFile *file, Diag *diag);
 
 /* sqlite-open.c: read the files again, with the checks of a start. Returns 0 if they are sound and have
  * the same revision. Otherwise returns -EIO with a message, and the file can only be closed. */
-int sqlite_file_reopen(SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_file_reopen(SqliteFile *file, Diag *diag);
 
 /* sqlite-check.c: run all checks on the open file. Returns -EUCLEAN with the first finding, if any. */
-int sqlite_check_whole(SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_check_whole(SqliteFile *file, Diag *diag);
 
 /* sqlite-check.c, sqlite-restore.c: for a file that another process may have open. */
-int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
-                      SqliteSummary *ret_summary, Diag *diag);
-int sqlite_file_copy(const char *path, const char *to, Diag *diag);
-int sqlite_file_restore(const char *path, const char *from, const SqliteKept *kept, bool waits,
-                        SqliteRestored *ret_restored, Diag *diag);
+[[nodiscard]] int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
+                                    SqliteSummary *ret_summary, Diag *diag);
+[[nodiscard]] int sqlite_file_copy(const char *path, const char *to, Diag *diag);
+[[nodiscard]] int sqlite_file_restore(const char *path, const char *from, const SqliteKept *kept,
+                                      bool waits, SqliteRestored *ret_restored, Diag *diag);
 
 /* sqlite-open.c: does the file with this suffix exist? */
 bool sqlite_path_exists(const char *path, const char *suffix);
 
 /* Create an empty file that only its owner can read; SQLite would make it readable by all. */
-int sqlite_create(const char *path, Diag *diag);
+[[nodiscard]] int sqlite_create(const char *path, Diag *diag);
 
 /* Start using the file at this path: create its directory and lock the file until it is closed.
  * With `waits`, block until the lock is free. */
-int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *diag);
+[[nodiscard]] int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *diag);
 
 /* Run SQL that returns no rows. */
-int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag);
+[[nodiscard]] int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag);
 
 /* Rename a corrupt file and its write-ahead log to the first free FILE.corrupt name. On success returns
  * -EUCLEAN, and prefixes the message with the new name; otherwise returns another error. */
-int sqlite_move_aside(const SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_move_aside(const SqliteFile *file, Diag *diag);
 
 /* Open an existing file without locking it, to read it while the daemon may be using it. */
-int sqlite_attach(SqliteFile **ret_file, const char *path, Diag *diag);
+[[nodiscard]] int sqlite_attach(SqliteFile **ret_file, const char *path, Diag *diag);
 
 /* Read the revision and `compacted` from the file again. */
-int sqlite_file_read_revisions(SqliteFile *file, Diag *diag);
+[[nodiscard]] int sqlite_file_read_revisions(SqliteFile *file, Diag *diag);

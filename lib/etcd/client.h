@@ -29,10 +29,11 @@ typedef struct StoreEtcdOptions {
 /* Create a client. It connects when first used and reconnects for as long as it lives,
  * with back-off and jitter. Returns 0, -ENOMEM, or -EINVAL with a message that names
  * the invalid endpoint. */
-int store_etcd_new(Store **ret_store, Loop *loop, const StoreEtcdOptions *options, Diag *diag);
+[[nodiscard]] int store_etcd_new(Store **ret_store, Loop *loop, const StoreEtcdOptions *options,
+                                 Diag *diag);
 
 /* Change how etcd is reached. The connection is kept if its endpoint is among the new ones and
  * the credentials are unchanged. Otherwise the client reconnects to one of the new endpoints and
  * resumes waiting requests and watches there. Returns 0, or an error as store_etcd_new() does
  * and changes nothing. */
-int store_etcd_configure(Store *store, const StoreEtcdOptions *options, Diag *diag);
+[[nodiscard]] int store_etcd_configure(Store *store, const StoreEtcdOptions *options, Diag *diag);

@@ -35,15 +35,14 @@ typedef struct EtcdEndpoints {
 enum { ETCD_TROUBLES_MAX = 8 };
 
 /* Bounds of the wait after every endpoint has failed. The longest wait doubles with each round. */
-enum {
-        ETCD_BACKOFF_MIN_US = 200 * US_PER_MS,
-        ETCD_BACKOFF_MAX_US = 2000 * US_PER_MS,
-};
+constexpr uint64_t ETCD_BACKOFF_MIN_US = 200 * US_PER_MS;
+constexpr uint64_t ETCD_BACKOFF_MAX_US = 2000 * US_PER_MS;
 
 /* Parse the URLs: http://HOST:PORT or https://HOST:PORT, with IPv6 addresses in brackets and an
  * optional slash at the end. The first endpoint is chosen at random, to spread many clients over
  * the members. Returns 0, -ENOMEM, or -EINVAL with a message. */
-int etcd_endpoints_init(EtcdEndpoints *endpoints, const StrList *urls, Env *env, Diag *diag);
+[[nodiscard]] int etcd_endpoints_init(EtcdEndpoints *endpoints, const StrList *urls, Env *env,
+                                      Diag *diag);
 
 /* Free all endpoints. */
 void etcd_endpoints_done(EtcdEndpoints *endpoints);

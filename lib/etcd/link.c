@@ -194,9 +194,7 @@ void etcd_link_on_sent(EtcdStore *etcd) {
                 grpc_channel_probe(etcd->link.channel);
 }
 
-static void link_on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
-        (void)channel;
-
+static void link_on_lost(GrpcChannel *, const char *reason, void *userdata) {
         etcd_link_suspect(userdata, reason);
 }
 

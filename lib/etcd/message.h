@@ -11,8 +11,9 @@
 
 /* Decode a message of this type into the arena. Returns 0, -ENOMEM, -EBADMSG if the bytes are not a
  * valid message, or STORE_E_TOO_LARGE if the arena has a limit and the message exceeds it. */
-int etcd_message_decode(const ProtobufCMessageDescriptor *type, const GrpcMessage *message,
-                        Arena *arena, ProtobufCMessage **ret_message);
+[[nodiscard]] int etcd_message_decode(const ProtobufCMessageDescriptor *type,
+                                      const GrpcMessage *message, Arena *arena,
+                                      ProtobufCMessage **ret_message);
 
 /* Lend bytes to a message that is only encoded. protobuf-c has no const fields, because a decoded
  * message owns them. */

@@ -13,11 +13,9 @@
 #include "lib/base/macro.h"
 #include "lib/store/store.h"
 
-enum {
-        /* A "no leader" error that arrives later than this may concern a request that etcd had already
-         * accepted, so the request may still be carried out. */
-        REFUSED_AT_ONCE_US = 1 * US_PER_S,
-};
+/* A "no leader" error that arrives later than this may concern a request that etcd had already
+ * accepted, so the request may still be carried out. */
+constexpr uint64_t REFUSED_AT_ONCE_US = 1 * US_PER_S;
 
 /* Texts that distinguish errors with the same code. */
 static const struct {

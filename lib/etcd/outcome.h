@@ -18,14 +18,12 @@
 /* Its version ends with this for StoreStatus.was_full. An error would mean that it is full. */
 #define STORE_WAS_FULL_MARK ".was-full"
 
-enum {
-        /* A call that times out with a timeout shorter than this is not the member's fault. */
-        ETCD_TIMEOUT_US = 1 * US_PER_S,
-};
+/* A call that times out with a timeout shorter than this is not the member's fault. */
+constexpr uint64_t ETCD_TIMEOUT_US = 1 * US_PER_S;
 
 /* The STORE_E_* for a call that did not end with GRPC_OK; never 0. `elapsed_us` is the time since
  * it was sent. */
-int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us);
+[[nodiscard]] int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us);
 
 /* Did the member refuse because it serves no clients: it is a learner, or does not know the
  * cluster's version yet? It has then done nothing for the call. */

@@ -209,8 +209,8 @@ uint64_t etcd_link_slack_us(const EtcdStore *etcd);
 bool etcd_link_tolerates_delay(const EtcdStore *etcd, uint64_t since_us, uint64_t try_us,
                                bool is_renewal);
 /* Start a streaming call, unless it is running. */
-int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream, const GrpcCallVtable *vtable,
-                          const char *path);
+[[nodiscard]] int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream,
+                                        const GrpcCallVtable *vtable, const char *path);
 void etcd_link_on_sent(EtcdStore *etcd); /* a request has been handed to the channel */
 void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied a request */
 void etcd_link_on_admitted(EtcdStore *etcd); /* we have a token, or need none */
@@ -243,20 +243,23 @@ void etcd_login_on_token_works(EtcdLogin *login);
 void etcd_login_on_renewal_refused(EtcdStore *etcd);
 
 /* Unary calls. */
-int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,
-                     uint64_t timeout_us);
-int etcd_calls_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us);
-int etcd_calls_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                     uint64_t timeout_us);
-int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us);
-int etcd_calls_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us);
+[[nodiscard]] int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,
+                                   uint64_t timeout_us);
+[[nodiscard]] int etcd_calls_txn(Store *store, StoreRequest *request, const StoreTxn *txn,
+                                 uint64_t timeout_us);
+[[nodiscard]] int etcd_calls_lease(Store *store, StoreRequest *request, int64_t lease,
+                                   int64_t ttl_s, uint64_t timeout_us);
+[[nodiscard]] int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us);
+[[nodiscard]] int etcd_calls_compact(Store *store, StoreRequest *request, int64_t revision,
+                                     uint64_t timeout_us);
 void etcd_calls_cancel(StoreRequest *request);
 void etcd_calls_on_ready(EtcdStore *etcd);
 void etcd_calls_on_denied(EtcdStore *etcd); /* credentials refused: fail all waiting calls */
 void etcd_calls_close(EtcdStore *etcd);
 
 /* Keep-alives. */
-int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
+[[nodiscard]] int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease,
+                                         uint64_t timeout_us);
 void etcd_leases_on_granted(EtcdStore *etcd, int64_t ttl_s, uint64_t sent_us); /* also on renewal */
 bool etcd_leases_hold_calls(const EtcdStore *etcd);
 void etcd_leases_cancel(StoreRequest *request);
@@ -266,12 +269,12 @@ void etcd_leases_restart(EtcdStore *etcd); /* to use a fresh token */
 void etcd_leases_close(EtcdStore *etcd);
 
 /* survey.c: the implementation of store_members(). */
-int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us);
+[[nodiscard]] int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us);
 void etcd_survey_cancel(StoreRequest *request);
 void etcd_surveys_close(EtcdStore *etcd);
 
 /* Watches. */
-int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
+[[nodiscard]] int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
 void etcd_watches_stop(StoreWatch *watch);
 void etcd_watches_init(EtcdStore *etcd);
 void etcd_watches_on_ready(EtcdStore *etcd);

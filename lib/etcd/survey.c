@@ -98,10 +98,9 @@ static void probe_on_status(GrpcCall *call, const GrpcStatus *status) {
         survey_count_end(probe->survey);
 }
 
-static void probe_on_read(GrpcCall *call, const GrpcStatus *status) {
+static void probe_on_read(GrpcCall *call, const GrpcStatus *) {
         Probe *probe = container_of(call, Probe, read);
 
-        (void)status;
         probe->member->is_current = call->answer;
         survey_count_end(probe->survey);
 }
@@ -193,8 +192,7 @@ static void survey_on_list(GrpcCall *call, GrpcMessage *message) {
         free(message);
 }
 
-static void survey_on_list_ended(GrpcCall *call, const GrpcStatus *status) {
-        (void)status;
+static void survey_on_list_ended(GrpcCall *call, const GrpcStatus *) {
         survey_count_end(container_of(call, EtcdSurvey, list));
 }
 

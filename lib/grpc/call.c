@@ -36,13 +36,9 @@ int grpc_call_add_message(GrpcCall *call, size_t n_bytes, uint8_t **ret_bytes) {
 
 /* nghttp2 calls this to get the next bytes of a request's body. */
 static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t *target,
-                            size_t n_room, uint32_t *flags, nghttp2_data_source *source,
-                            void *userdata) {
+                            size_t n_room, uint32_t *flags, nghttp2_data_source *, void *) {
         GrpcCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
         size_t n;
-
-        (void)source;
-        (void)userdata;
 
         if (!call)
                 return NGHTTP2_ERR_DEFERRED; /* the call was reset; RST_STREAM is already queued */

@@ -34,29 +34,27 @@ enum {
         STREAM_WINDOW_BYTES = 2 << 20,     /* HTTP/2 flow-control window for one call */
         CONNECTION_WINDOW_BYTES = 8 << 20, /* the same window for all calls together */
         OUTPUT_QUEUE_BYTES = 256 << 10, /* while more than this is unsent, frames wait in nghttp2 */
-        SILENCE_LONG_US = 1800 * US_PER_S,  /* the idle time before a PING stops doubling here */
-        PING_ANSWER_US = 3 * US_PER_S,      /* how long the server has to answer our PING */
-        PROBE_SILENCE_US = 500 * US_PER_MS, /* see grpc_channel_probe() */
-        PROBE_ANSWER_US = 2 * US_PER_S,
-        /* Our answer to a PING waits this long, then joins the next output. */
-        PING_OWE_US = 9500 * US_PER_MS,
-        /* Without other output, it is sent after this long; etcd gives up after 20 s. */
-        PING_OWE_MAX_US = 15 * US_PER_S,
-        GOING_AWAY_US = 500 * US_PER_MS, /* time for unary calls to end after a GOAWAY */
         /* First byte of a TLS server's answer to plain text; in HTTP/2 it would begin a frame of more
-         * than 1 MiB. */
+ * than 1 MiB. */
         TLS_ALERT = 0x15,
 };
+constexpr uint64_t SILENCE_LONG_US = 1800 *
+                                     US_PER_S; /* the idle time before a PING stops doubling here */
+constexpr uint64_t PING_ANSWER_US = 3 * US_PER_S; /* how long the server has to answer our PING */
+constexpr uint64_t PROBE_SILENCE_US = 500 * US_PER_MS; /* see grpc_channel_probe() */
+constexpr uint64_t PROBE_ANSWER_US = 2 * US_PER_S;
+/* Our answer to a PING waits this long, then joins the next output. */
+constexpr uint64_t PING_OWE_US = 9500 * US_PER_MS;
+/* Without other output, it is sent after this long; etcd gives up after 20 s. */
+constexpr uint64_t PING_OWE_MAX_US = 15 * US_PER_S;
+constexpr uint64_t GOING_AWAY_US = 500 * US_PER_MS; /* time for unary calls to end after a GOAWAY */
 
 /* What the peer sent: nghttp2's callbacks, which only record it. */
 
 static int channel_on_header(nghttp2_session *session, const nghttp2_frame *frame,
                              const uint8_t *name, size_t n_name, const uint8_t *value,
-                             size_t n_value, uint8_t flags, void *userdata) {
+                             size_t n_value, uint8_t, void *) {
         GrpcCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
-
-        (void)flags;
-        (void)userdata;
 
         if (!call || call->has_ended)
                 return 0;
@@ -71,13 +69,10 @@ static int channel_on_header(nghttp2_session *session, const nghttp2_frame *fram
         return 0;
 }
 
-static int channel_on_data(nghttp2_session *session, uint8_t flags, int32_t stream_id,
-                           const uint8_t *bytes, size_t n_bytes, void *userdata) {
+static int channel_on_data(nghttp2_session *session, uint8_t, int32_t stream_id,
+                           const uint8_t *bytes, size_t n_bytes, void *) {
         GrpcCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
         int r;
-
-        (void)flags;
-        (void)userdata;
 
         if (!call || call->has_ended || call->http_status != 200)
                 return 0;
@@ -362,30 +357,26 @@ static void channel_note_input(GrpcChannel *channel) {
 
 /* The stream's events. */
 
-static void *session_malloc(size_t n_bytes, void *userdata) {
-        (void)userdata;
+static void *session_malloc(size_t n_bytes, void *) {
         return malloc(n_bytes);
 }
 
-static void *session_calloc(size_t n, size_t n_bytes, void *userdata) {
-        (void)userdata;
+static void *session_calloc(size_t n, size_t n_bytes, void *) {
         return calloc(n, n_bytes);
 }
 
-static void session_free(void *memory, void *userdata) {
-        (void)userdata;
+static void session_free(void *memory, void *) {
         free(memory);
 }
 
 /* nghttp2 allocates its buffers with this. The one for outgoing frames has 16 kB, of which an idle
  * channel uses only the start. MADV_DONTNEED returns any pages that the heap has used before to the
  * kernel, so the unused part costs no memory. */
-static void *session_realloc(void *former, size_t n_bytes, void *userdata) {
+static void *session_realloc(void *former, size_t n_bytes, void *) {
         const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
         size_t n_before;
         char *memory;
 
-        (void)userdata;
         if (former || n_bytes < 2 * page_bytes)
                 return realloc(former, n_bytes);
 
@@ -470,10 +461,8 @@ static void channel_on_closed(GrpcChannel *channel) {
         channel_fail(channel, reason);
 }
 
-static void channel_on_event(Stream *stream, StreamEvent event, void *userdata) {
+static void channel_on_event(Stream *, StreamEvent event, void *userdata) {
         GrpcChannel *channel = userdata;
-
-        (void)stream;
 
         switch (event) {
         case STREAM_CONNECTED:

@@ -26,8 +26,8 @@ enum {
         GRPC_CALLS_MAX = 4096, /* most calls on one channel, open or waiting for a stream */
         GRPC_METADATA_MAX = 4, /* headers that grpc_channel_set_metadata() holds */
         GRPC_OUTPUT_MAX_BYTES = 16 << 20, /* messages of one call, queued for sending */
-        GRPC_SILENCE_US = 10 * US_PER_S,  /* default silence before a PING is sent */
 };
+constexpr uint64_t GRPC_SILENCE_US = 10 * US_PER_S; /* default silence before a PING is sent */
 
 /* How a call reports to its owner. */
 typedef struct GrpcCallVtable {
@@ -76,15 +76,16 @@ typedef struct GrpcTarget {
 
 /* Connect to a server within `timeout_us`, including the TLS handshake. Calls can be started at
  * once; they wait for the connection. Returns 0, -ENOMEM or -EINVAL (no address). */
-int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget *target,
-                         uint64_t timeout_us, GrpcChannelLostFn lost, void *userdata);
+[[nodiscard]] int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop,
+                                       const GrpcTarget *target, uint64_t timeout_us,
+                                       GrpcChannelLostFn lost, void *userdata);
 
 /* The server's address. Returns false while there is no connection. */
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address);
 
 /* The stream_error() that ended the connection, or 0. -EKEYREVOKED means that the server sent the TLS
  * alert that our certificate is revoked. */
-int grpc_channel_error(const GrpcChannel *channel);
+[[nodiscard]] int grpc_channel_error(const GrpcChannel *channel);
 
 /* The `silence_us` for the next connection to this server: this channel's, doubled if the server
  * ended it because of too many PINGs. */
@@ -108,19 +109,20 @@ void grpc_channel_abort(GrpcChannel *channel, const char *reason);
 
 /* Send this header with every call that is started later; NULL removes it. `name` is static and
  * lower-case. Returns 0, -ENOMEM, or -ENOSPC beyond GRPC_METADATA_MAX names. */
-int grpc_channel_set_metadata(GrpcChannel *channel, const char *name, const char *value);
+[[nodiscard]] int grpc_channel_set_metadata(GrpcChannel *channel, const char *name,
+                                            const char *value);
 
 /* Make a zeroed or finished call ready for messages and a start. */
 void grpc_call_init(GrpcCall *call, const GrpcCallVtable *vtable, const char *path, bool is_unary);
 
 /* Add a message of `n_bytes` bytes to the output; the caller fills it at once. Returns 0, -ENOMEM,
  * or -ENOBUFS if the output is full. */
-int grpc_call_add_message(GrpcCall *call, size_t n_bytes, uint8_t **ret_bytes);
+[[nodiscard]] int grpc_call_add_message(GrpcCall *call, size_t n_bytes, uint8_t **ret_bytes);
 
 /* Start the call, with a timeout of `timeout_us` (0 = none); the server is sent a slightly shorter one.
  * The call waits while the connection is being made or the server allows no more streams. Returns 0,
  * -ENOTCONN if the channel is lost, -EBUSY at GRPC_CALLS_MAX, -ENOMEM. */
-int grpc_call_start(GrpcChannel *channel, GrpcCall *call, uint64_t timeout_us);
+[[nodiscard]] int grpc_call_start(GrpcChannel *channel, GrpcCall *call, uint64_t timeout_us);
 
 /* Tell the channel that messages were added to a running call. */
 void grpc_call_send(GrpcCall *call);

@@ -38,7 +38,8 @@ typedef struct GrpcFrameReader {
 /* Read the next piece. Returns 0, -ENOMEM, -EMSGSIZE for a message above the limit, or -EPROTO for
  * a compressed one (we never offer compression). After an error the rest of the byte stream cannot
  * be read. */
-int grpc_frame_reader_feed(GrpcFrameReader *reader, const uint8_t *bytes, size_t n_bytes);
+[[nodiscard]] int grpc_frame_reader_feed(GrpcFrameReader *reader, const uint8_t *bytes,
+                                         size_t n_bytes);
 
 /* Take the oldest complete message; the caller owns it. NULL when there is none. */
 GrpcMessage *grpc_frame_reader_pop(GrpcFrameReader *reader);
@@ -58,7 +59,8 @@ typedef struct GrpcOutput {
 
 /* Add a message of `n_payload_bytes` at the end; the caller fills it at once. Returns 0, -ENOMEM, or
  * -EMSGSIZE above GRPC_MESSAGE_MAX_BYTES. */
-int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes, uint8_t **ret_payload);
+[[nodiscard]] int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes,
+                                  uint8_t **ret_payload);
 
 /* Copy the next bytes to `target`, as many as there is room for, and free the messages that are
  * taken completely. Returns how many bytes. */

@@ -23,9 +23,9 @@ static inline bool grpc_frame_ends_stream(const nghttp2_frame *frame) {
 }
 
 /* Submit a new session's settings, and set the connection's window size. Returns 0 or -ENOMEM. */
-static inline int grpc_session_set_up(nghttp2_session *session,
-                                      const nghttp2_settings_entry *settings, size_t n_settings,
-                                      int32_t window_bytes) {
+[[nodiscard]] static inline int grpc_session_set_up(nghttp2_session *session,
+                                                    const nghttp2_settings_entry *settings,
+                                                    size_t n_settings, int32_t window_bytes) {
         if (nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, n_settings) < 0 ||
             nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, window_bytes) < 0)
                 return -ENOMEM;
@@ -34,8 +34,8 @@ static inline int grpc_session_set_up(nghttp2_session *session,
 
 /* Write the session's pending frames to the stream, until the stream has `max_queued_bytes` unsent.
  * Returns 1 if any were written, 0 if not, -ENOMEM, -EPROTO, or an error of stream_write(). */
-static inline int grpc_session_send(nghttp2_session *session, Stream *stream,
-                                    size_t max_queued_bytes) {
+[[nodiscard]] static inline int grpc_session_send(nghttp2_session *session, Stream *stream,
+                                                  size_t max_queued_bytes) {
         bool has_sent = false;
 
         while (stream_queued_bytes(stream) < max_queued_bytes) {

@@ -50,7 +50,7 @@ struct GrpcChannel {
 
 /* Submit a waiting call to HTTP/2. Returns 0, or a negative errno, in which case the call stays in the
  * `waiting` list. */
-int grpc_call_submit(GrpcCall *call);
+[[nodiscard]] int grpc_call_submit(GrpcCall *call);
 
 /* Queue the call for channel_report(). */
 void grpc_call_note_event(GrpcCall *call);

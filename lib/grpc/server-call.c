@@ -398,15 +398,12 @@ static size_t add_status(const GrpcServerCall *call, nghttp2_nv *headers, size_t
 
 /* nghttp2 asks for the body of the answer. */
 static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t *target,
-                            size_t n_room, uint32_t *flags, nghttp2_data_source *source,
-                            void *userdata) {
+                            size_t n_room, uint32_t *flags, nghttp2_data_source *, void *) {
         GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
         size_t n, n_before, n_trailers;
         nghttp2_nv trailers[2];
         char code[4];
 
-        (void)source;
-        (void)userdata;
         assert(call);
 
         n_before = call->output.n_bytes;

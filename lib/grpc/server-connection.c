@@ -38,11 +38,12 @@ enum {
         OUTPUT_QUEUE_BYTES = 64 << 10,     /* while this much is unsent, frames wait in nghttp2 */
         OUTPUT_FRAMES_MAX = 2000, /* frames waiting in nghttp2; more means a misbehaving client */
         RESETS_MAX = 500, /* resets by the client, or for its errors, allowed per RESETS_US */
-        RESETS_US = 10 * US_PER_S,      /* the period for RESETS_MAX */
-        SILENCE_US = 30 * US_PER_S,     /* after this long without input, we send a PING */
-        PING_ANSWER_US = 20 * US_PER_S, /* wait for input after a PING; clients may take 15 s */
-        TLS_HELLO = 0x16,               /* first byte from a client that speaks TLS */
+        TLS_HELLO = 0x16, /* first byte from a client that speaks TLS */
 };
+constexpr uint64_t RESETS_US = 10 * US_PER_S;  /* the period for RESETS_MAX */
+constexpr uint64_t SILENCE_US = 30 * US_PER_S; /* after this long without input, we send a PING */
+constexpr uint64_t PING_ANSWER_US =
+        20 * US_PER_S; /* wait for input after a PING; clients may take 15 s */
 
 /* As the reason for dropping a connection: drop it without a report. */
 #define NOTHING ""
@@ -67,11 +68,8 @@ static int connection_on_begin(nghttp2_session *session, const nghttp2_frame *fr
 
 static int connection_on_header(nghttp2_session *session, const nghttp2_frame *frame,
                                 const uint8_t *name, size_t n_name, const uint8_t *value,
-                                size_t n_value, uint8_t flags, void *userdata) {
+                                size_t n_value, uint8_t, void *) {
         GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
-
-        (void)flags;
-        (void)userdata;
 
         if (call && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
                 grpc_server_call_on_header(call, (nghttp2_vec){ (uint8_t *)name, n_name },
@@ -79,12 +77,9 @@ static int connection_on_header(nghttp2_session *session, const nghttp2_frame *f
         return 0;
 }
 
-static int connection_on_data(nghttp2_session *session, uint8_t flags, int32_t stream_id,
-                              const uint8_t *bytes, size_t n_bytes, void *userdata) {
+static int connection_on_data(nghttp2_session *session, uint8_t, int32_t stream_id,
+                              const uint8_t *bytes, size_t n_bytes, void *) {
         GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
-
-        (void)flags;
-        (void)userdata;
 
         if (call)
                 grpc_server_call_on_data(call, bytes, n_bytes);
@@ -142,12 +137,9 @@ static int connection_on_sent(nghttp2_session *session, const nghttp2_frame *fra
         return 0;
 }
 
-static int connection_on_stream_close(nghttp2_session *session, int32_t stream_id,
-                                      uint32_t error_code, void *userdata) {
+static int connection_on_stream_close(nghttp2_session *session, int32_t stream_id, uint32_t,
+                                      void *) {
         GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
-
-        (void)error_code;
-        (void)userdata;
 
         if (call)
                 grpc_server_call_on_closed(call);

@@ -12,13 +12,14 @@
 typedef struct GrpcConnection GrpcConnection;
 typedef struct GrpcListener GrpcListener;
 
-enum {
-        GRPC_SERVER_PEER_BYTES = 64,            /* room for an address and a port as text */
-        GRPC_SERVER_HELLO_US = 10 * US_PER_S,   /* limit for each handshake: TLS, then HTTP/2 */
-        GRPC_SERVER_REQUEST_US = 60 * US_PER_S, /* limit for a `takes_one` request to arrive */
-        GRPC_SERVER_TAKE_US = 30 * US_PER_S,    /* limit for a client to read its answer */
-        GRPC_SERVER_CLOSE_US = 1 * US_PER_S,    /* limit for connections to end when closing */
-};
+enum { GRPC_SERVER_PEER_BYTES = 64 }; /* room for an address and a port as text */
+constexpr uint64_t GRPC_SERVER_HELLO_US = 10 *
+                                          US_PER_S; /* limit for each handshake: TLS, then HTTP/2 */
+constexpr uint64_t GRPC_SERVER_REQUEST_US =
+        60 * US_PER_S; /* limit for a `takes_one` request to arrive */
+constexpr uint64_t GRPC_SERVER_TAKE_US = 30 * US_PER_S; /* limit for a client to read its answer */
+constexpr uint64_t GRPC_SERVER_CLOSE_US = 1 *
+                                          US_PER_S; /* limit for connections to end when closing */
 
 /* A call. It is in its connection's `calls` while HTTP/2 knows the stream or the service holds the
  * call. */
@@ -129,7 +130,7 @@ void grpc_server_check_room(GrpcServer *server);
 void grpc_server_note_end(GrpcServer *server);
 
 /* Serve a connected socket; takes the descriptor, also on error. Returns 0 or a negative errno. */
-int grpc_connection_new(GrpcServer *server, int fd, const StreamTlsServer *tls);
+[[nodiscard]] int grpc_connection_new(GrpcServer *server, int fd, const StreamTlsServer *tls);
 
 /* Drop the connection at once: report its calls as gone, and free it. Call this only from the loop,
  * never from a callback of the service. */
@@ -163,4 +164,4 @@ void grpc_server_call_report(GrpcServerCall *call);
 void grpc_server_call_lose(GrpcServerCall *call, GrpcCode code, const char *message);
 
 /* Submit the call's new output or status to nghttp2. Returns 0 or -ENOMEM. */
-int grpc_server_call_submit(GrpcServerCall *call);
+[[nodiscard]] int grpc_server_call_submit(GrpcServerCall *call);

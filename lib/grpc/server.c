@@ -19,10 +19,10 @@
 #include "lib/grpc/server-private.h"
 
 enum {
-        PAUSE_US = 500 * US_PER_MS,
         ACCEPT_MAX = 16,  /* connections accepted per turn of the loop */
         TROUBLES_MAX = 5, /* reports to GrpcService.trouble per minute */
 };
+constexpr uint64_t PAUSE_US = 500 * US_PER_MS;
 
 /* A client of a listener that takes both TLS and plain, until its first byte shows which it speaks. */
 typedef struct SilentClient {

@@ -91,12 +91,12 @@ typedef struct GrpcService {
 } GrpcService;
 
 /* Make a server that does not listen yet. Returns 0 or -ENOMEM. */
-int grpc_server_new(GrpcServer **ret_server, Loop *loop, const GrpcService *service);
+[[nodiscard]] int grpc_server_new(GrpcServer **ret_server, Loop *loop, const GrpcService *service);
 
 /* Listen on an IPv4 or IPv6 address ("::" = all of both); `port` 0 = any free port. `tls` is copied,
  * and its files are checked at once; NULL = no TLS. Returns 0, or a negative errno with a message. */
-int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
-                       const StreamTlsServer *tls, Diag *diag);
+[[nodiscard]] int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
+                                     const StreamTlsServer *tls, Diag *diag);
 
 /* Call GrpcService.refusal again for each client. Those now refused are dropped in the next turn. */
 void grpc_server_check_clients(GrpcServer *server);
@@ -130,11 +130,13 @@ const GrpcMethod *grpc_server_call_method(const GrpcServerCall *call);
  * GRPC_MESSAGE_MAX_BYTES, or -ENOBUFS if the queue of the call, its connection, or the server is full.
  * If a client cannot keep up with its stream, do not wait for it: end the call, or the part of the call
  * that lags. */
-int grpc_server_call_add_message(GrpcServerCall *call, size_t n_bytes, uint8_t **ret_bytes);
+[[nodiscard]] int grpc_server_call_add_message(GrpcServerCall *call, size_t n_bytes,
+                                               uint8_t **ret_bytes);
 
 /* Like grpc_server_call_add_message(), for a short notice that the queue is full. Notices may exceed
  * the queue's limit by GRPC_SERVER_NOTICE_MAX_BYTES in total. */
-int grpc_server_call_add_notice(GrpcServerCall *call, size_t n_bytes, uint8_t **ret_bytes);
+[[nodiscard]] int grpc_server_call_add_notice(GrpcServerCall *call, size_t n_bytes,
+                                              uint8_t **ret_bytes);
 
 /* Pause or resume the delivery of the client's messages, for a service that is still busy with the last
  * one. While the call is paused, flow control also slows the client down. */

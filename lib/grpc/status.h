@@ -63,4 +63,4 @@ void grpc_timeout_format(uint64_t timeout_us, char ret_text[GRPC_TIMEOUT_TEXT_BY
 
 /* Parse a grpc-timeout header value: at most 8 digits and a unit. Returns 0, or -EINVAL if it is
  * malformed. */
-int grpc_timeout_parse(const uint8_t *text, size_t n_bytes, uint64_t *ret_timeout_us);
+[[nodiscard]] int grpc_timeout_parse(const uint8_t *text, size_t n_bytes, uint64_t *ret_timeout_us);

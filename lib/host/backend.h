@@ -237,7 +237,7 @@ const HostUnit *host_entry_unit(const Host *host, const char *name);
 
 /* Add a unit with no known state to the map, without reporting it. Returns 0, -ENOMEM, or -EEXIST
  * if the map has one of this name. */
-int host_entry_add(Host *host, const char *name, HostEntry **ret_entry);
+[[nodiscard]] int host_entry_add(Host *host, const char *name, HostEntry **ret_entry);
 
 /* Note that a job of the unit was cancelled, whoever had requested the job. Unknown names are ignored.
  * Call this before setting the states that result from the cancellation. */

@@ -9,7 +9,7 @@
 /* Say what the cluster knows of the unit's data; the unit need not be loaded yet. From then on each
  * start, whoever requests it, waits while data is missing. It also applies to a start that waits
  * already, and outlasts this daemon. An ID of 0 ends that. Returns 0 or a negative errno. */
-int host_expect_data(Host *host, const char *name, DataExpectation expected);
+[[nodiscard]] int host_expect_data(Host *host, const char *name, DataExpectation expected);
 
 /* Which data the unit's start waits for, and what to do; or NULL. When this changes, the unit is
  * reported. Borrowed until control returns to the loop. */
@@ -26,8 +26,8 @@ bool host_has_images(const Host *host);
 
 /* Leave generated_known (lib/host/files/generated.h) for the next host_prepare() of the Quadlet unit;
  * NULL removes it. Returns 0 or a negative errno. */
-int host_tell_image(Host *host, const char *name, const char *known);
+[[nodiscard]] int host_tell_image(Host *host, const char *name, const char *known);
 
 /* Read the loaded service that was generated from this Quadlet unit. The caller frees it, also after an
  * error. Returns 0 or a negative errno. */
-int host_read_service(const Host *host, const char *name, char **ret_text);
+[[nodiscard]] int host_read_service(const Host *host, const char *name, char **ret_text);

@@ -156,7 +156,7 @@ typedef struct HostListener {
  * May be called once. Returns 0 or a negative errno (-ENOMEM, or the error of creating the units
  * directory). A missing service manager is not an error: the host keeps trying, with back-off, and
  * reports with on_ready(). */
-int host_start(Host *host, const HostListener *listener);
+[[nodiscard]] int host_start(Host *host, const HostListener *listener);
 
 /* Is the service manager connected and every unit's state known? */
 bool host_is_ready(const Host *host);
@@ -205,7 +205,8 @@ HostListening host_find_inner_listener(const Host *host, const char *name, uint1
 
 /* Get the own IP address of a running container or pod that has Port= or HealthCheck=. Returns 0, or a
  * negative errno (-ENOENT if it has none) with `ret_address` empty. */
-int host_unit_address(const Host *host, const char *name, char ret_address[INET6_ADDRSTRLEN]);
+[[nodiscard]] int host_unit_address(const Host *host, const char *name,
+                                    char ret_address[INET6_ADDRSTRLEN]);
 
 /* Has the start of this container or pod found it on a bridge that only this machine reaches? Then
  * `ret_forwards` has the ports that are published for it, if any. */
@@ -213,58 +214,62 @@ bool host_unit_bridge(const Host *host, const char *name, Forwards *ret_forwards
 
 /* Say whether the unit's health check asks for its domain, from now on. Call it before a load. Returns
  * 0 or a negative errno. */
-int host_set_domain_check(Host *host, const char *name, bool is_on);
+[[nodiscard]] int host_set_domain_check(Host *host, const char *name, bool is_on);
 
 /* Read the unit's file on this machine. The caller frees it. Returns 0, -ENOENT if there is none,
  * or another negative errno. */
-int host_read(const Host *host, const char *name, UnitFile **ret_file);
+[[nodiscard]] int host_read(const Host *host, const char *name, UnitFile **ret_file);
 
 /* Store the content of an attached file (File=) on the machine, before the unit file
  * that names it is loaded. Returns 0 or a negative errno. */
-int host_attach(Host *host, const char *name, const char *hash, const void *data, size_t n_bytes);
+[[nodiscard]] int host_attach(Host *host, const char *name, const char *hash, const void *data,
+                              size_t n_bytes);
 
 /* Make a Quadlet unit ready to be loaded, without touching what runs: have podman generate its
  * service, and pull its images. `sources` is name, NUL, text, NUL for the unit, then for each file
  * that it names, directly or indirectly. Ends with HOST_E_LOAD if podman refuses them, and with
  * HOST_E_LACK if a pull fails. From then on the host has the unit, at first without a hash, until it
  * is unloaded; a load of other text than was prepared ends with -ESTALE. Returns as host_load(). */
-int host_prepare(Host *host, HostRequest *request, const char *sources, size_t n_bytes,
-                 HostDone done);
+[[nodiscard]] int host_prepare(Host *host, HostRequest *request, const char *sources,
+                               size_t n_bytes, HostDone done);
 
 /* Load a unit: write its file (canonical text), link it, enable it if it has [Install], and make sure
  * that the service manager will use this content. That takes a reload only if the file of a loaded
  * unit changed; pending loads share one. A running unit is not restarted. Ends with HOST_E_LOAD if the
  * service manager refuses the file, with HOST_E_TAKEN, and with HOST_E_LACK if the machine lacks a
  * resource: then load it again, whatever hash the unit shows. Returns 0, -ENOMEM, -ESHUTDOWN. */
-int host_load(Host *host, HostRequest *request, const char *name, const char *text, size_t n_bytes,
-              HostDone done);
+[[nodiscard]] int host_load(Host *host, HostRequest *request, const char *name, const char *text,
+                            size_t n_bytes, HostDone done);
 
 /* Install the attached files that `text` names for a running service, reload the service (`systemctl
  * reload`), then load `text` as host_load() does. If the reload fails or the service ends, the old unit
  * file stays, the old attached files are restored, and the request ends with HOST_E_JOB. Ends with
  * -EAGAIN if the service is not up. Returns as host_load(). */
-int host_unit_reload(Host *host, HostRequest *request, const char *name, const char *text,
-                     size_t n_bytes, HostDone done);
+[[nodiscard]] int host_unit_reload(Host *host, HostRequest *request, const char *name,
+                                   const char *text, size_t n_bytes, HostDone done);
 
 /* Start a unit, after resetting its failed state. Ends when the job has ended: with 0 on success, else
  * with HOST_E_JOB. If the job can succeed before the program runs (as with Type=simple), the request
  * ends a moment later, and with HOST_E_JOB if the program did not start. After an interrupted load, the
  * service manager may have to reload first, so that it does not start the old content; if it refuses,
  * the request fails as a load does. Returns as host_load(). */
-int host_unit_start(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_unit_start(Host *host, HostRequest *request, const char *name,
+                                  HostDone done);
 
 /* Restart a unit: stop it completely, then start it. A unit that does not run is started. Ends as
  * host_unit_start(). Returns as host_load(). */
-int host_unit_restart(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_unit_restart(Host *host, HostRequest *request, const char *name,
+                                    HostDone done);
 
 /* Stop a unit. Ends when the job has ended, so every ExecStop line has run; at once if the unit
  * does not run. The unit is not left failed just because its program answers the stop with a
  * non-zero exit status. For a unit that is held, this is the first half of a restart: the units
  * that need it stop with it, and their starts wait for its own. Returns as host_load(). */
-int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Like host_unit_stop(), but also stops a unit with RefuseManualStop=, as a shutdown would. */
-int host_unit_force_stop(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_unit_force_stop(Host *host, HostRequest *request, const char *name,
+                                       HostDone done);
 
 /* Hold a unit: any start of it waits, whoever requests it, until host_unit_start(), host_unit_restart()
  * or host_release(). The unit need not be loaded yet. A hold outlasts this daemon. Placing it can fail
@@ -306,7 +311,7 @@ struct HostConflictQuery {
  * oneshot service, or of a service that a timer has started; it need not be fleet's. A unit whose start
  * is queued already ends none. The queries of one turn are answered in one turn. Returns 1 if `done`
  * will be called, once and from the loop; 0 if there is no such run; or a negative errno. */
-int host_find_conflict(Host *host, HostConflictQuery *query);
+[[nodiscard]] int host_find_conflict(Host *host, HostConflictQuery *query);
 
 /* Withdraw a query, so that `done` is not called. Does nothing if it is not pending. */
 void host_cancel_query(Host *host, HostConflictQuery *query);
@@ -326,16 +331,17 @@ void host_adopt_stop(Host *host, const char *name);
 /* Unload a stopped unit: disable it, reset its failed state, remove its link and its file. Ends
  * with 0 even if there was no such unit. Call only after a host_unit_stop() has ended. Returns as
  * host_load(). */
-int host_unload(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_unload(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Like host_unload(), for a unit that is not loaded again next. If the service manager keeps it for
  * another unit, which could start it, the manager reloads. */
-int host_force_unload(Host *host, HostRequest *request, const char *name, HostDone done);
+[[nodiscard]] int host_force_unload(Host *host, HostRequest *request, const char *name,
+                                    HostDone done);
 
 /* Let Exclusive units run until `until_us` (env_now_us()). After that time the host stops them and
  * starts none, even if this daemon is dead or stuck. Each call must give a later time. Returns 0, or a
  * negative errno, in which case the previous time remains in force. */
-int host_guard_until(Host *host, uint64_t until_us);
+[[nodiscard]] int host_guard_until(Host *host, uint64_t until_us);
 
 /* The time of the last host_guard_until() since boot, even of an earlier daemon; 0 = none. */
 uint64_t host_guarded_until_us(const Host *host);
@@ -350,7 +356,7 @@ uint64_t host_stamp_us(const Host *host, const char *name);
 
 /* Set a timer's stamp. The service manager reads it only when the timer starts, and fires the timer at
  * once if it was due after that time. Returns 0 or a negative errno. */
-int host_set_stamp(Host *host, const char *name, uint64_t wall_us);
+[[nodiscard]] int host_set_stamp(Host *host, const char *name, uint64_t wall_us);
 
 /* Stop waiting for a request: its callback runs from the loop with -ECANCELED. The service manager
  * is not asked to undo anything. Does nothing if the request is idle or has already ended and its
@@ -371,7 +377,7 @@ void host_ask_end(Host *host, void (*on_end)(HostEnd end, void *userdata), void 
 
 /* Give the daemon's own stop this much time if the service manager reloads during it; 0 takes that
  * back. Returns 0 or a negative errno. */
-int host_set_stop_timeout(Host *host, uint64_t timeout_us);
+[[nodiscard]] int host_set_stop_timeout(Host *host, uint64_t timeout_us);
 
 /* Let the requested stops go ahead that wait for the daemon's own stop, which waits for them. Call this
  * about once a second while the daemon is being stopped. Errors are not reported. */
@@ -383,7 +389,8 @@ const char *host_why_no_reboot(const Host *host);
 /* Request an orderly reboot; asking twice does no harm. If the service manager refuses, `refused` runs
  * from the loop with a borrowed text, unless a later call was made or the connection has ended. Returns
  * 0, -EOPNOTSUPP (see host_why_no_reboot()), -ENOTCONN or -ENOMEM. */
-int host_reboot(Host *host, void (*refused)(const char *why, void *userdata), void *userdata);
+[[nodiscard]] int host_reboot(Host *host, void (*refused)(const char *why, void *userdata),
+                              void *userdata);
 
 /* Start closing: pending requests end with -ECANCELED, and the listener is not called any more; no
  * unit is touched. Then `closed` runs once, from the loop, and the host may be freed. */
@@ -401,8 +408,8 @@ bool host_has_secret(const Host *host, const char *name, const SecretUse *use);
 
 /* Store a secret's value for the unit. Changes only files, so it may run in a child process. Returns 0,
  * or with a message: -EILSEQ if the value does not suit this use, or another negative errno. */
-int host_put_secret(const Host *host, const char *name, const SecretUse *use, const void *value,
-                    size_t n_bytes, Diag *diag);
+[[nodiscard]] int host_put_secret(const Host *host, const char *name, const SecretUse *use,
+                                  const void *value, size_t n_bytes, Diag *diag);
 
 /* Remove the secrets of a unit that was never loaded. */
 void host_drop_secrets(const Host *host, const char *name);

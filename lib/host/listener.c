@@ -74,7 +74,7 @@ static HostListening read_replies(int fd, int family, uint16_t port, HostListeni
         return HOST_LISTENING_UNKNOWN;
 }
 
-HostListening listener_find(const Host *host, int family, uint16_t port, bool is_udp) {
+HostListening listener_find(const Host *, int family, uint16_t port, bool is_udp) {
         static const uint8_t families[] = { AF_INET, AF_INET6 };
         _cleanup_(fd_closep) const int fd = socket(
                 AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
@@ -90,7 +90,6 @@ HostListening listener_find(const Host *host, int family, uint16_t port, bool is
         };
         HostListening found = HOST_LISTENING_NOWHERE;
 
-        (void)host;
         if (fd < 0)
                 return HOST_LISTENING_UNKNOWN;
         for (size_t i = 0; i < ELEMENTSOF(families) && found != HOST_LISTENING_UNKNOWN &&

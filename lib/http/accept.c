@@ -17,12 +17,10 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/http/private.h"
 
-enum {
-        /* How long to wait for descriptors before accepting again. */
-        HTTP_RETRY_US = 500 * US_PER_MS,
-        /* Minimum time that a client gets to send or read before a new client may replace it. */
-        HTTP_TURN_US = 500 * US_PER_MS,
-};
+/* How long to wait for descriptors before accepting again. */
+constexpr uint64_t HTTP_RETRY_US = 500 * US_PER_MS;
+/* Minimum time that a client gets to send or read before a new client may replace it. */
+constexpr uint64_t HTTP_TURN_US = 500 * US_PER_MS;
 
 typedef struct HttpListener {
         HttpServer *server;              /* borrowed */
@@ -134,10 +132,8 @@ static void on_connecting(LoopIo *guard) {
         http_server_check_accepting(server);
 }
 
-static void on_accept_error(struct evconnlistener *listener, void *userdata) {
+static void on_accept_error(struct evconnlistener *, void *) {
         /* on_connecting() handles the error. Without this callback libevent would log it each time. */
-        (void)listener;
-        (void)userdata;
 }
 
 /* Can this socket be served? Returns 0 or a negative errno. */

@@ -56,11 +56,10 @@ static HttpExchange *exchange_new(HttpConnection *connection, struct evhttp_requ
 }
 
 /* The reply has been sent: waits for the next request on this connection. */
-static void on_complete(struct evhttp_request *request, void *userdata) {
+static void on_complete(struct evhttp_request *, void *userdata) {
         HttpConnection *connection = userdata;
         struct timeval idle = { .tv_sec = connection->server->limits.idle_timeout_s };
 
-        (void)request;
         connection->is_replying = false;
         bufferevent_setwatermark(connection->bev, EV_READ, 0, 0);
         bufferevent_set_timeouts(connection->bev, &idle, &idle);

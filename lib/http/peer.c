@@ -18,10 +18,10 @@
 #include "lib/loop/child.h"
 
 enum {
-        LOOKUP_US = 2 * US_PER_S,
         LOOKUP_GROUPS_MAX = 1024,
         LOOKUP_ANSWER_MAX_BYTES = 64 * 1024,
 };
+constexpr uint64_t LOOKUP_US = 2 * US_PER_S;
 
 struct HttpLookup {
         HttpServer *server; /* borrowed */

@@ -118,17 +118,17 @@ void http_server_check_accepting(HttpServer *server);
 void http_server_end_accepting(HttpServer *server);
 
 /* The value of an integer socket option at level SOL_SOCKET, or -1 on error. */
-int http_socket_option(int fd, int option);
+[[nodiscard]] int http_socket_option(int fd, int option);
 
 /* peer.c: start to identify the client, before anything is read; evhttp gets no byte until that is
  * done. Returns 0, or a negative errno, on which the caller must close the connection. */
-int http_connection_identify(HttpConnection *connection);
+[[nodiscard]] int http_connection_identify(HttpConnection *connection);
 void http_connection_forget_peer(HttpConnection *connection);
 /* Free a look-up of a user, and kill its child. Takes NULL; returns NULL. */
 HttpLookup *http_lookup_free(HttpLookup *lookup);
 
 /* relay.c: put TLS between the client and evhttp. Returns as http_connection_identify(). */
-int http_relay_start(HttpConnection *connection);
+[[nodiscard]] int http_relay_start(HttpConnection *connection);
 /* Detach the relay from its ending connection. It sends the remaining output, then frees itself. */
 void http_relay_linger(HttpTlsRelay *relay);
 /* Close both sides at once. Takes NULL; returns NULL. */

@@ -20,10 +20,8 @@
 
 #include "lib/http/private.h"
 
-enum {
-        HANDSHAKE_US = 10 * US_PER_S,
-        PAIR_BUFFER_BYTES = 16 * 1024, /* send buffer for replies; the kernel doubles it */
-};
+enum { PAIR_BUFFER_BYTES = 16 * 1024 }; /* send buffer for replies; the kernel doubles it */
+constexpr uint64_t HANDSHAKE_US = 10 * US_PER_S;
 
 HttpTlsRelay *http_relay_free(HttpTlsRelay *relay) {
         if (!relay)

@@ -91,10 +91,9 @@ static void connection_free(HttpConnection *connection) {
         http_server_release(server);
 }
 
-static void on_connection_end(struct evhttp_connection *evcon, void *userdata) {
+static void on_connection_end(struct evhttp_connection *, void *userdata) {
         HttpConnection *connection = userdata;
 
-        (void)evcon;
         if (connection->exchange)
                 http_exchange_abort(connection->exchange);
         connection_free(connection);
@@ -173,10 +172,9 @@ void http_connection_serve(HttpConnection *connection) {
         http_server_check_accepting(connection->server);
 }
 
-static void on_input(struct evbuffer *buffer, const struct evbuffer_cb_info *info, void *userdata) {
+static void on_input(struct evbuffer *, const struct evbuffer_cb_info *info, void *userdata) {
         HttpConnection *connection = userdata;
 
-        (void)buffer;
         connection_count_input(connection, connection->n_input_bytes + info->n_added);
         if (info->n_added > 0 && !connection->is_receiving && !connection->is_replying &&
             list_node_is_linked(&connection->waiting))
@@ -354,8 +352,7 @@ static void on_request(struct evhttp_request *request, void *userdata) {
         http_exchange_dispatch(connection, request);
 }
 
-static void on_known(LoopIo *io) {
-        (void)io;
+static void on_known(LoopIo *) {
 }
 
 /* Briefly registers the descriptor numbers that connections will have. libevent keeps a few bytes for

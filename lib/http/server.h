@@ -58,8 +58,8 @@ typedef void (*HttpHandler)(HttpExchange *exchange, void *userdata);
 
 /* Make a server. `server_name` is sent as the Server: header unless a reply leaves it out. Returns
  * 0 or -ENOMEM. */
-int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name,
-                    const HttpLimits *limits, HttpHandler handler, void *userdata);
+[[nodiscard]] int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name,
+                                  const HttpLimits *limits, HttpHandler handler, void *userdata);
 
 enum { HTTP_TLS_DESCRIPTORS = 3 /* descriptors that one TLS connection uses */ };
 
@@ -76,7 +76,7 @@ void http_server_use_tls(HttpServer *server, const HttpTls *tls);
 
 /* Serve a listening stream socket (unix or TCP); takes the descriptor, also on error. Returns 0,
  * -EAFNOSUPPORT for another family, or another negative errno. */
-int http_server_listen(HttpServer *server, int fd);
+[[nodiscard]] int http_server_listen(HttpServer *server, int fd);
 
 /* Stop listening, end every exchange that has no reply (its closed callback runs), and free. Takes
  * NULL; returns NULL. */
@@ -132,7 +132,8 @@ char *http_path_decode(const char *segment, size_t n_bytes);
 void http_reply(HttpExchange *exchange, int status, const char *content_type, const Buf *body);
 
 /* Add a header to the reply, before it is sent. Copies the strings. Returns 0 or -ENOMEM. */
-int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *value);
+[[nodiscard]] int http_exchange_add_header(HttpExchange *exchange, const char *name,
+                                           const char *value);
 
 /* Omit the Server: header, as replies do while there is no store (tests/compatibility.md, 4.1). */
 void http_exchange_hide_server(HttpExchange *exchange);
@@ -143,7 +144,7 @@ void http_reply_begin(HttpExchange *exchange, int status, const char *content_ty
 
 /* Send a piece. Returns 0, or -ENOBUFS if the client does not read and more than 1 MiB would be
  * waiting: then end the reply. */
-int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes);
+[[nodiscard]] int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes);
 void http_reply_end(HttpExchange *exchange);
 
 /* Queue `taken` each time the output buffer of a chunked reply becomes empty, so that the sender can
@@ -153,7 +154,7 @@ void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken);
 /* Stop reading and writing, and return the descriptor that leads to the client, without TLS. Whoever
  * gets a copy of it writes the reply, and may then speak another protocol. The exchange stays, without
  * any deadline, until http_exchange_disconnect() or http_server_expel(). */
-int http_exchange_lend(HttpExchange *exchange);
+[[nodiscard]] int http_exchange_lend(HttpExchange *exchange);
 
 /* Close the connection. The exchange ends, within this call, as if the client had disconnected. Do not
  * call this from a handler. */

@@ -27,10 +27,10 @@ typedef struct ChildWork {
 
 /* Start a child; `work` is copied. Returns 0, or a negative errno if there is no memory, descriptor
  * or process available: then neither function runs. */
-int child_new(Child **ret_child, Loop *loop, const ChildWork *work);
+[[nodiscard]] int child_new(Child **ret_child, Loop *loop, const ChildWork *work);
 
 /* How a child has ended: its exit code, or 128 + the number of the signal. */
-int child_exit_code(const Child *child);
+[[nodiscard]] int child_exit_code(const Child *child);
 
 /* Free a child. If it is running it is killed, and `fn` does not run. Never waits: the loop reaps the
  * process later, since one that is blocked on a disk may not die at once. Takes NULL; returns NULL. */

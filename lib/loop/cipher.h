@@ -86,7 +86,8 @@ typedef void (*CipherDone)(const CipherResult *result, void *userdata);
 
 /* Queue a copy of a job, with its strings and input; the copy is wiped when the call ends. `done` gets
  * the job's userdata. Returns 0 or -ENOMEM. */
-int cipher_call(Cipher *cipher, const CipherJob *job, CipherDone done, CipherCall **ret_call);
+[[nodiscard]] int cipher_call(Cipher *cipher, const CipherJob *job, CipherDone done,
+                              CipherCall **ret_call);
 
 /* Cancel and free a call before its callback, which then never runs. Takes NULL; returns NULL. */
 CipherCall *cipher_cancel(CipherCall *call);

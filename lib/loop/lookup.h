@@ -25,8 +25,8 @@ typedef void (*LookupFn)(const LookupResult *result, void *userdata);
 
 /* Start looking up `host`; the addresses found get `port`. Ends with -EAGAIN after `timeout_us`.
  * Returns 0, or a negative errno if memory, descriptors or processes run out. */
-int lookup_new(Lookup **ret_lookup, Loop *loop, const char *host, uint16_t port,
-               uint64_t timeout_us, LookupFn fn, void *userdata);
+[[nodiscard]] int lookup_new(Lookup **ret_lookup, Loop *loop, const char *host, uint16_t port,
+                             uint64_t timeout_us, LookupFn fn, void *userdata);
 
 /* Cancel the lookup and free it. Takes NULL; returns NULL. */
 Lookup *lookup_free(Lookup *lookup);

@@ -39,11 +39,8 @@ struct Loop {
 
 enum { LOOP_LAST_PASSES_MAX = 8 };
 
-static void on_wake(evutil_socket_t fd, short what, void *userdata) {
+static void on_wake(evutil_socket_t, short, void *) {
         /* This only ends the wait; the next turn runs the timers. */
-        (void)fd;
-        (void)what;
-        (void)userdata;
 }
 
 /* By default libevent writes to stderr, once per attempt if something keeps failing. Its warnings
@@ -358,10 +355,9 @@ int loop_run(Loop *loop) {
 
 /* Descriptors and signals */
 
-static void on_io(evutil_socket_t fd, short what, void *userdata) {
+static void on_io(evutil_socket_t, short what, void *userdata) {
         LoopIo *io = userdata;
 
-        (void)fd;
         io->ready = (what & EV_READ ? LOOP_READ : 0) | (what & EV_WRITE ? LOOP_WRITE : 0);
         io->fn(io);
 }
@@ -409,11 +405,9 @@ typedef struct LoopSignal {
         void *userdata;
 } LoopSignal;
 
-static void on_signal(evutil_socket_t fd, short what, void *userdata) {
+static void on_signal(evutil_socket_t, short, void *userdata) {
         LoopSignal *handle = userdata;
 
-        (void)fd;
-        (void)what;
         handle->fn(handle->userdata);
 }
 

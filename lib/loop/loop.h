@@ -35,7 +35,7 @@ typedef struct LoopIo LoopIo;
 /* Make a loop on the clock of `env`, which must outlive it. With env_system() it waits in real time;
  * with a virtual clock, the owner drives it with loop_turn(). The process ignores SIGPIPE from here on.
  * Returns 0 or -ENOMEM. */
-int loop_new(Loop **ret_loop, Env *env);
+[[nodiscard]] int loop_new(Loop **ret_loop, Env *env);
 
 /* Free a loop that is not running; timers, hooks and descriptors must have been stopped. Takes
  * NULL; returns NULL. */
@@ -44,11 +44,11 @@ DEFINE_CLEANUP(Loop, loop_free)
 
 /* Run turns until loop_exit(). Returns the code given there, or a negative errno when waiting
  * fails. */
-int loop_run(Loop *loop);
+[[nodiscard]] int loop_run(Loop *loop);
 
 /* One turn that waits at most `max_wait_us` (0 = only polls, UINT64_MAX = until something happens).
  * Returns 0 or a negative errno. */
-int loop_turn(Loop *loop, uint64_t max_wait_us);
+[[nodiscard]] int loop_turn(Loop *loop, uint64_t max_wait_us);
 
 /* End loop_run() after this turn, with this code. */
 void loop_exit(Loop *loop, int code);
@@ -141,7 +141,7 @@ struct LoopIo {
 
 /* Watch `fd` for LOOP_* events, replacing an earlier watch. With no events, this is loop_io_stop().
  * Returns 0, or a negative errno; then nothing is watched. */
-int loop_io_watch(Loop *loop, LoopIo *io, int fd, unsigned events);
+[[nodiscard]] int loop_io_watch(Loop *loop, LoopIo *io, int fd, unsigned events);
 
 /* Stop watching; does nothing when it is not watching. */
 void loop_io_stop(LoopIo *io);

@@ -60,7 +60,7 @@ static void on_timer(LoopTimer *timer) {
         int r = periodic->run ? diag_set(&why, -ETIME, "it has not ended within %u s", limit_s) : 0;
 
         if (r == 0 && (r = begin(periodic)) < 0)
-                (void)diag_set(&why, r, "cannot start a program: %s", strerror(-r));
+                diag_set(&why, r, "cannot start a program: %s", strerror(-r));
         if (r < 0)
                 finish(periodic, PERIODIC_FAILED, why.message);
         else

@@ -33,14 +33,13 @@ struct Program {
 };
 
 /* Runs in the child. */
-static void execute(int fd, void *userdata) {
+static void execute(int, void *userdata) {
         const StrList *words = ((Program *)userdata)->words;
         char **argv = calloc(words->n_items + 1, sizeof(char *));
         struct sched_attr priority = { .size = sizeof(priority),
                                        .sched_policy = SCHED_BATCH,
                                        .sched_nice = PROGRAM_NICE };
 
-        (void)fd;
         /* Unlike nice(2), this call is allowed by the system call filter of fleet.service. */
         (void)syscall(SYS_sched_setattr, 0, &priority, 0);
         /* Otherwise systemd's tools would notify systemd of their exit, as if they were the service. */
@@ -59,10 +58,9 @@ static void check_end(Program *program) {
                 program->listener.on_end(program->code, program->listener.userdata);
 }
 
-static void on_child_end(size_t n_bytes, void *userdata) {
+static void on_child_end(size_t, void *userdata) {
         Program *program = userdata;
 
-        (void)n_bytes;
         program->code = child_exit_code(program->child);
         program->child = child_free(program->child);
         check_end(program);

@@ -34,11 +34,11 @@ typedef struct ProgramListener {
 /* Start the program that the first word names, from PATH. If that fails, its standard error says
  * why, and its exit code is 127. It must neither read nor close its standard input. `listener` is
  * copied. Errors as child_new(). */
-int program_new(Program **ret_program, Loop *loop, const StrList *words,
-                const ProgramListener *listener);
+[[nodiscard]] int program_new(Program **ret_program, Loop *loop, const StrList *words,
+                              const ProgramListener *listener);
 
 /* Ask for the next piece of output, unless one is already requested. Returns 0 or a negative errno. */
-int program_read(Program *program);
+[[nodiscard]] int program_read(Program *program);
 
 /* Free a program; if it is running it is killed. Takes NULL; returns NULL. */
 Program *program_free(Program *program);

@@ -30,8 +30,8 @@
 enum {
         STREAM_READ_MIN_BYTES = 512, /* small, so that the buffer fits into gaps in the heap */
         STREAM_READ_MAX_BYTES = 256 * 1024, /* per turn: a busy peer must not starve the others */
-        SILENCE_MAX_US = 250 * US_PER_MS,   /* wait before also trying the next address */
 };
+constexpr uint64_t SILENCE_MAX_US = 250 * US_PER_MS; /* wait before also trying the next address */
 
 typedef struct Dial Dial;
 

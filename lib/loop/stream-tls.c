@@ -93,7 +93,7 @@ static void tls_on_timer(LoopTimer *timer) {
         TlsStream *tls = container_of(timer, TlsStream, head.timer);
 
         if (tls->head.state == STREAM_HANDSHAKE)
-                (void)diag_set(
+                diag_set(
                         &tls->explanation, 0,
                         tls->is_server
                                 ? "it connected, but did not complete the TLS handshake in time"
@@ -198,20 +198,18 @@ static void tls_on_closed(TlsStream *tls) {
         int error = stream_error(tls->head.socket);
 
         if (tls->head.state == STREAM_HANDSHAKE) {
-                (void)diag_set(&tls->explanation, 0, "%s", explain_early_end(tls));
+                diag_set(&tls->explanation, 0, "%s", explain_early_end(tls));
                 error = error < 0 ? error : -EPROTO;
         } else if (tls->head.state == STREAM_OPEN && !tls->has_read && !tls->is_server) {
-                (void)diag_set(
+                diag_set(
                         &tls->explanation, 0,
                         "it ended the connection right after the TLS handshake; it may want another client certificate");
         }
         stream_end(&tls->head, error);
 }
 
-static void tls_on_socket(Stream *socket, StreamEvent event, void *userdata) {
+static void tls_on_socket(Stream *, StreamEvent event, void *userdata) {
         TlsStream *tls = tls_of(userdata);
-
-        (void)socket;
 
         if (tls->head.state == STREAM_ENDED || tls->head.error < 0)
                 return;

@@ -34,31 +34,33 @@ typedef struct StreamTlsServer {
  * STREAM_CONNECTED comes once the server has proven to be `host`: the configured name or address. Any
  * failure before, including a missing file or module, is a STREAM_CLOSED, and stream_explanation()
  * gives the cause. Returns 0, -ENOMEM, or -EINVAL (no address). */
-int stream_connect_tls(Stream **ret_stream, Loop *loop, const char *host,
-                       const AddressList *addresses, const StreamTls *options, uint64_t timeout_us,
-                       StreamFn fn, void *userdata);
+[[nodiscard]] int stream_connect_tls(Stream **ret_stream, Loop *loop, const char *host,
+                                     const AddressList *addresses, const StreamTls *options,
+                                     uint64_t timeout_us, StreamFn fn, void *userdata);
 
 /* Do the handshake as a server, on a connected socket, within `timeout_us`; takes the descriptor,
  * also on error. STREAM_CONNECTED comes once the client has authenticated, if it has to. Any
  * failure is a STREAM_CLOSED, and stream_explanation() gives the cause. Returns 0 or a negative
  * errno. */
-int stream_accept_tls(Stream **ret_stream, Loop *loop, int fd, const StreamTlsServer *options,
-                      uint64_t timeout_us, StreamFn fn, void *userdata);
+[[nodiscard]] int stream_accept_tls(Stream **ret_stream, Loop *loop, int fd,
+                                    const StreamTlsServer *options, uint64_t timeout_us,
+                                    StreamFn fn, void *userdata);
 
 /* Check that a server can use these options with the files as they are. Returns 0, or a negative
  * errno with a message. */
-int stream_tls_server_check(const StreamTlsServer *options, Diag *diag);
+[[nodiscard]] int stream_tls_server_check(const StreamTlsServer *options, Diag *diag);
 
 /* Read the peer's identity from its certificate. The stream must be connected. Returns as
  * TlsEngine.holder. */
-int stream_tls_holder(const Stream *stream, TlsHolder *ret_holder, Diag *diag);
+[[nodiscard]] int stream_tls_holder(const Stream *stream, TlsHolder *ret_holder, Diag *diag);
 
 /* Write the fingerprint of the peer's key, as TlsEngine.fingerprint. The stream must be connected. */
-int stream_tls_fingerprint(const Stream *stream, char ret_text[static TLS_FINGERPRINT_BYTES]);
+[[nodiscard]] int stream_tls_fingerprint(const Stream *stream,
+                                         char ret_text[static TLS_FINGERPRINT_BYTES]);
 
 /* Read when the certificates in a PEM file expire. Returns 0, -ENOMEM, or a negative errno with a
  * message. */
-int stream_tls_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);
+[[nodiscard]] int stream_tls_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);
 
 /* How often this process has begun a handshake or read certificates. Wraps around. */
 unsigned stream_tls_uses(void);

@@ -28,12 +28,13 @@ typedef void (*StreamFn)(Stream *stream, StreamEvent event, void *userdata);
 /* Connect to a TCP port at the first of these addresses that answers. `timeout_us` bounds
  * the whole attempt. To connect to a name, look it up first (lookup.h). Returns 0, -ENOMEM, or
  * -EINVAL (no address); failing to connect is a STREAM_CLOSED. */
-int stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList *addresses,
-                       uint64_t timeout_us, StreamFn fn, void *userdata);
+[[nodiscard]] int stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList *addresses,
+                                     uint64_t timeout_us, StreamFn fn, void *userdata);
 
 /* Make a stream over a connected socket; takes the descriptor, also on error. Returns 0, -ENOMEM,
  * or -EINVAL or -EBADF if the descriptor cannot be used. */
-int stream_from_fd(Stream **ret_stream, Loop *loop, int fd, StreamFn fn, void *userdata);
+[[nodiscard]] int stream_from_fd(Stream **ret_stream, Loop *loop, int fd, StreamFn fn,
+                                 void *userdata);
 
 /* Close at once and free. Queued output is dropped, and no callback follows. Takes NULL; returns
  * NULL. */
@@ -53,7 +54,7 @@ void stream_pause(Stream *stream, bool is_paused);
 
 /* Queue a copy of the bytes for sending. Returns 0, -ENOMEM, or -ENOTCONN if nothing can be sent any
  * more. The queue has no limit: the owner must check stream_queued_bytes(). */
-int stream_write(Stream *stream, const void *bytes, size_t n_bytes);
+[[nodiscard]] int stream_write(Stream *stream, const void *bytes, size_t n_bytes);
 
 /* How many queued bytes the kernel has not taken yet. */
 size_t stream_queued_bytes(const Stream *stream);
@@ -61,7 +62,7 @@ size_t stream_queued_bytes(const Stream *stream);
 /* Why the stream ended: 0 if the peer closed it, else a negative errno: -ETIMEDOUT if connecting
  * took too long, the error of the last address if all have failed (-ECONNREFUSED, -EHOSTUNREACH,
  * -EMFILE...), or the error that broke the connection. */
-int stream_error(const Stream *stream);
+[[nodiscard]] int stream_error(const Stream *stream);
 
 /* The peer's address. Returns false unless the stream runs over TCP. */
 bool stream_peer(const Stream *stream, Address *ret_address);

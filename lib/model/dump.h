@@ -48,4 +48,4 @@ typedef struct Dump {
 
 /* Append the dump as one line without a newline. Errors as buf_append(), in which case `out` is
  * unchanged. */
-int dump_encode(const Dump *dump, Buf *out);
+[[nodiscard]] int dump_encode(const Dump *dump, Buf *out);

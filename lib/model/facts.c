@@ -132,13 +132,12 @@ static const Field numbers[] = {
         { "since", MEMBER(UnitFacts, since_s) },
 };
 
-static int facts_read(const json_t *object, const char *key, void *value, Diag *diag) {
+static int facts_read(const json_t *object, const char *, void *value, Diag *diag) {
         const char *word;
         UnitFacts *facts = value;
         bool is_unprepared = false;
         int r = json_in_get_string(object, "result", &word, diag);
 
-        (void)key;
         r = r ?: json_in_get_bool(object, "unprepared", &is_unprepared, diag);
         facts->is_unprepared = is_unprepared;
         facts->result = unit_result_from_string(word);
@@ -147,10 +146,9 @@ static int facts_read(const json_t *object, const char *key, void *value, Diag *
         return r;
 }
 
-static void facts_write(JsonOut *out, const char *key, const void *value) {
+static void facts_write(JsonOut *out, const char *, const void *value) {
         const UnitFacts *facts = value;
 
-        (void)key;
         json_out_string(out, "result", unit_result_to_string(facts->result));
         for (size_t i = 0; i < ELEMENTSOF(numbers); i++)
                 field_write(&numbers[i], NULL, facts, out);

@@ -15,4 +15,4 @@ typedef struct ImageCheck {
 
 /* Read it into a zeroed struct, whose command the caller frees in any case. Returns 0, -ENOMEM or
  * -EBADMSG. */
-int image_check_parse(const char *json, size_t n_bytes, ImageCheck *ret_check);
+[[nodiscard]] int image_check_parse(const char *json, size_t n_bytes, ImageCheck *ret_check);

@@ -48,4 +48,4 @@ const char *feature_name(Feature feature);
 Feature feature_of_content(const UnitFile *file);
 
 /* For a client whose server lacks the feature: set the message, and return -EOPNOTSUPP. */
-int feature_unsupported(Feature feature, Diag *diag);
+[[nodiscard]] int feature_unsupported(Feature feature, Diag *diag);

@@ -24,20 +24,20 @@ typedef struct Metadata {
 void metadata_done(Metadata *metadata);
 
 /* Set a key, replacing any earlier value. Copies both strings. Returns 0 or -ENOMEM. */
-int metadata_set(Metadata *metadata, const char *key, const char *value);
+[[nodiscard]] int metadata_set(Metadata *metadata, const char *key, const char *value);
 
 /* Returns the value of a key, or NULL. Borrowed. */
 const char *metadata_get(const Metadata *metadata, const char *key);
 
 /* Merge `over` over `base` into `ret_merged`; tombstones in `over` remove keys. Returns 0 or
  * -ENOMEM. */
-int metadata_merge(const Metadata *base, const Metadata *over, Metadata *ret_merged);
+[[nodiscard]] int metadata_merge(const Metadata *base, const Metadata *over, Metadata *ret_merged);
 
 /* Do both have the same keys, with the same values? */
 bool metadata_equal(const Metadata *a, const Metadata *b);
 
 /* Copy. Returns 0 or -ENOMEM. */
-int metadata_copy(const Metadata *metadata, Metadata *ret_copy);
+[[nodiscard]] int metadata_copy(const Metadata *metadata, Metadata *ret_copy);
 
 /* The first key in MachineMetadata= that this metadata does not satisfy, or NULL. Of several "="
  * comparisons for one key, one must hold; every other comparison must hold (rule 5.2 of
@@ -47,4 +47,4 @@ const char *metadata_unmet_key(const Metadata *metadata, const Requirements *req
 /* Parse the configuration's "k=v,k=v" (section 8 of tests/compatibility.md). Keys and values are
  * trimmed, the last of duplicate keys wins, and a value may contain '='. A pair without '=' is an
  * error, and `diag` names it. Returns 0, -EINVAL or -ENOMEM. */
-int metadata_parse(const char *text, Metadata *ret_metadata, Diag *diag);
+[[nodiscard]] int metadata_parse(const char *text, Metadata *ret_metadata, Diag *diag);

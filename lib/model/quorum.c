@@ -107,11 +107,11 @@ static Others count_others(const Quorum *quorum, const QuorumMember *going, Quor
 
 static QuorumVerdict refuse_as_too_few(const Others *others, QuorumAction action, Diag *diag) {
         if (action == QUORUM_REMOVE)
-                (void)diag_set(
+                diag_set(
                         diag, -EPERM,
                         "it is the last member of the store, without which there is no cluster; add another one first, with 'fleetd join --store'");
         else
-                (void)diag_set(
+                diag_set(
                         diag, -EPERM,
                         "it is %s of the store, which has no quorum without it; add members with 'fleetd join --store' until there are three, or accept the outage: drain it, and reboot it by hand",
                         others->n_voters == 0 ? "the only member" : "one of two members");
@@ -134,12 +134,11 @@ QuorumVerdict quorum_decide(const Quorum *quorum, const char *machine, QuorumAct
         if (others.n_voters < n_needed)
                 return refuse_as_too_few(&others, action, diag);
         if (others.awaited && others.n_voters - others.n_lost >= n_needed) {
-                (void)diag_set(
-                        diag, -EAGAIN, "the store needs it for its quorum while member %s %s",
-                        quorum_member_name(others.awaited), quorum_member_trouble(others.awaited));
+                diag_set(diag, -EAGAIN, "the store needs it for its quorum while member %s %s",
+                         quorum_member_name(others.awaited), quorum_member_trouble(others.awaited));
                 return QUORUM_LATER;
         }
-        (void)diag_set(
+        diag_set(
                 diag, -EPERM,
                 "the store would lose its quorum, because member %s is down; bring that one back first, or replace it with 'fleetctl remove' and 'fleetd join --store'",
                 others.lost ? quorum_member_name(others.lost) : "-");

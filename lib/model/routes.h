@@ -29,11 +29,11 @@ typedef struct Routes {
 void routes_done(Routes *routes);
 
 /* Add copies of the claims. Returns 0 or -ENOMEM. */
-int routes_add(Routes *routes, const DomainClaims *claims, RouteSource source);
+[[nodiscard]] int routes_add(Routes *routes, const DomainClaims *claims, RouteSource source);
 
 /* Append the routes, sorted by unit, and otherwise in the order in which they were added. Returns 0 or
  * -ENOMEM. */
-int routes_list(const Routes *routes, DomainClaims *list);
+[[nodiscard]] int routes_list(const Routes *routes, DomainClaims *list);
 
 /* The domain that would get the requests for `domain` if nobody claimed that: the one with the next
  * shorter path, or else a wildcard. Borrowed; NULL if there is none. */

@@ -30,7 +30,7 @@ typedef struct Usages {
 DECLARE_ENTITY(Usages, usages)
 
 /* Append a copy. Returns 0 or -ENOMEM. */
-int usages_add(Usages *usages, Usage usage);
+[[nodiscard]] int usages_add(Usages *usages, Usage usage);
 
 /* Sort by unit, whole machines first, then by machine. */
 void usages_sort(Usages *usages);

@@ -34,9 +34,7 @@ static int check_server(X509_STORE_CTX *verification, void *pin) {
 }
 
 /* Accept any client here. The caller checks it later, when a refusal can include the reason. */
-static int admit_client(X509_STORE_CTX *verification, void *userdata) {
-        (void)verification;
-        (void)userdata;
+static int admit_client(X509_STORE_CTX *, void *) {
         return 1;
 }
 

@@ -16,14 +16,15 @@ typedef struct PkiChannel PkiChannel;
 
 /* Create the settings of one side, for any number of channels: a client if `pin` is given, else a
  * server. The arguments are copied. Returns 0, -ENOMEM or -EBADMSG. */
-int pki_side_new(PkiSide **ret_side, const char *key, const char *certificate, const char *pin);
+[[nodiscard]] int pki_side_new(PkiSide **ret_side, const char *key, const char *certificate,
+                               const char *pin);
 
 /* Free the settings; a server's channels stay usable. Accepts NULL; returns NULL. */
 PkiSide *pki_side_free(PkiSide *side);
 DEFINE_CLEANUP(PkiSide, pki_side_free)
 
 /* Begin a connection. Takes ownership of `fd`, even on error. Returns 0 or -ENOMEM. */
-int pki_channel_new(PkiChannel **ret_channel, const PkiSide *side, int fd);
+[[nodiscard]] int pki_channel_new(PkiChannel **ret_channel, const PkiSide *side, int fd);
 
 /* Close and free the channel. Accepts NULL; returns NULL. */
 PkiChannel *pki_channel_free(PkiChannel *channel);
@@ -32,8 +33,8 @@ DEFINE_CLEANUP(PkiChannel, pki_channel_free)
 /* Send or receive a message; the first call also does the handshake. They return 0 when done; POLLIN
  * or POLLOUT to be called again when the socket is ready; -ENOKEY if the server lacks the pinned key;
  * -EPROTO if the peer does not speak TLS 1.3; -ECONNRESET; or an error of pki_message_feed(). */
-int pki_channel_send(PkiChannel *channel, const PkiMessage *message);
-int pki_channel_receive(PkiChannel *channel, PkiMessage *message, size_t max_bytes);
+[[nodiscard]] int pki_channel_send(PkiChannel *channel, const PkiMessage *message);
+[[nodiscard]] int pki_channel_receive(PkiChannel *channel, PkiMessage *message, size_t max_bytes);
 
 /* Get the peer's certificate; the handshake proved that the peer has its key. Returns 0 or -ENOMEM. */
-int pki_channel_peer(const PkiChannel *channel, char **ret_certificate);
+[[nodiscard]] int pki_channel_peer(const PkiChannel *channel, char **ret_certificate);

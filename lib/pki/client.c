@@ -14,11 +14,9 @@
 #include "lib/pki/channel.h"
 #include "lib/pki/sign.h"
 
-enum {
-        ATTEMPT_US = 20 * US_PER_S,
-        CONNECT_US = 5 * US_PER_S,
-        PAUSE_MS = 1000, /* the pause between rounds is random, from this to twice this */
-};
+enum { PAUSE_MS = 1000 }; /* the pause between rounds is random, from this to twice this */
+constexpr uint64_t ATTEMPT_US = 20 * US_PER_S;
+constexpr uint64_t CONNECT_US = 5 * US_PER_S;
 
 /* What all attempts share. */
 typedef struct Client {
@@ -155,8 +153,8 @@ static int choose_hosts(PkiGrant *grant, const Server *server, const char *given
 
 /* Reports the authority's message, masking control characters because it may go to a terminal. */
 static int pass_on(const Server *server, int code, const char *message, Diag *diag) {
-        (void)diag_set(diag, code, "the authority at %s %s: %s", server->text,
-                       code == -EAGAIN ? "cannot answer now" : "refuses", message);
+        diag_set(diag, code, "the authority at %s %s: %s", server->text,
+                 code == -EAGAIN ? "cannot answer now" : "refuses", message);
         if (diag)
                 text_mask(diag->message);
         return code;
@@ -250,7 +248,7 @@ static int ask_server(const Client *client, const char *text, PkiGrant *grant, D
         r = -EAGAIN;
         error = getaddrinfo(server.host, port, &hints, &found);
         if (error != 0)
-                (void)diag_set(diag, r, "cannot resolve %s: %s", server.host, gai_strerror(error));
+                diag_set(diag, r, "cannot resolve %s: %s", server.host, gai_strerror(error));
         for (const struct addrinfo *to = found; to && is_open(r); to = to->ai_next) {
                 pki_grant_done(grant);
                 (void)address_format(to->ai_addr, server.address);

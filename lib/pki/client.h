@@ -60,11 +60,12 @@ void pki_grant_done(PkiGrant *grant);
  * key is revoked; -ENOTUNIQ for `is_new`; -EKEYREJECTED if the authority refuses for another reason;
  * -ETIME if the clocks differ too much; -EAGAIN if no authority could be reached or answer; -EBADMSG;
  * -ENOMEM. */
-int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag);
+[[nodiscard]] int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag);
 
 /* Split HOST, HOST:PORT, IPV6 or [IPV6]:PORT; the caller frees the host. The default is PKI_PORT;
  * `ret_port` may be NULL. Returns 0, or -ENOMEM or -EINVAL with a message. */
-int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Diag *diag);
+[[nodiscard]] int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port,
+                                    Diag *diag);
 
 /* Append HOST:PORT, with brackets for IPv6, unless the list has it. Returns 0 or -ENOMEM. */
-int pki_address_add(StrList *list, const char *host, uint16_t port);
+[[nodiscard]] int pki_address_add(StrList *list, const char *host, uint16_t port);

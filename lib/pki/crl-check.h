@@ -23,13 +23,14 @@ void crls_done(Crls *crls);
 
 /* Read the `n_bytes` of a CA file, which a NUL follows. Returns 0, -ENOMEM, or -EBADMSG if a CRL is
  * damaged. */
-int crls_parse(const char *file, size_t n_bytes, Crls *ret_crls);
+[[nodiscard]] int crls_parse(const char *file, size_t n_bytes, Crls *ret_crls);
 
 /* Append the CRLs of such a file to `next`, the file for `authority` that replaces it; but none if it
  * has only other authorities. A damaged CRL beside `authority` leaves an empty one, so `next` admits
  * nobody either. Returns 0, an error of buf_append(), or -EBADMSG if `authority` is damaged. */
-int crls_carry_over(const char *file, size_t n_bytes, const char *authority, Buf *next);
+[[nodiscard]] int crls_carry_over(const char *file, size_t n_bytes, const char *authority,
+                                  Buf *next);
 
 /* Check a certificate in PEM form. Returns 0, -ENOMEM, -EBADMSG, or -EKEYREVOKED if a CRL lists the
  * certificate, or lists one of the file's authorities in its chain. */
-int crls_check(const Crls *crls, const char *pem);
+[[nodiscard]] int crls_check(const Crls *crls, const char *pem);

@@ -36,11 +36,12 @@ void pki_secret_freep(char **text);
 bool pki_secret_equals(const char *a, const char *b);
 
 /* Make a private key. Returns 0 or -ENOMEM. */
-int pki_key_new(char **ret_key);
+[[nodiscard]] int pki_key_new(char **ret_key);
 
 /* The fingerprint of a private key: the SHA-256 of its public key in DER. Returns 0, or -EBADMSG if the
  * text holds no P-256 key. */
-int pki_key_fingerprint(const char *key, char ret_fingerprint[static PKI_DIGEST_BYTES]);
+[[nodiscard]] int pki_key_fingerprint(const char *key,
+                                      char ret_fingerprint[static PKI_DIGEST_BYTES]);
 
 /* What a certificate says. Times are seconds since 1970. */
 typedef struct PkiCertificate {
@@ -52,29 +53,30 @@ typedef struct PkiCertificate {
 
 /* Read the first certificate in `text`, without verifying it. Returns 0, or -EBADMSG, also if its
  * key is not P-256. */
-int pki_certificate_read(const char *text, PkiCertificate *ret_certificate);
+[[nodiscard]] int pki_certificate_read(const char *text, PkiCertificate *ret_certificate);
 
 /* Append the addresses and host names of the first certificate in `text`. Returns 0, -EBADMSG,
  * -ENOMEM. */
-int pki_certificate_hosts(const char *text, StrList *hosts);
+[[nodiscard]] int pki_certificate_hosts(const char *text, StrList *hosts);
 
 /* The time at which the certificate is due for renewal: after a third of its lifetime. */
 uint64_t pki_certificate_due_s(const PkiCertificate *certificate);
 
 /* Check that one of `authorities` has signed the first certificate in `text`, and that it is valid at
  * `now_s`. Returns 0, -EKEYEXPIRED, -ETIME if it is not valid yet, or -EKEYREJECTED. */
-int pki_certificate_verify(const char *text, const char *authorities, uint64_t now_s);
+[[nodiscard]] int pki_certificate_verify(const char *text, const char *authorities, uint64_t now_s);
 
 /* Files of keys and certificates. A write is atomic, and survives a power cut. */
 
 /* Read `directory`/`name`; the caller frees the text. Returns 0, or a negative errno with a message. */
-int pki_file_read(const char *directory, const char *name, char **ret_text, Diag *diag);
+[[nodiscard]] int pki_file_read(const char *directory, const char *name, char **ret_text,
+                                Diag *diag);
 
 /* Create or replace `directory`/`name`, unless it has this text already. Missing directories are
  * made, with mode 0700. Returns 0, or a negative errno with a message. */
-int pki_file_write(const char *directory, const char *name, const char *text, mode_t mode,
-                   Diag *diag);
+[[nodiscard]] int pki_file_write(const char *directory, const char *name, const char *text,
+                                 mode_t mode, Diag *diag);
 
 /* Read the private key in that file; if there is no file, make a key and write it. A repeated
  * request to the authority thus uses the same key. Returns as pki_file_write(). */
-int pki_file_key(const char *directory, const char *name, char **ret_key, Diag *diag);
+[[nodiscard]] int pki_file_key(const char *directory, const char *name, char **ret_key, Diag *diag);

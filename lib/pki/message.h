@@ -31,10 +31,11 @@ void pki_message_add_all(PkiMessage *message, const char *name, const StrList *v
 
 /* Add received bytes to the message. Returns 1 once the message is complete, 0 if more must follow,
  * -ENOMEM, or -EMSGSIZE if it exceeds `max_bytes`. */
-int pki_message_feed(PkiMessage *message, const void *bytes, size_t n_bytes, size_t max_bytes);
+[[nodiscard]] int pki_message_feed(PkiMessage *message, const void *bytes, size_t n_bytes,
+                                   size_t max_bytes);
 
 /* The first value of that name, borrowed; or NULL. */
 const char *pki_message_get(const PkiMessage *message, const char *name);
 
 /* Append all values of that name. Returns 0 or -ENOMEM. */
-int pki_message_get_all(const PkiMessage *message, const char *name, StrList *values);
+[[nodiscard]] int pki_message_get_all(const PkiMessage *message, const char *name, StrList *values);

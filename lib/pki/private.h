@@ -17,7 +17,7 @@ EVP_PKEY *pki_parse_key(const char *text);
 X509 *pki_parse_certificate(const char *text);
 
 /* Write a key, a certificate or both as PEM; either may be NULL. Returns 0 or -ENOMEM. */
-int pki_print(const EVP_PKEY *key, const X509 *certificate, char **ret_text);
+[[nodiscard]] int pki_print(const EVP_PKEY *key, const X509 *certificate, char **ret_text);
 
 /* The fingerprint of a public key. False if `key` is NULL or not P-256. */
 bool pki_fingerprint(const EVP_PKEY *key, char ret_fingerprint[static PKI_DIGEST_BYTES]);

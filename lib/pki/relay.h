@@ -11,8 +11,8 @@ typedef struct PkiRelay PkiRelay;
 
 /* Load this machine's certificate and key, of any type. Returns 0, or a negative errno with a
  * message. */
-int pki_relay_new(PkiRelay **ret_relay, const char *certificate_path, const char *key_path,
-                  Diag *diag);
+[[nodiscard]] int pki_relay_new(PkiRelay **ret_relay, const char *certificate_path,
+                                const char *key_path, Diag *diag);
 
 /* Free it, without closing any descriptor. Accepts NULL; returns NULL. */
 PkiRelay *pki_relay_free(PkiRelay *relay);
@@ -22,7 +22,7 @@ DEFINE_CLEANUP(PkiRelay, pki_relay_free)
 const char *pki_relay_digest(const PkiRelay *relay);
 
 /* Do the handshake on a connected, blocking socket; once. Returns 0, -ENOMEM or -EKEYREJECTED. */
-int pki_relay_open(PkiRelay *relay, int fd, bool is_server, const char *peer_digest);
+[[nodiscard]] int pki_relay_open(PkiRelay *relay, int fd, bool is_server, const char *peer_digest);
 
 /* Send what `in` gives, and write to `out` what arrives, until either ends. Returns 0 or -EIO. */
-int pki_relay_run(PkiRelay *relay, int in, int out);
+[[nodiscard]] int pki_relay_run(PkiRelay *relay, int in, int out);

@@ -14,15 +14,15 @@
 
 /* Make an authority, named after its `holders`: "machines", "people" or "peers". Returns 0 or
  * -ENOMEM. */
-int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority);
+[[nodiscard]] int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority);
 
 /* Extract the authority's certificate, without the private key. Returns 0, -EBADMSG or -ENOMEM. */
-int pki_authority_certificate(const char *authority, char **ret_certificate);
+[[nodiscard]] int pki_authority_certificate(const char *authority, char **ret_certificate);
 
 /* Sign the key of `authority` with the authority `former`, so that peers who trust only `former` accept
  * what `authority` signs. Returns as pki_sign(). */
-int pki_authority_cross_sign(const char *former, const char *authority, uint64_t now_s,
-                             char **ret_certificate);
+[[nodiscard]] int pki_authority_cross_sign(const char *former, const char *authority,
+                                           uint64_t now_s, char **ret_certificate);
 
 /* The contents of a new certificate. All pointers are borrowed. */
 typedef struct PkiSubject {
@@ -37,11 +37,11 @@ typedef struct PkiSubject {
 
 /* Sign a certificate. Returns 0, -ENOMEM, -EBADMSG for a bad authority or holder, or -EINVAL for a
  * bad name or host. */
-int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
-             char **ret_certificate);
+[[nodiscard]] int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
+                           char **ret_certificate);
 
 /* Make a self-signed certificate, only to present `key` in a handshake. Returns as pki_sign(). */
-int pki_self_sign(const char *key, char **ret_certificate);
+[[nodiscard]] int pki_self_sign(const char *key, char **ret_certificate);
 
 /* Does `name` consist of 1 to 64 letters, digits or "._@-", the first a letter or digit? */
 bool pki_name_is_valid(const char *name);
@@ -55,4 +55,5 @@ bool pki_host_is_valid(const char *host);
  * fleet revokes keys, and a CRL names serial numbers. So the serial number of a machine's
  * certificate is the start of its key's fingerprint: one entry covers every certificate that the
  * key ever got. */
-int pki_crl_sign(const char *authority, const StrList *fingerprints, uint64_t now_s, Buf *out);
+[[nodiscard]] int pki_crl_sign(const char *authority, const StrList *fingerprints, uint64_t now_s,
+                               Buf *out);

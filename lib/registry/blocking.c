@@ -7,12 +7,12 @@
 #include "lib/registry/private.h"
 
 enum {
-        WRITE_TIMEOUT_US = 10 * US_PER_S, /* removing all records can take long */
         TRIES_MAX = 5,
         PAGE_KEYS = 1000,
         BATCH_OPS = 100,
         BATCH_BYTES = 1000 * 1000,
 };
+constexpr uint64_t WRITE_TIMEOUT_US = 10 * US_PER_S; /* removing all records can take long */
 
 /* A request and its result. */
 typedef struct Wait {

@@ -28,7 +28,7 @@ typedef struct BlockingStore {
 
 /* Set up for the records below `prefix`. Returns 0, or a negative errno without a message. In
  * either case the caller has to call blocking_done(). */
-int blocking_init(BlockingStore *store, const char *prefix);
+[[nodiscard]] int blocking_init(BlockingStore *store, const char *prefix);
 
 /* Free the members. */
 void blocking_done(BlockingStore *store);
@@ -40,47 +40,50 @@ typedef int (*BlockingRecordFn)(const Record *record, void *userdata);
 
 /* Call `take` for each key below the prefix, as of `revision` (0 = now). After each page, call
  * `then` unless it is NULL. Unlike `take`, it may make requests. */
-int blocking_list(BlockingStore *store, int64_t revision, bool keys_only, BlockingKeyFn take,
-                  int (*then)(void *userdata, Diag *diag), void *userdata, Diag *diag);
+[[nodiscard]] int blocking_list(BlockingStore *store, int64_t revision, bool keys_only,
+                                BlockingKeyFn take, int (*then)(void *userdata, Diag *diag),
+                                void *userdata, Diag *diag);
 
 /* Call `take` for each record of a kind, bad ones included. */
-int blocking_read(BlockingStore *store, RecordKind kind, BlockingRecordFn take, void *userdata,
-                  Diag *diag);
+[[nodiscard]] int blocking_read(BlockingStore *store, RecordKind kind, BlockingRecordFn take,
+                                void *userdata, Diag *diag);
 
 /* Does the range contain any key? */
-int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret_has, Diag *diag);
+[[nodiscard]] int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret_has,
+                               Diag *diag);
 
 /* Queue a copy of a key and its value. Returns 0 or -ENOMEM, without a message. */
-int blocking_queue(BlockingStore *store, StoreBytes key, StoreBytes value, int64_t lease);
+[[nodiscard]] int blocking_queue(BlockingStore *store, StoreBytes key, StoreBytes value,
+                                 int64_t lease);
 
 /* Like blocking_queue(), for a record with a schema. `rest` is the key after the kind's prefix. */
-int blocking_queue_record(BlockingStore *store, RecordKind kind, const char *rest,
-                          const void *value);
+[[nodiscard]] int blocking_queue_record(BlockingStore *store, RecordKind kind, const char *rest,
+                                        const void *value);
 
 /* Write and empty the queue, in as many transactions as it takes. No key may be queued twice. Each
  * transaction has the comparison blocking_still_closed(), so one that arrives late changes nothing.
  * Returns -EBUSY if the comparison fails. */
-int blocking_flush(BlockingStore *store, Diag *diag);
+[[nodiscard]] int blocking_flush(BlockingStore *store, Diag *diag);
 
 /* Make sure that the lease exists with its full TTL; an earlier attempt may have granted it. */
-int blocking_grant(BlockingStore *store, int64_t lease, int64_t ttl_s, Diag *diag);
+[[nodiscard]] int blocking_grant(BlockingStore *store, int64_t lease, int64_t ttl_s, Diag *diag);
 
 /* Read whether and why the store is closed, into `why_closed` and `closed_at`. */
-int blocking_read_closed(BlockingStore *store, Diag *diag);
+[[nodiscard]] int blocking_read_closed(BlockingStore *store, Diag *diag);
 
 /* Close the store with `txn`, whose operations are `ops`. This function fills in ops[0], which writes
  * the record `closed`. The comparisons must be ones that no longer hold once the transaction is
  * written. Returns -EAGAIN without a message if a comparison fails. */
-int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops, const char *why,
-                        Diag *diag);
+[[nodiscard]] int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops,
+                                      const char *why, Diag *diag);
 
 /* Close the store, and remove the leader's record, which ends the leader's right to write. Returns
  * -EBUSY if the store was opened or closed since blocking_read_closed(). */
-int blocking_close(BlockingStore *store, const char *why, Diag *diag);
+[[nodiscard]] int blocking_close(BlockingStore *store, const char *why, Diag *diag);
 
 /* Open the store, if the record `closed` still has the revision `closed_at`. Otherwise succeed without
  * a change. */
-int blocking_reopen(BlockingStore *store, Diag *diag);
+[[nodiscard]] int blocking_reopen(BlockingStore *store, Diag *diag);
 
 /* Returns a comparison that holds while the record `closed` has the revision `closed_at` (0 = the store
  * is still open). It borrows from `store`. */

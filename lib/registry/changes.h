@@ -31,8 +31,8 @@ struct RegistryChanges {
 };
 
 /* Report the changes after `revision`, from the loop. Returns 0, -ENOMEM or -ESHUTDOWN. */
-int registry_changes_start(Registry *registry, RegistryChanges *changes, int64_t revision,
-                           const RegistryChangesFns *fns);
+[[nodiscard]] int registry_changes_start(Registry *registry, RegistryChanges *changes,
+                                         int64_t revision, const RegistryChangesFns *fns);
 
 /* Stop the reports; no callback follows. Does nothing if they are stopped. */
 void registry_changes_stop(RegistryChanges *changes);

@@ -40,13 +40,13 @@
 
 enum {
         FOLLOW_BEHIND_MAX = 1000, /* in revisions; further behind, listing again beats watching */
-        FOLLOW_HELD_UP_US = 10 * US_PER_S,
-        FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS,
-        FOLLOW_BACKOFF_MAX_US = 2 * US_PER_S,
         /* For each page, etcd walks the index of all keys that follow. So after the first page, which
-         * shows how large the records are, pages get about this size. */
+ * shows how large the records are, pages get about this size. */
         FOLLOW_PAGE_BYTES = 8 * 1024 * 1024,
 };
+constexpr uint64_t FOLLOW_HELD_UP_US = 10 * US_PER_S;
+constexpr uint64_t FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS;
+constexpr uint64_t FOLLOW_BACKOFF_MAX_US = 2 * US_PER_S;
 
 /* One page being read. */
 typedef struct FollowPage {

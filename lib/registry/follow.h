@@ -117,8 +117,9 @@ typedef struct RegistryFollowKey {
 /* Watch one or more keys. All are listed at one revision, in pages and in the given
  * order, then watched from the next revision. If the store is unreachable, the watcher retries.
  * Returns 0, -ENOMEM, or -ENOBUFS if a key is too long to exist. */
-int registry_follow_start(Registry *registry, RegistryFollow *follow, const RegistryFollowKey *keys,
-                          size_t n_keys, const RegistryFollowFns *fns);
+[[nodiscard]] int registry_follow_start(Registry *registry, RegistryFollow *follow,
+                                        const RegistryFollowKey *keys, size_t n_keys,
+                                        const RegistryFollowFns *fns);
 
 /* Drop the position and list again, from the next turn. A watcher with at most STORE_PAGE_KEYS records
  * also does this by itself after the store has reconnected (REGISTRY_REFRESH_US). */

@@ -225,8 +225,7 @@ static int write_origin(Migration *copy, Diag *diag) {
 
 /* Finishing */
 
-static int take_count(const StoreKv *kv, void *userdata) {
-        (void)kv;
+static int take_count(const StoreKv *, void *userdata) {
         ((Migration *)userdata)->n_in_target++;
         return 0;
 }

@@ -42,9 +42,10 @@ typedef struct RegistryMigrateReport {
  *
  *   -EEXIST   the target is not empty
  *   -EBUSY    machines are members of the target, or one of the stores is closed */
-int registry_migrate(BlockingStore *from, BlockingStore *to, const RegistryMigrateOptions *options,
-                     RegistryMigrateReport *ret_report, Diag *diag);
+[[nodiscard]] int registry_migrate(BlockingStore *from, BlockingStore *to,
+                                   const RegistryMigrateOptions *options,
+                                   RegistryMigrateReport *ret_report, Diag *diag);
 
 /* Open a closed store, whatever the reason it was closed for. Returns 0, -ENOENT if it is open, or
  * another negative errno, each with a message. */
-int registry_open_store(BlockingStore *store, Diag *diag);
+[[nodiscard]] int registry_open_store(BlockingStore *store, Diag *diag);

@@ -118,18 +118,19 @@ bool record_key_is_complete(const RecordKey *key);
 
 /* Append the encoded key. An incomplete one ends in a slash. Returns errors as buf_append()
  * does. */
-int record_key_encode(const Registry *registry, const RecordKey *key, Buf *out);
+[[nodiscard]] int record_key_encode(const Registry *registry, const RecordKey *key, Buf *out);
 
 /* Fill two empty buffers with the range of the records that `records` names; `end` stays empty for a
  * complete key. Returns errors as buf_append() does. */
-int record_key_range(const Registry *registry, const RecordKey *records, Buf *key, Buf *end);
+[[nodiscard]] int record_key_range(const Registry *registry, const RecordKey *records, Buf *key,
+                                   Buf *end);
 
 /* Like record_key_range(), for all keys that begin with the registry's prefix and `word`. `word` ends
  * in a slash or is empty. */
-int record_word_range(const Registry *registry, const char *word, Buf *key, Buf *end);
+[[nodiscard]] int record_word_range(const Registry *registry, const char *word, Buf *key, Buf *end);
 
 /* Append the first key that sorts after `key`. Returns errors as buf_append() does. */
-int record_key_append_next(Buf *out, StoreBytes key);
+[[nodiscard]] int record_key_append_next(Buf *out, StoreBytes key);
 
 /* After the registry's prefix, does `key` continue with this kind's word, such as "unit/"? */
 bool record_key_has_word(const Registry *registry, StoreBytes key, RecordKind kind);
@@ -139,14 +140,14 @@ char *record_key_printable(const StoreBytes *key);
 
 /* Decode a key and its value. The record borrows from `kv`. Returns 0, -ENOMEM, or -EBADMSG if
  * the key is not one of fleet's (already reported as bad). */
-int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool keys_only,
-                  Record *ret_record);
+[[nodiscard]] int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted,
+                                bool keys_only, Record *ret_record);
 
 /* Free what decoding allocated. */
 void record_done(Record *record);
 
 /* Map a STORE_E_* to a REGISTRY_E_*. 0 and negative errnos are returned unchanged. */
-int registry_outcome(int store_status);
+[[nodiscard]] int registry_outcome(int store_status);
 
 /* What to append to a configured key prefix so that it ends in a slash: "/" or "". */
 const char *prefix_missing_slash(const char *prefix);

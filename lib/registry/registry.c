@@ -14,11 +14,10 @@ static void on_refresh(LoopTimer *timer) {
         registry_refresh_follows(container_of(timer, Registry, refresh));
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
+static void on_connection(StoreListener *listener, bool is_connected, const char *) {
         Registry *registry = container_of(listener, Registry, connection);
         uint64_t spread_us;
 
-        (void)detail;
         restore_detect_on_connection(registry, is_connected);
         if (!is_connected) {
                 timer_clear(&registry->refresh);

@@ -35,19 +35,18 @@ enum {
 /* Text for a REGISTRY_E_* or a negative errno. Static. */
 const char *registry_outcome_to_string(int status);
 
-enum {
-        /* At least this long after the store has reconnected, short lists are read again, and the
-         * watches of long ones start again (follow.c). A watch that
-         * starts on a member of etcd 3.4 during an election may be confirmed and then never
-         * report anything (docs/internals/design-notes.md). */
-        REGISTRY_REFRESH_US = 5000 * US_PER_MS,
-        REGISTRY_REFRESH_SPREAD_US = 2500 * US_PER_MS, /* maximum random extra delay */
-};
+/* At least this long after the store has reconnected, short lists are read again, and the
+ * watches of long ones start again (follow.c). A watch that
+ * starts on a member of etcd 3.4 during an election may be confirmed and then never
+ * report anything (docs/internals/design-notes.md). */
+constexpr uint64_t REGISTRY_REFRESH_US = 5000 * US_PER_MS;
+constexpr uint64_t REGISTRY_REFRESH_SPREAD_US = 2500 * US_PER_MS; /* maximum random extra delay */
 
 /* Create a registry over a store, which is borrowed and must outlive it. `prefix` is the key
  * prefix; a missing slash at its end is added. Returns 0, -ENOMEM, or -ENOBUFS if it is longer than
  * 256 bytes including the slash. */
-int registry_new(Registry **ret_registry, Store *store, Loop *loop, const char *prefix);
+[[nodiscard]] int registry_new(Registry **ret_registry, Store *store, Loop *loop,
+                               const char *prefix);
 
 /* Free the registry. No request may be pending. Accepts NULL and returns NULL. */
 Registry *registry_free(Registry *registry);
@@ -124,7 +123,7 @@ RegistryWitness registry_witness(const Registry *registry);
 /* Trust a store only if it has the change `witness`, which an earlier run has seen, or if the
  * records were moved or restored into it since. Call this before the loop runs. Returns 0, -ENOMEM
  * or -ENOBUFS. */
-int registry_expect(Registry *registry, const RegistryWitness *witness);
+[[nodiscard]] int registry_expect(Registry *registry, const RegistryWitness *witness);
 
 /* The underlying store, for leases and its state. Borrowed. */
 Store *registry_store(const Registry *registry);
@@ -135,8 +134,8 @@ const char *registry_prefix(const Registry *registry);
 
 /* Write a complete key as text, without the prefix. Returns 0, -ENOMEM, or -ENOBUFS if it needs
  * more than `n_bytes` with its NUL. */
-int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_name,
-                      size_t n_bytes);
+[[nodiscard]] int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_name,
+                                    size_t n_bytes);
 
 /* The registry's loop. Borrowed. */
 Loop *registry_loop(const Registry *registry);
@@ -200,8 +199,8 @@ struct RegistryRead {
  * has at least one: if the limit was reached by keys that are not fleet's, reading continues
  * after them. Returns 0, -ENOMEM, -ESHUTDOWN if the store is closing, or -ENOBUFS if a key is
  * too long to exist. */
-int registry_read(Registry *registry, RegistryRead *read, const RegistryRange *range,
-                  RegistryReadDone done);
+[[nodiscard]] int registry_read(Registry *registry, RegistryRead *read, const RegistryRange *range,
+                                RegistryReadDone done);
 
 /* Cancel a read. Its callback runs with -ECANCELED. */
 void registry_read_cancel(RegistryRead *read);

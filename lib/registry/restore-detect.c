@@ -42,7 +42,8 @@
 #include "lib/registry/private.h"
 #include "lib/store/load.h"
 
-enum { CHECK_RETRY_US = 500 * US_PER_MS, EPOCH_RETRY_US = 3 * US_PER_S };
+constexpr uint64_t CHECK_RETRY_US = 500 * US_PER_MS;
+constexpr uint64_t EPOCH_RETRY_US = 3 * US_PER_S;
 
 /* The reads of a check, in their order. */
 typedef enum CheckStep {

@@ -83,7 +83,7 @@ size_t registry_write_bytes(const RegistryWrite *write);
 /* Commit the transaction. Returns 0 (started), -ENOMEM, -ESHUTDOWN if the store is closing, -E2BIG
  * for more operations than the store accepts at once (store_txn()), or the first error while
  * building. After an error, nothing was started. */
-int registry_write_commit(RegistryWrite *write, RegistryWriteDone done);
+[[nodiscard]] int registry_write_commit(RegistryWrite *write, RegistryWriteDone done);
 
 /* Move the transaction built in `from` to `write`, and zero `from`. Neither may be pending. */
 void registry_write_move(RegistryWrite *write, RegistryWrite *from);

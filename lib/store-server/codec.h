@@ -18,7 +18,8 @@ void *serve_allocate(Arena *arena, size_t n, size_t n_bytes);
 
 /* Convert a request for a range, put, deletion or transaction to a command. Returns 0, -ENOMEM, or the
  * STORE_E_* for a request that cannot be expressed as one. store_command_check() finds other faults. */
-int serve_command_of(const ProtobufCMessage *request, Arena *arena, StoreCommand *ret_command);
+[[nodiscard]] int serve_command_of(const ProtobufCMessage *request, Arena *arena,
+                                   StoreCommand *ret_command);
 
 /* Convert a key and its value to a message. */
 Etcd__KeyValue *serve_kv(Arena *arena, const StoreKv *kv);
@@ -37,4 +38,5 @@ ProtobufCMessage *serve_response(Arena *arena, const ProtobufCMessage *request,
  * each branch. For nested transactions, the longest of these three lists is subtracted from
  * `max_ops`. Adds the number of all comparisons and operations to `*n_entries`. Returns 0,
  * STORE_E_TOO_MANY, or -EBADMSG if the bytes are not a valid message. */
-int serve_scan_txn(const uint8_t *bytes, size_t n_bytes, size_t max_ops, size_t *n_entries);
+[[nodiscard]] int serve_scan_txn(const uint8_t *bytes, size_t n_bytes, size_t max_ops,
+                                 size_t *n_entries);

@@ -208,10 +208,9 @@ void serve_on_keep_alive(GrpcServerCall *call, GrpcMessage *message, void *servi
                 grpc_server_call_pause(renewals->call, true);
 }
 
-void serve_on_keep_alive_finished(GrpcServerCall *call, void *service) {
+void serve_on_keep_alive_finished(GrpcServerCall *call, void *) {
         Renewals *renewals = grpc_server_call_data(call);
 
-        (void)service;
         if (!renewals) {
                 grpc_server_call_end(call, GRPC_OK, "");
                 return;
@@ -220,10 +219,9 @@ void serve_on_keep_alive_finished(GrpcServerCall *call, void *service) {
         renewals_maybe_end(renewals);
 }
 
-void serve_on_keep_alive_gone(GrpcServerCall *call, void *service) {
+void serve_on_keep_alive_gone(GrpcServerCall *call, void *) {
         Renewals *renewals = grpc_server_call_data(call);
 
-        (void)service;
         renewals->call = NULL;
         renewals_maybe_end(renewals);
 }

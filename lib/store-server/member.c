@@ -53,13 +53,12 @@ void serve_on_members(GrpcServerCall *call, GrpcMessage *message, void *service)
 }
 
 /* There are never any alarms: the status and each request report trouble with the database file. */
-void serve_on_alarm(GrpcServerCall *call, GrpcMessage *message, void *service) {
+void serve_on_alarm(GrpcServerCall *call, GrpcMessage *message, void *) {
         _cleanup_(arena_done) Arena arena = { .max_bytes = serve_budget_bytes(message, 0) };
         const Etcd__Done response = ETCD__DONE__INIT;
         ProtobufCMessage *request;
         int r;
 
-        (void)service;
         r = etcd_message_decode(&etcd__alarm_request__descriptor, message, &arena, &request);
         free(message);
         if (r != 0)
@@ -89,11 +88,10 @@ static const struct {
         { "/", { GRPC_UNIMPLEMENTED, "the built-in store does not do this" } },
 };
 
-void serve_on_refused(GrpcServerCall *call, GrpcMessage *message, void *service) {
+void serve_on_refused(GrpcServerCall *call, GrpcMessage *message, void *) {
         const char *path = grpc_server_call_method(call)->path;
         size_t i = 0;
 
-        (void)service;
         free(message);
         while (!begins_with(path, refusals[i].prefix))
                 i++;

@@ -10,7 +10,7 @@
 #include "lib/store-server/serve.h"
 
 /* Time limit for a request in the store, as in etcd. */
-enum { SERVE_TIMEOUT_US = 7 * US_PER_S };
+constexpr uint64_t SERVE_TIMEOUT_US = 7 * US_PER_S;
 
 /* The server. */
 struct Serve {
@@ -78,7 +78,7 @@ void serve_request_free(ServeRequest *request);
 void serve_request_gone(GrpcServerCall *call, void *service);
 
 /* Send a message. Returns 0, or an error as grpc_server_call_add_message() does. */
-int serve_send(GrpcServerCall *call, const ProtobufCMessage *message);
+[[nodiscard]] int serve_send(GrpcServerCall *call, const ProtobufCMessage *message);
 
 /* Send the answer to a call and end it. A NULL `message` ends it with -ENOMEM. */
 void serve_answer(GrpcServerCall *call, const ProtobufCMessage *message);

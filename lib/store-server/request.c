@@ -213,10 +213,9 @@ void serve_request_start(ServeRequest *request, SqliteTask task) {
                 serve_request_end(request, r);
 }
 
-void serve_request_gone(GrpcServerCall *call, void *service) {
+void serve_request_gone(GrpcServerCall *call, void *) {
         ServeRequest *request = grpc_server_call_data(call);
 
-        (void)service;
         request->call = NULL;
         sqlite_request_cancel(&request->request);
 }

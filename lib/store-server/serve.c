@@ -68,8 +68,7 @@ static const GrpcMethod methods[] = {
         { "/etcdserverpb.Auth/RoleRevokePermission", true, serve_on_refused },
 };
 
-static void serve_on_trouble(const char *peer, const char *words, void *service) {
-        (void)service;
+static void serve_on_trouble(const char *peer, const char *words, void *) {
         log_line(LOG_WARNING, "Serving the store%s%s: %s", peer ? " to " : "", peer ? peer : "",
                  words);
 }
@@ -169,18 +168,16 @@ bool serve_network(const Serve *serve, char ret_address[static ADDRESS_BYTES]) {
 
 /* ---- closing: first the connections, then the store client for watches, then pending requests */
 
-static void serve_on_store_closed(Store *store, void *userdata) {
+static void serve_on_store_closed(Store *, void *userdata) {
         Serve *serve = userdata;
 
-        (void)store;
         serve->is_shut = true;
         loop_defer(serve->loop, &serve->closing);
 }
 
-static void serve_on_grpc_closed(GrpcServer *server, void *service) {
+static void serve_on_grpc_closed(GrpcServer *, void *service) {
         Serve *serve = service;
 
-        (void)server;
         store_close(serve->watched, serve_on_store_closed, serve);
 }
 

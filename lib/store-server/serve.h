@@ -49,11 +49,11 @@ typedef struct ServeAddress {
 
 /* Parse an address. Without a host it is the loopback address; "0.0.0.0" and "[::]" mean all
  * addresses. Returns 0, or -EINVAL with a message. */
-int serve_address_parse(const char *text, ServeAddress *ret_address, Diag *diag);
+[[nodiscard]] int serve_address_parse(const char *text, ServeAddress *ret_address, Diag *diag);
 
 /* Start serving a store. Returns 0, or a negative errno with a message that names the address. */
-int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOptions *options,
-              Diag *diag);
+[[nodiscard]] int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin,
+                            const ServeOptions *options, Diag *diag);
 
 /* Disconnect the clients that ServeOptions.refusal now refuses. */
 void serve_check_clients(Serve *serve);

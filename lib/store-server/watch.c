@@ -24,11 +24,11 @@
 #include "lib/store-server/private.h"
 
 enum {
-        HELD_US = 30 * US_PER_S,      /* how long a watch may wait for room */
-        PROGRESS_US = 600 * US_PER_S, /* between progress notifications, as in etcd */
-        FRAGMENT_BYTES = 2 << 20,     /* approximate size of the events in one message */
-        NO_WATCH = -1,                /* the ID in messages that concern no watch */
+        FRAGMENT_BYTES = 2 << 20, /* approximate size of the events in one message */
+        NO_WATCH = -1,            /* the ID in messages that concern no watch */
 };
+constexpr uint64_t HELD_US = 30 * US_PER_S;      /* how long a watch may wait for room */
+constexpr uint64_t PROGRESS_US = 600 * US_PER_S; /* between progress notifications, as in etcd */
 
 typedef struct WatchStream WatchStream;
 
@@ -272,10 +272,9 @@ static int watch_start(ServeWatch *w, int64_t revision) {
                                  watch_on_report);
 }
 
-void serve_on_watch_drained(GrpcServerCall *call, void *service) {
+void serve_on_watch_drained(GrpcServerCall *call, void *) {
         WatchStream *stream = grpc_server_call_data(call);
 
-        (void)service;
         timer_clear(&stream->held);
         FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node) {
                 int r = w->held_at > 0 ? watch_start(w, w->held_at) : 0;
@@ -486,7 +485,6 @@ void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service) {
 }
 
 /* As in etcd, the watches also end when the client closes its side of the stream. */
-void serve_on_watch_gone(GrpcServerCall *call, void *service) {
-        (void)service;
+void serve_on_watch_gone(GrpcServerCall *call, void *) {
         watch_stream_free(grpc_server_call_data(call));
 }

@@ -9,27 +9,28 @@
 #include "lib/store/space.h"
 
 enum {
-        QUICK_RETRY_MAX_US = 2 * US_PER_S,
         SMALL_TTL_S = 15,  /* the lease time of small clusters */
         SLOW_ANSWERS = 3,  /* a timeout allows for answers this many times as slow as the last */
         TIMEOUTS_MAX = 4,  /* a timeout grows to at most this many times its usual value */
         SPREAD_SHARE = 16, /* store_spread_us() is a timeout's extra time divided by this */
 
-        STALL_US = 3 * US_PER_S, /* so long without any answer counts as an outage */
-        HANG_US = 2 * US_PER_S,  /* and so does a timer of this daemon that is so late */
-        BEHIND_US = US_PER_S,    /* etcd refuses renewals while it is this far behind with writes */
-
         /* A writer rests for up to this many times as long as a slow write took. */
         REST_ANSWERS = 4,
-        /* In a large cluster a writer rests longer. It takes the time by which its write exceeded
-         * the round trip plus QUICK_WRITE_US, and rests for that time once per REST_TTL_US of
-         * additional lease time: 30 times with a TTL of 60 s. */
-        QUICK_WRITE_US = 50 * US_PER_MS,
-        REST_TTL_US = 1500 * US_PER_MS,
         REST_FAILURES = 2, /* after failed renewals, rest up to this multiple of the outage */
         FIRST_OPS = 8,
         DOUBLINGS_MAX = 4,
 };
+constexpr uint64_t QUICK_RETRY_MAX_US = 2 * US_PER_S;
+
+constexpr uint64_t STALL_US = 3 * US_PER_S; /* so long without any answer counts as an outage */
+constexpr uint64_t HANG_US = 2 * US_PER_S;  /* and so does a timer of this daemon that is so late */
+constexpr uint64_t BEHIND_US =
+        US_PER_S; /* etcd refuses renewals while it is this far behind with writes */
+/* In a large cluster a writer rests longer. It takes the time by which its write exceeded
+ * the round trip plus QUICK_WRITE_US, and rests for that time once per REST_TTL_US of
+ * additional lease time: 30 times with a TTL of 60 s. */
+constexpr uint64_t QUICK_WRITE_US = 50 * US_PER_MS;
+constexpr uint64_t REST_TTL_US = 1500 * US_PER_MS;
 
 void store_load_reset(Store *store) {
         store->load = (StoreLoad){ .since_us = loop_now_us(store->loop),

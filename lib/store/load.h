@@ -12,10 +12,8 @@
 
 #include "lib/store/store.h"
 
-enum {
-        STORE_SLOW_US = 500 * US_PER_MS,   /* answers that take this long are slow */
-        STORE_RETRY_MAX_US = 8 * US_PER_S, /* the longest delay before a retry */
-};
+constexpr uint64_t STORE_SLOW_US = 500 * US_PER_MS;   /* answers that take this long are slow */
+constexpr uint64_t STORE_RETRY_MAX_US = 8 * US_PER_S; /* the longest delay before a retry */
 
 /* Waits that grow with the lease time. Each value is a divisor: 2 adds half of the time by which the
  * lease time exceeds that of small clusters. The comments give the result for the maximum, 60 s. */

@@ -8,7 +8,7 @@
 
 /* Once a store is back or accepts writes again, all machines of a small cluster have repeated theirs
  * within this time. */
-enum { STORE_CATCH_UP_US = 4 * US_PER_S };
+constexpr uint64_t STORE_CATCH_UP_US = 4 * US_PER_S;
 
 /* The store's last known size. Sizes are 0 before the first status, or if etcd denies that request. */
 typedef struct StoreSpace {
@@ -43,5 +43,5 @@ void store_space_watch(Store *store);
 
 /* Discard the history before `revision`, > 0, for all users of the store. STORE_E_COMPACTED if it is
  * gone already. Returns as store_range(), or -EOPNOTSUPP for a store that compacts by itself. */
-int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us,
-                  StoreDone done);
+[[nodiscard]] int store_compact(Store *store, StoreRequest *request, int64_t revision,
+                                uint64_t timeout_us, StoreDone done);

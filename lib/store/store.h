@@ -219,47 +219,49 @@ typedef struct StoreTxn {
 
 /* Read a range. `timeout_us` > 0 is the deadline from now. Arguments are copied. Returns 0
  * (started), -ENOMEM, -ESHUTDOWN after store_close(). */
-int store_range(Store *store, StoreRequest *request, const StoreRange *range, uint64_t timeout_us,
-                StoreDone done);
+[[nodiscard]] int store_range(Store *store, StoreRequest *request, const StoreRange *range,
+                              uint64_t timeout_us, StoreDone done);
 
 /* Compare and write. Completes with 0 even if a comparison did not hold (reply.succeeded). Takes up
  * to STORE_NESTED_OPS_MAX operations; backends whose store limits lists to STORE_TXN_OPS_MAX nest
  * them, which stays atomic. Returns as store_range(), or -E2BIG for more. */
-int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us,
-              StoreDone done);
+[[nodiscard]] int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn,
+                            uint64_t timeout_us, StoreDone done);
 
 /* Grant a lease of `ttl_s` seconds; the store may raise it (reply.lease_ttl_s). Returns as
  * store_range(). */
-int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s, uint64_t timeout_us,
-                      StoreDone done);
+[[nodiscard]] int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s,
+                                    uint64_t timeout_us, StoreDone done);
 
 /* Grant a lease with the ID `lease`, so that a daemon can keep its lease when the cluster moves to this
  * store. STORE_E_INVALID if the ID is taken. Returns as store_range(). */
-int store_lease_grant_as(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                         uint64_t timeout_us, StoreDone done);
+[[nodiscard]] int store_lease_grant_as(Store *store, StoreRequest *request, int64_t lease,
+                                       int64_t ttl_s, uint64_t timeout_us, StoreDone done);
 
 /* Renew a lease once. STORE_E_NO_LEASE if it has ended. Returns as store_range(). */
-int store_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
-                           StoreDone done);
+[[nodiscard]] int store_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease,
+                                         uint64_t timeout_us, StoreDone done);
 
 /* End a lease and delete its keys, in one commit. Returns as store_range(). */
-int store_lease_revoke(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
-                       StoreDone done);
+[[nodiscard]] int store_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
+                                     uint64_t timeout_us, StoreDone done);
 
 /* Read how much time a lease has left, without renewing it. STORE_E_NO_LEASE if it has ended.
  * Returns as store_range(). */
-int store_lease_query(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
-                      StoreDone done);
+[[nodiscard]] int store_lease_query(Store *store, StoreRequest *request, int64_t lease,
+                                    uint64_t timeout_us, StoreDone done);
 
 /* Ask for the condition of the member to which we are connected. STORE_E_DENIED from releases of
  * etcd that answer only root. Returns as store_range(). */
-int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
+[[nodiscard]] int store_status(Store *store, StoreRequest *request, uint64_t timeout_us,
+                               StoreDone done);
 
 /* List etcd's members, and ask each of them, without credentials other than a certificate. Members
  * that have not answered by the deadline, or whose URL has a host name instead of an address, are
  * reported as silent. Ends with 0, -ENOMEM, STORE_E_TOO_LARGE, or STORE_E_UNREACHABLE, at once if
  * there is no connection. Returns as store_status(), or -EOPNOTSUPP. */
-int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
+[[nodiscard]] int store_members(Store *store, StoreRequest *request, uint64_t timeout_us,
+                                StoreDone done);
 
 /* Send the batched requests now if possible, not at the end of this loop iteration, so that the store
  * works on them meanwhile. */

@@ -48,8 +48,8 @@ struct StoreWatch {
 
 /* Watch [key, end), or `key` alone if `end` is empty, from `start_revision` (>= 1) on. After a lost
  * connection or a silent member the watch resumes where it was. Returns 0, -ENOMEM, -ESHUTDOWN. */
-int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreBytes end,
-                      int64_t start_revision, StoreWatchFn fn);
+[[nodiscard]] int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreBytes end,
+                                    int64_t start_revision, StoreWatchFn fn);
 
 /* Make the watch report nothing before `revision`. If it may already have reported that revision,
  * it is stopped. Does nothing if the watch is off. */

@@ -15,4 +15,4 @@
  * be in DER form, indented, in UTF-16, or follow other text in a line; OpenSSL would take all of these
  * for comments. Returns 0, an error of buf_append(), or -EBADMSG if something may be a damaged CRL. In
  * that case, `pem` has the intact ones. */
-int crl_text_extract(const char *bytes, size_t n_bytes, Buf *pem);
+[[nodiscard]] int crl_text_extract(const char *bytes, size_t n_bytes, Buf *pem);

@@ -165,7 +165,7 @@ void tls_explain_expired_crl(const X509_CRL *crl, const char *ca_path, Diag *dia
         char issuer[NAMES_BYTES] = "", date[DATE_BYTES];
 
         print_issuer(X509_CRL_get_issuer(crl), issuer);
-        (void)diag_set(
+        diag_set(
                 diag, 0,
                 "The CRL of \"%s\" in the CA file %s expired on %s. It still applies; replace it with a current one",
                 issuer, ca_path, print_date(X509_CRL_get0_nextUpdate(crl), date));
@@ -178,20 +178,19 @@ static void explain_own_refused(const TlsSubject *subject, const char *why, Diag
         char date[DATE_BYTES];
 
         if (!subject->certificate)
-                (void)diag_set(diag, 0, "it wants a client certificate, and none is configured");
+                diag_set(diag, 0, "it wants a client certificate, and none is configured");
         else if (X509_cmp_current_time(X509_get0_notAfter(subject->certificate)) < 0)
-                (void)diag_set(diag, 0, "it refuses %s certificate %s, which has expired, on %s",
-                               whose, subject->cert_path,
-                               print_date(X509_get0_notAfter(subject->certificate), date));
+                diag_set(diag, 0, "it refuses %s certificate %s, which has expired, on %s", whose,
+                         subject->cert_path,
+                         print_date(X509_get0_notAfter(subject->certificate), date));
         else if (X509_cmp_current_time(X509_get0_notBefore(subject->certificate)) > 0)
-                (void)diag_set(
+                diag_set(
                         diag, 0,
                         "it refuses %s certificate %s, which is valid only from %s; is the clock right?",
                         whose, subject->cert_path,
                         print_date(X509_get0_notBefore(subject->certificate), date));
         else
-                (void)diag_set(diag, 0, "it refuses %s certificate %s%s", whose, subject->cert_path,
-                               why);
+                diag_set(diag, 0, "it refuses %s certificate %s%s", whose, subject->cert_path, why);
 }
 
 /* What the peer's alerts and OpenSSL's own errors mean. */
@@ -268,9 +267,8 @@ void tls_explain_error(unsigned long error, const TlsSubject *subject, Diag *dia
         if (meaning && meaning->is_about_ours)
                 explain_own_refused(subject, meaning->text, diag);
         else if (meaning)
-                (void)diag_set(diag, 0, "%s", meaning->text);
+                diag_set(diag, 0, "%s", meaning->text);
         else
-                (void)diag_set(diag, 0, "TLS failed %s (`openssl errstr %lX` explains the error)",
-                               subject->is_proven ? "on the connection" : "in the handshake",
-                               error);
+                diag_set(diag, 0, "TLS failed %s (`openssl errstr %lX` explains the error)",
+                         subject->is_proven ? "on the connection" : "in the handshake", error);
 }

@@ -141,8 +141,7 @@ static int read_certificates(const char *what, const char *path, TakeCertificate
         return r < 0 ? r : parse_certificates(file.bio, what, path, take, userdata, diag);
 }
 
-static int take_authority(X509 *certificate, int index, void *userdata) {
-        (void)index;
+static int take_authority(X509 *certificate, int, void *userdata) {
         /* If our reduced library context lacks the key's algorithm, such as SLH-DSA, retry with all. */
         if (!X509_get0_pubkey(certificate) && tls_library_complete())
                 return -ERESTART;
@@ -213,12 +212,9 @@ static int take_own(X509 *certificate, int index, void *userdata) {
         return taken == 1 ? 0 : -EINVAL;
 }
 
-static int refuse_passphrase(char *buffer, int size, int is_writing, void *userdata) {
+static int refuse_passphrase(char *, int, int, void *userdata) {
         bool *was_asked = userdata;
 
-        (void)buffer;
-        (void)size;
-        (void)is_writing;
         *was_asked = true;
         return -1;
 }

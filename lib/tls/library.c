@@ -92,13 +92,12 @@ static bool is_offered(int operation, const OSSL_ALGORITHM *algorithm) {
         }
 }
 
-static const OSSL_ALGORITHM *on_query(void *provider, int operation, int *ret_no_store) {
+static const OSSL_ALGORITHM *on_query(void *, int operation, int *ret_no_store) {
         const OSSL_ALGORITHM *all = OSSL_PROVIDER_query_operation(library.source, operation,
                                                                   ret_no_store);
         OSSL_ALGORITHM *offer;
         size_t n = 0;
 
-        (void)provider;
         if (!all || operation < 0 || operation > OSSL_OP__HIGHEST)
                 return all;
         if (library.offers[operation])
@@ -126,18 +125,17 @@ static int on_group(const OSSL_PARAM *group, void *userdata) {
 }
 
 /* This is how libssl learns of the groups for key exchange. */
-static int on_capabilities(void *provider, const char *capability, OSSL_CALLBACK *callback,
+static int on_capabilities(void *, const char *capability, OSSL_CALLBACK *callback,
                            void *userdata) {
         GroupReceiver receiver = { .callback = callback, .userdata = userdata };
 
-        (void)provider;
         if (strcmp(capability, "TLS-GROUP") == 0)
                 return OSSL_PROVIDER_get_capabilities(library.source, capability, on_group,
                                                       &receiver);
         return OSSL_PROVIDER_get_capabilities(library.source, capability, callback, userdata);
 }
 
-static int on_load(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *core,
+static int on_load(const OSSL_CORE_HANDLE *, const OSSL_DISPATCH *,
                    const OSSL_DISPATCH **ret_functions, void **ret_provider) {
         static const OSSL_DISPATCH functions[] = {
                 { OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_query },
@@ -145,8 +143,6 @@ static int on_load(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *core,
                 { 0, NULL },
         };
 
-        (void)handle;
-        (void)core;
         *ret_functions = functions;
         *ret_provider = OSSL_PROVIDER_get0_provider_ctx(library.source);
         return 1;

@@ -71,10 +71,7 @@ static int bio_write(BIO *bio, const char *bytes, size_t n_bytes, size_t *ret_n_
         return session->sink.send(bytes, n_bytes, session->sink.userdata) == 0;
 }
 
-static long bio_control(BIO *bio, int command, long number, void *pointer) {
-        (void)bio;
-        (void)number;
-        (void)pointer;
+static long bio_control(BIO *, int command, long, void *) {
         return command == BIO_CTRL_FLUSH;
 }
 
@@ -130,11 +127,10 @@ static int on_verified(int is_good, X509_STORE_CTX *verification) {
 /* On a server, selects our protocol if the client offers it; otherwise refuses the client, or, if the
  * protocol is implied, selects none. */
 static int on_offered(SSL *ssl, const unsigned char **ret_protocol, unsigned char *ret_n_bytes,
-                      const unsigned char *offered, unsigned n_offered, void *userdata) {
+                      const unsigned char *offered, unsigned n_offered, void *) {
         const TlsSession *session = SSL_get_app_data(ssl);
         size_t n = strlen(session->protocol);
 
-        (void)userdata;
         for (unsigned at = 0; at < n_offered; at += offered[at] + 1U) {
                 if (offered[at] != n || at + 1 + n > n_offered ||
                     memcmp(offered + at + 1, session->protocol, n) != 0)
@@ -308,7 +304,7 @@ static int session_fail(TlsSession *session, Diag *diag) {
 
         session->is_broken = true;
         if (session->refusal.message[0])
-                (void)diag_set(diag, 0, "%s", session->refusal.message);
+                diag_set(diag, 0, "%s", session->refusal.message);
         else
                 tls_explain_error(error, &session->subject, diag);
         ERR_clear_error();

@@ -34,25 +34,27 @@ void tls_library_leave(OSSL_LIB_CTX **former);
 /* Trust the certificate authorities in the file, be they roots or intermediates, and no others.
  * Append the file's CRLs to `crls`, which then owns them, also after a failure. Returns 0, -ENOMEM,
  * a negative errno with a message, or, once in a process, -ERESTART: try again with a new context. */
-int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls, Diag *diag);
+[[nodiscard]] int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls,
+                                 Diag *diag);
 
 /* Make `ssl` present the first certificate in `cert_path`, with the others as its chain, and use the
  * key in `key_path`. Returns 0, -ENOMEM, or a negative errno with a message. */
-int tls_use_files(SSL *ssl, const char *cert_path, const char *key_path, Diag *diag);
+[[nodiscard]] int tls_use_files(SSL *ssl, const char *cert_path, const char *key_path, Diag *diag);
 
 /* Read when the certificates in the file expire. Returns as tls_use_files(). */
-int tls_file_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);
+[[nodiscard]] int tls_file_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);
 
 /* ---- holder.c: whom a certificate names, and until when. */
 
 /* Read the names of a certificate's subject; `expires_s` stays 0. Returns as TlsEngine.holder. */
-int tls_holder_read(const X509_NAME *subject, TlsHolder *ret_holder, Diag *diag);
+[[nodiscard]] int tls_holder_read(const X509_NAME *subject, TlsHolder *ret_holder, Diag *diag);
 
 /* When the certificate expires, in seconds since 1970; 0 if before 1970 or unreadable. */
 uint64_t tls_expires_s(const X509 *certificate);
 
 /* Write the SHA-256 of the certificate's public key (DER) in hex. Returns 0 or -ENOMEM. */
-int tls_key_fingerprint(const X509 *certificate, char ret_text[static TLS_FINGERPRINT_BYTES]);
+[[nodiscard]] int tls_key_fingerprint(const X509 *certificate,
+                                      char ret_text[static TLS_FINGERPRINT_BYTES]);
 
 /* ---- explain.c: explains TLS failures to people. OpenSSL's own texts are not loaded: they take
  * memory, and describe what happened inside the library rather than what is wrong. */
@@ -68,7 +70,8 @@ typedef struct TlsSubject {
 
 /* Explain why the peer's certificate was refused; `verification` points to the offending
  * certificate. Returns -EPROTO. */
-int tls_explain_refused(X509_STORE_CTX *verification, const TlsSubject *subject, Diag *diag);
+[[nodiscard]] int tls_explain_refused(X509_STORE_CTX *verification, const TlsSubject *subject,
+                                      Diag *diag);
 
 /* Warn that this CRL of the CA file has expired. */
 void tls_explain_expired_crl(const X509_CRL *crl, const char *ca_path, Diag *diag);

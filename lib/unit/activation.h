@@ -9,7 +9,7 @@
 /* Set `ret_other` to the name of the unit that the unit `name` with this file starts, or to NULL if it
  * starts none. For a socket with Accept=yes this is a template, of which each connection gets an
  * instance. The caller frees it. Returns 0 or -ENOMEM. */
-int unit_activates(const UnitFile *file, const char *name, char **ret_other);
+[[nodiscard]] int unit_activates(const UnitFile *file, const char *name, char **ret_other);
 
 /* Does unit_activates() read this option? */
 bool activation_reads(const UnitOption *option);

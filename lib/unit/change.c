@@ -95,8 +95,7 @@ static bool costs_enough(const UnitOption *option, const Filter *filter) {
         return option_change(option, &filter->reload_on) >= filter->least;
 }
 
-static bool is_for_placement(const UnitOption *option, const Filter *filter) {
-        (void)filter;
+static bool is_for_placement(const UnitOption *option, const Filter *) {
         return streq(option->section, "X-Fleet") && requirements_key_can_move(option->name);
 }
 

@@ -20,29 +20,30 @@ typedef struct UnitNeeds {
 
 /* Append the words of those assignments to `key` that are in force. Specifiers are expanded for the
  * unit `name`, or left as they are if `name` is NULL. Returns 0 or -ENOMEM. */
-int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
-                    StrList *ret_words);
+[[nodiscard]] int unit_read_words(const UnitFile *file, const char *section, const char *key,
+                                  const char *name, StrList *ret_words);
 
 /* The same for all directives of [Unit] that have one of `effects`. */
-int unit_read_named(const UnitFile *file, DirectiveEffect effects, const char *name,
-                    StrList *ret_names);
+[[nodiscard]] int unit_read_named(const UnitFile *file, DirectiveEffect effects, const char *name,
+                                  StrList *ret_names);
 
 /* The same for the units to which [Install] adds such a directive, as WantedBy= adds Wants=. */
-int unit_read_installed(const UnitFile *file, DirectiveEffect effects, const char *name,
-                        StrList *ret_names);
+[[nodiscard]] int unit_read_installed(const UnitFile *file, DirectiveEffect effects,
+                                      const char *name, StrList *ret_names);
 
 /* Called for each word, which is valid only during the call. A result other than 0 ends the visit. */
 typedef int (*UnitWordFn)(const char *word, void *userdata);
 
 /* Like unit_read_words(), but pass each word to `visit`. Returns its last result, or -ENOMEM. */
-int unit_visit_words(const UnitFile *file, const char *section, const char *key, const char *name,
-                     UnitWordFn visit, void *userdata);
+[[nodiscard]] int unit_visit_words(const UnitFile *file, const char *section, const char *key,
+                                   const char *name, UnitWordFn visit, void *userdata);
 
 /* Like unit_visit_words(), for the names that unit_needs() puts into UnitNeeds.to_start. */
-int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit, void *userdata);
+[[nodiscard]] int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit,
+                                    void *userdata);
 
 /* Read the dependencies of the unit `name`; specifiers are expanded. Returns 0 or -ENOMEM. */
-int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs);
+[[nodiscard]] int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs);
 
 /* Free the lists. */
 void unit_needs_done(UnitNeeds *needs);
@@ -61,14 +62,14 @@ bool unit_needs_stop_with(const UnitNeeds *needs, const char *other);
 
 /* Append the units after which systemd starts this one, those of After=; specifiers are expanded.
  * Returns 0 or -ENOMEM. */
-int unit_needs_after(const UnitFile *file, const char *name, StrList *ret_names);
+[[nodiscard]] int unit_needs_after(const UnitFile *file, const char *name, StrList *ret_names);
 
 /* The same for Before=. */
-int unit_needs_before(const UnitFile *file, const char *name, StrList *ret_names);
+[[nodiscard]] int unit_needs_before(const UnitFile *file, const char *name, StrList *ret_names);
 
 /* Append the templates of services that systemd instantiates for this unit, each once: for OnFailure=,
  * OnSuccess= and the connections of a socket with Accept=yes. Returns 0 or -ENOMEM. */
-int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_names);
+[[nodiscard]] int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_names);
 
 /* start-order.c: the order in which units start, as a graph in which cycles can be found. A unit comes
  * after the units in its WaitFor= and After=, those that name it in Before=, and those that it needs.
@@ -90,11 +91,12 @@ void start_order_done(StartOrder *order);
 
 /* Add a unit, unless it was added with a file before. `file` may be NULL. A cycle is reported only if
  * one of its units was added with `is_new`. Returns 0 or -ENOMEM. */
-int start_order_add(StartOrder *order, const char *name, const UnitFile *file, bool is_new);
+[[nodiscard]] int start_order_add(StartOrder *order, const char *name, const UnitFile *file,
+                                  bool is_new);
 
 /* Was the unit added, under this name or another name of the same systemd service? */
 bool start_order_has(const StartOrder *order, const char *name);
 
 /* Returns 0 if there is no cycle; -ENOMEM; or -ELOOP with a message that lists the cycle. `ret_name` is
  * then a unit in the cycle that was added with `is_new`; it is borrowed from the graph. */
-int start_order_check(const StartOrder *order, const char **ret_name, Diag *diag);
+[[nodiscard]] int start_order_check(const StartOrder *order, const char **ret_name, Diag *diag);

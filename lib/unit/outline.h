@@ -18,10 +18,11 @@ typedef struct UnitOutline {
 
 /* Fill an empty outline. It gets every section, but omits options too short to be one that fleet reads.
  * The caller must free the outline even after an error. */
-int unit_outline_parse(const char *text, size_t n_bytes, UnitOutline *outline, Diag *diag);
+[[nodiscard]] int unit_outline_parse(const char *text, size_t n_bytes, UnitOutline *outline,
+                                     Diag *diag);
 
 /* Free everything; it is empty afterwards. */
 void unit_outline_done(UnitOutline *outline);
 
 /* Replace a text by the canonical form of all its options. Also returns -ENOBUFS, like buf_append(). */
-int unit_text_normalize(Buf *text);
+[[nodiscard]] int unit_text_normalize(Buf *text);

@@ -62,12 +62,12 @@ const char *quadlet_other_name(const char *name, size_t i, QuadletName *room);
 const char *quadlet_unsupported_header(const char *name);
 
 /* If fleet does not support this type of Quadlet file, return -EOPNOTSUPP with advice; else 0. */
-int quadlet_check_supported(const char *name, Diag *diag);
+[[nodiscard]] int quadlet_check_supported(const char *name, Diag *diag);
 
 /* Parse a Quadlet file, or a drop-in of one, as people write it: podman continues lines that
  * systemd does not. The result prints as text that means the same to podman. Returns as
  * unit_file_parse(). */
-int quadlet_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
+[[nodiscard]] int quadlet_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
 
 /* Option `i` was the last line of a file, where a backslash at its end means nothing. Remove that
  * backslash if options were added that are printed after it: podman would join the lines. */
@@ -75,7 +75,8 @@ void quadlet_end_line(UnitFile *file, size_t i);
 
 /* Get the value of a single-valued podman option: the last assignment, without the double quotes around
  * it. NULL if there is none or it is empty. The caller frees it. Returns 0 or -ENOMEM. */
-int quadlet_get(const UnitFile *file, const char *section, const char *name, char **ret_value);
+[[nodiscard]] int quadlet_get(const UnitFile *file, const char *section, const char *name,
+                              char **ret_value);
 
 /* Does the option's value, read as by quadlet_get(), equal `keyword`, ignoring case? */
 bool quadlet_says(const UnitFile *file, const char *section, const char *name, const char *keyword);
@@ -89,7 +90,7 @@ bool quadlet_option_can_name(const UnitOption *option);
 
 /* Append the Quadlet files that the unit `name` refers to, unless the list has them; specifiers are
  * expanded. Returns 0, -ENOMEM, or -E2BIG if the list would have more than QUADLET_NAMED_MAX. */
-int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names);
+[[nodiscard]] int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names);
 
 /* Does the start of this container wait until it is healthy? */
 bool quadlet_awaits_health(const UnitFile *file);
@@ -102,7 +103,7 @@ bool quadlet_checks_health(const UnitFile *file);
 
 /* Check what fleet demands of a Quadlet file; podman checks the rest. Other units pass. Returns 0,
  * -ENOMEM, or -EINVAL with the reason. */
-int quadlet_check(const UnitFile *file, const char *name, Diag *diag);
+[[nodiscard]] int quadlet_check(const UnitFile *file, const char *name, Diag *diag);
 
 /* podman-version.c: which version of podman a Quadlet file needs. */
 

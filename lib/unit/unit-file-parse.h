@@ -12,4 +12,5 @@ typedef int (*UnitOptionFn)(UnitFile *file, const UnitOption *option, bool is_fi
 
 /* Pass each option of the text to `take`, and set `file->ignored_line`. Returns like
  * unit_file_parse(). */
-int unit_file_scan(const char *text, size_t n_bytes, UnitFile *file, UnitOptionFn take, Diag *diag);
+[[nodiscard]] int unit_file_scan(const char *text, size_t n_bytes, UnitFile *file,
+                                 UnitOptionFn take, Diag *diag);

@@ -35,20 +35,21 @@ struct UnitFile {
 };
 
 /* Make a file without options. Returns 0 or -ENOMEM. */
-int unit_file_new(UnitFile **ret_file);
+[[nodiscard]] int unit_file_new(UnitFile **ret_file);
 
 /* Free the file, which may be NULL. Returns NULL. */
 UnitFile *unit_file_free(UnitFile *file);
 DEFINE_CLEANUP(UnitFile, unit_file_free)
 
 /* Append an option; the strings are copied. Returns 0 or -ENOMEM. */
-int unit_file_add(UnitFile *file, const char *section, const char *name, const char *value);
+[[nodiscard]] int unit_file_add(UnitFile *file, const char *section, const char *name,
+                                const char *value);
 
 /* Append a copy of an option, including `source` but not `line`. Returns 0 or -ENOMEM. */
-int unit_file_add_option(UnitFile *file, const UnitOption *option);
+[[nodiscard]] int unit_file_add_option(UnitFile *file, const UnitOption *option);
 
 /* Copy a file, including the line numbers of its options. Returns 0 or -ENOMEM. */
-int unit_file_copy(const UnitFile *file, UnitFile **ret_copy);
+[[nodiscard]] int unit_file_copy(const UnitFile *file, UnitFile **ret_copy);
 
 /* The length of all names and values, for limits. */
 size_t unit_file_bytes(const UnitFile *file);
@@ -59,14 +60,15 @@ void unit_file_remove(UnitFile *file, const char *section, const char *name);
 /* Parse text as systemd does (rule 5.1 of tests/compatibility.md). Returns 0, -ENOMEM, -EFBIG (over
  * UNIT_FILE_MAX_BYTES) or -EBADMSG, for which `diag` (may be NULL) names the line and the fault: "line
  * 3: ...". -EBADMSG is for files that systemd also refuses, and for an [X-Fleet] line without '='. */
-int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
+[[nodiscard]] int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file,
+                                  Diag *diag);
 
 /* Append the canonical form (tests/compatibility.md, 5.4) to `out`. Errors as buf_append(). */
-int unit_file_print(const UnitFile *file, Buf *out);
+[[nodiscard]] int unit_file_print(const UnitFile *file, Buf *out);
 
 /* The SHA-1 of the canonical form, as 40 lower-case hex digits (rule 5.4 of tests/compatibility.md).
  * Returns 0 or -ENOMEM. */
-int unit_file_hash(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]);
+[[nodiscard]] int unit_file_hash(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]);
 
 /* The SHA-1 of any bytes, as hex; over a canonical form it is unit_file_hash(). */
 void unit_text_hash(const void *bytes, size_t n_bytes, char ret_hash[UNIT_HASH_BYTES]);

@@ -17,11 +17,11 @@ enum {
 /* Check a name by the rules of section 4.6 of tests/compatibility.md, in their order. Returns 0, or
  * -EINVAL with the rule's message in `diag` (may be NULL). A valid name has no slash and no NUL, so
  * it can serve as a file name and as a component of a key. */
-int unit_name_check(const char *name, Diag *diag);
+[[nodiscard]] int unit_name_check(const char *name, Diag *diag);
 
 /* Like unit_name_check(), but also refuses the names under which no machine can load a unit file. The
  * API and the store accept these, as in fleet 1.0, so such a unit can still be shown and destroyed. */
-int unit_name_check_loadable(const char *name, Diag *diag);
+[[nodiscard]] int unit_name_check_loadable(const char *name, Diag *diag);
 
 /* The parts of a name (tests/compatibility.md, 5.3), as pointers into the name and lengths. */
 typedef struct UnitNameParts {
@@ -33,7 +33,7 @@ typedef struct UnitNameParts {
 } UnitNameParts;
 
 /* Split a name. Any string with a dot can be split. Returns 0 or -EINVAL. */
-int unit_name_split(const char *name, UnitNameParts *ret_parts);
+[[nodiscard]] int unit_name_split(const char *name, UnitNameParts *ret_parts);
 
 /* Is it a template, "p@.suffix"? */
 bool unit_name_is_template(const char *name);
@@ -46,13 +46,13 @@ size_t unit_name_family_bytes(const char *name);
 
 /* The name of an instance's template, "p@.suffix"; the caller frees it. Returns 0, -EINVAL if
  * `name` is no instance, or -ENOMEM. */
-int unit_name_template(const char *name, char **ret_template);
+[[nodiscard]] int unit_name_template(const char *name, char **ret_template);
 
 /* The unit name that a word of the command line stands for: its basename, with ".service" appended
  * unless it ends in a unit type (section 2.6 of tests/compatibility.md; every type that the API
  * accepts counts, not only those that fleet 1.0's client knew). The caller frees it. Returns 0 or
  * -ENOMEM. The result need not be a valid name. */
-int unit_name_mangle(const char *word, char **ret_name);
+[[nodiscard]] int unit_name_mangle(const char *word, char **ret_name);
 
 /* Is `suffix` (without the dot) a unit type that the API accepts (tests/compatibility.md, 4.6)? */
 bool unit_suffix_is_valid(const char *suffix);
@@ -72,4 +72,4 @@ bool unit_glob_is_valid(const char *pattern);
  * unit `unit_name` (rule 5.3 of tests/compatibility.md). Nothing is replaced if `unit_name` is NULL
  * or cannot be split, and replacing stops once the value has grown by 128 KiB. A continued value
  * becomes one line, as for systemd. The caller frees the copy. Returns 0 or -ENOMEM. */
-int specifier_expand(const char *value, const char *unit_name, char **ret_value);
+[[nodiscard]] int specifier_expand(const char *value, const char *unit_name, char **ret_value);

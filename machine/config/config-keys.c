@@ -151,10 +151,9 @@ static int config_value_age(const char *text, void *target, Diag *diag) {
 }
 
 /* char *: anything. */
-static int config_value_string(const char *text, void *target, Diag *diag) {
+static int config_value_string(const char *text, void *target, Diag *) {
         char *copy = strdup(text);
 
-        (void)diag;
         if (!copy)
                 return -ENOMEM;
         free(*(char **)target);

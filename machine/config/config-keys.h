@@ -39,7 +39,7 @@ extern const size_t config_n_keys;
 
 /* StrList: URLs http://HOST:PORT or https://HOST:PORT, separated by commas; brackets around the
  * list and quotes around a URL are allowed. An empty text names no server. */
-int config_value_endpoints(const char *text, void *target, Diag *diag);
+[[nodiscard]] int config_value_endpoints(const char *text, void *target, Diag *diag);
 
 /* EvictRule: a number of machines from 0 to 65535, or a share of them from 1% to 100%. */
-int config_value_evictions(const char *text, void *target, Diag *diag);
+[[nodiscard]] int config_value_evictions(const char *text, void *target, Diag *diag);

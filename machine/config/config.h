@@ -84,17 +84,17 @@ static inline const char *or_null(const char *text) {
  * but worth knowing are added to `notices` as sentences, unless that is NULL. Returns 0; -ENOMEM;
  * or a negative errno with a message in `diag` that names the file, line and key, or the
  * environment variable. */
-int config_load(Config *ret_config, const char *path, char *const *environment, StrList *notices,
-                Diag *diag);
+[[nodiscard]] int config_load(Config *ret_config, const char *path, char *const *environment,
+                              StrList *notices, Diag *diag);
 
 /* Like config_load(), for a text read from `path`. Modifies it; text[n_bytes] must be NUL. */
-int config_read(Config *ret_config, const char *path, char *text, size_t n_bytes,
-                char *const *environment, StrList *notices, Diag *diag);
+[[nodiscard]] int config_read(Config *ret_config, const char *path, char *text, size_t n_bytes,
+                              char *const *environment, StrList *notices, Diag *diag);
 
 /* List the keys with an effect whose values differ: those that can change while the daemon runs in
  * `changed`, the others in `to_restart`. Returns 0 or -ENOMEM. */
-int config_compare(const Config *config, const Config *other, StrList *changed,
-                   StrList *to_restart);
+[[nodiscard]] int config_compare(const Config *config, const Config *other, StrList *changed,
+                                 StrList *to_restart);
 
 /* Put `next` in force: swap the values of all keys that can change while the daemon runs. */
 void config_replace(Config *config, Config *next);

@@ -21,7 +21,7 @@ char *hardware_uuid(const char *root);
 
 /* Note this hardware as that of `machine`. Without a UUID, an earlier note is removed. Blocks, and
  * returns as state_write(). */
-int hardware_note(const char *root, const char *machine, Diag *diag);
+[[nodiscard]] int hardware_note(const char *root, const char *machine, Diag *diag);
 
 /* Compare this hardware, and the ID `machine`, with the note. */
 HardwareChange hardware_compare(const char *root, const char *machine);

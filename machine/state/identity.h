@@ -17,10 +17,10 @@ typedef struct Identity {
 
 /* Read the identity from the files below `root` ("" for this machine). Returns 0, -ENOMEM, or a
  * negative errno with a message if there is no usable machine ID. */
-int identity_read(Identity *ret_identity, const char *root, Diag *diag);
+[[nodiscard]] int identity_read(Identity *ret_identity, const char *root, Diag *diag);
 
 /* Read the host name again. Returns 1 if it has changed, 0, or -ENOMEM. */
-int identity_renew_hostname(Identity *identity);
+[[nodiscard]] int identity_renew_hostname(Identity *identity);
 
 /* Free the members (zeroed afterwards). */
 void identity_done(Identity *identity);
@@ -32,4 +32,4 @@ const char *facts_architecture(const char *machine);
 /* Add this machine's `arch`, `cores` (processors that are online), `memory` (MiB) and, if podman is
  * installed, `podman` (its version; this blocks while podman's generator runs). What the kernel does
  * not report is left out. Returns 0 or -ENOMEM. */
-int facts_read(Metadata *facts);
+[[nodiscard]] int facts_read(Metadata *facts);

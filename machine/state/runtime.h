@@ -33,7 +33,7 @@ typedef struct Runtime {
  * identity. `path` may be a colon-separated list, of which the first entry counts
  * ($RUNTIME_DIRECTORY), or NULL for /run/fleet. Returns 0, -ENOMEM, or a negative errno with a
  * message. */
-int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag);
+[[nodiscard]] int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag);
 
 /* Unlock and free. The files stay. */
 void runtime_done(Runtime *runtime);

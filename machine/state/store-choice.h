@@ -44,7 +44,7 @@ StoreChoice store_choose(const StoreFacts *facts);
 /* Refuse to choose a store if none is configured or remembered, and an etcd answers on this machine:
  * only the admin knows whether it has the cluster's records. Returns 0, or -EBUSY with a message.
  * Waits up to 0.1 s for each port, far longer than the loopback needs. */
-int store_check_choice(const Config *config, Diag *diag);
+[[nodiscard]] int store_check_choice(const Config *config, Diag *diag);
 
 /* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The
  * caller frees it. */

@@ -28,25 +28,25 @@ typedef struct Witness {
 } Witness;
 
 /* Read the file. Returns 0, -ENOENT, or -EBADMSG if it cannot be used; then the witness is zeroed. */
-int witness_read(Witness *ret_witness);
+[[nodiscard]] int witness_read(Witness *ret_witness);
 
 /* Replace the file durably. Returns as state_write(). */
-int witness_write(const Witness *witness, Diag *diag);
+[[nodiscard]] int witness_write(const Witness *witness, Diag *diag);
 
 /* Note the witness's revision in place, without a sync, if the file exists and is about the same
  * built-in store. The revision must be durable in that store. Returns 0, or a negative errno if
  * witness_write() is needed: -ESTALE if machine, cluster, epoch, file or base differ. */
-int witness_advance(const Witness *witness);
+[[nodiscard]] int witness_advance(const Witness *witness);
 
 /* Wait until what witness_advance() has written is on the disk. Returns 0 or a negative errno. */
-int witness_sync(void);
+[[nodiscard]] int witness_sync(void);
 
 /* Write the daemon's copy to its lock file, `lock_fd`. After a failure, only the file counts. */
 void witness_publish(int lock_fd, const Witness *witness);
 
 /* For commands: read the copy from the lock file at `lock_path`, if a daemon that still runs has
  * written it for this state directory. Otherwise as witness_read(). */
-int witness_read_latest(const char *lock_path, Witness *ret_witness);
+[[nodiscard]] int witness_read_latest(const char *lock_path, Witness *ret_witness);
 
 /* Remove the file and that copy, so that the store counts as it is. Returns as state_remove(). */
-int witness_remove(const char *lock_path, Diag *diag);
+[[nodiscard]] int witness_remove(const char *lock_path, Diag *diag);

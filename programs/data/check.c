@@ -138,8 +138,7 @@ static int check_round(Run *run) {
 }
 
 /* The unit's start was cancelled. */
-static void on_terminate(int number) {
-        (void)number;
+static void on_terminate(int) {
         (void)unlink(missing_path);
         _exit(EXIT_FAILURE);
 }

@@ -65,7 +65,7 @@ Folder folder_examine(const char *path);
 bool folder_has_changed(const char *path, unsigned span_s);
 
 /* A process that has a file in the folder open for writing, or 0. */
-int folder_find_writer(const char *path);
+[[nodiscard]] int folder_find_writer(const char *path);
 
 /* The nearest folder above the path that exists, as FOLDER_EMPTY; missing if that is the root. */
 Folder folder_above(const char *path);

@@ -43,10 +43,10 @@ typedef struct Notes {
 } Notes;
 
 /* Read the notes. Returns 0; or a negative errno, with no notes, if the file is missing or damaged. */
-int notes_read(const char *path, Notes *ret_notes);
+[[nodiscard]] int notes_read(const char *path, Notes *ret_notes);
 
 /* Write the notes durably, unless the file has them. Returns 0 or a negative errno. */
-int notes_write(const char *path, const Notes *notes);
+[[nodiscard]] int notes_write(const char *path, const Notes *notes);
 
 /* The other functions are pure. */
 

@@ -15,9 +15,9 @@
 enum {
         NOTE_PAUSE_MIN_MS = 250,
         NOTE_PAUSE_MAX_MS = 64000, /* the last pause; each is twice the one before */
-        START_SCRIPT_US = 5000000, /* for ExecStart= to create its folders again */
         STOP_WAIT_MS = 5000,       /* for systemd to act on a queued restart */
 };
+constexpr uint64_t START_SCRIPT_US = 5000000; /* for ExecStart= to create its folders again */
 
 static bool has_had_data(const Run *run, const DataItem *item) {
         const Folder *noted = notes_find(&run->notes, item->name);

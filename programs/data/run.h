@@ -34,7 +34,7 @@ typedef struct NewFolder {
 } NewFolder;
 
 /* Read the unit and its notes, run the round, and write the notes. Returns as a Round. */
-int run_round(Run *run, Round round);
+[[nodiscard]] int run_round(Run *run, Round round);
 
 /* Write a message for fleetd, and for the journal if it is new. */
 __attribute__((format(printf, 3, 4))) void run_tell(const Run *run, const char *suffix,
@@ -62,4 +62,4 @@ const char *item_fault(const DataItem *item);
 void check_run(Run *run);
 
 /* observe.c: run any other command. Returns a negative errno if the unit cannot be read. */
-int observe_run(Run *run);
+[[nodiscard]] int observe_run(Run *run);

@@ -37,13 +37,13 @@ typedef struct DataUnit {
 
 /* Read the unit's file. Leaves out data whose name has a variable, a pattern, or a specifier that only
  * systemd knows. Returns 0 or a negative errno. */
-int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit);
+[[nodiscard]] int data_unit_read(const DataArguments *arguments, DataUnit *ret_unit);
 
 /* Add the item, if any, for one name of unit_data_list(), or for the volume that the Quadlet file
  * `name` describes. The unit must have room. Return 0 or a negative errno. */
-int data_unit_add(const DataArguments *arguments, DataUnit *unit, const UnitFile *file,
-                  const char *name);
-int data_unit_add_volume(DataUnit *unit, const UnitFile *file, const char *name);
+[[nodiscard]] int data_unit_add(const DataArguments *arguments, DataUnit *unit,
+                                const UnitFile *file, const char *name);
+[[nodiscard]] int data_unit_add_volume(DataUnit *unit, const UnitFile *file, const char *name);
 
 /* Find the item's folder, and look at it. For a volume, this runs podman. */
 void data_item_examine(const DataArguments *arguments, DataItem *item);

@@ -12,7 +12,7 @@
 
 /* Add or remove the local route to an IPv4 address. Needs CAP_NET_ADMIN. Returns 0, also if there is
  * nothing to do, or a negative errno. */
-int bridge_set_route(const char *address, bool is_wanted);
+[[nodiscard]] int bridge_set_route(const char *address, bool is_wanted);
 
 /* Recent results of bridge_admits(). Zero it before the first call. */
 typedef struct BridgeCache {

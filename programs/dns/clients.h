@@ -45,7 +45,7 @@ struct Clients {
 
 /* Serve a bound IPv4 socket, which stays the caller's, and return its address. Returns 0 or a negative
  * errno. */
-int clients_listen(Clients *clients, int fd, Address *ret_address);
+[[nodiscard]] int clients_listen(Clients *clients, int fd, Address *ret_address);
 
 /* Send the reply. If `n_bytes` is 0, send nothing, and close the client's TCP connection if any. */
 void client_reply(const Client *client, const uint8_t *bytes, size_t n_bytes);

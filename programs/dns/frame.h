@@ -17,13 +17,13 @@ typedef struct Frame {
 /* Continue reading from a non-blocking socket, never beyond the message. Returns 1 when the message is
  * complete, 0 if more must come, or a negative errno: -EPIPE at the end of the connection, -EMSGSIZE
  * for a message that is empty or longer than `max_bytes`. */
-int frame_read(Frame *frame, int fd, size_t max_bytes);
+[[nodiscard]] int frame_read(Frame *frame, int fd, size_t max_bytes);
 
 /* Replace the content with a copy of a message, to write it. Returns 0 or -ENOMEM. */
-int frame_set(Frame *frame, const uint8_t *message, size_t n_bytes);
+[[nodiscard]] int frame_set(Frame *frame, const uint8_t *message, size_t n_bytes);
 
 /* Continue to write. Returns 1 when all is written, 0 if there is more, or a negative errno. */
-int frame_write(Frame *frame, int fd);
+[[nodiscard]] int frame_write(Frame *frame, int fd);
 
 /* Free the message, and zero the frame. */
 void frame_done(Frame *frame);

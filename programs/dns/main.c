@@ -16,10 +16,8 @@
 #include "programs/dns/port.h"
 #include "programs/dns/resolver.h"
 
-enum {
-        FIRST_SOCKET = 3,           /* sd_listen_fds(3) */
-        WATCHDOG_US = 5 * US_PER_S, /* a third of WatchdogSec= in fleet-dns.service */
-};
+enum { FIRST_SOCKET = 3 };                     /* sd_listen_fds(3) */
+constexpr uint64_t WATCHDOG_US = 5 * US_PER_S; /* a third of WatchdogSec= in fleet-dns.service */
 
 typedef struct Watchdog {
         Loop *loop;

@@ -6,4 +6,4 @@
 
 /* Write the program's name and PID to `path`, as in "dnsmasq (PID 512)", or remove the file if no
  * program is found. Needs root. Returns 0 or a negative errno. */
-int port_record_owner(const char *path);
+[[nodiscard]] int port_record_owner(const char *path);

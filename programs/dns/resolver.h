@@ -12,8 +12,8 @@
 enum {
         RESOLVER_QUERIES_MAX = 256,   /* applies to waiting and to forwarded queries separately */
         RESOLVER_DUPLICATES_MAX = 64, /* forwarded queries with the same question */
-        RESOLVER_WAIT_US = 3 * US_PER_S, /* for fleetd; clients give up after 5 s */
 };
+constexpr uint64_t RESOLVER_WAIT_US = 3 * US_PER_S; /* for fleetd; clients give up after 5 s */
 
 /* Queries that have no reply yet. */
 typedef struct Queries {
@@ -35,7 +35,7 @@ void resolver_start(Resolver *resolver, Loop *loop, const char *asked_directory,
                     const char *answers_directory, const char *resolv_conf);
 
 /* Serve a socket; as clients_listen(). */
-int resolver_listen(Resolver *resolver, int fd);
+[[nodiscard]] int resolver_listen(Resolver *resolver, int fd);
 
 /* Fail the queries that have no reply yet, so that their clients ask again at once, and free
  * everything. */

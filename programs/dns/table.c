@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 
-enum { REWATCH_US = US_PER_S };
+constexpr uint64_t REWATCH_US = US_PER_S;
 
 static TableName *find(const Table *table, const char *key) {
         return container_of_optional(hash_map_get(&table->names, key), TableName, node);

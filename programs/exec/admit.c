@@ -12,7 +12,7 @@
 #include "machine/podman.h"
 #include "programs/exec/private.h"
 
-enum { DATA_CHECK_US = 5 * US_PER_S };
+constexpr uint64_t DATA_CHECK_US = 5 * US_PER_S;
 
 /* A volume can be a folder or a disk of the machine under another name. */
 static int check_volume(const char *name, Diag *diag) {

@@ -18,7 +18,7 @@
 enum { COMMAND_ID_DIGITS = 12 };
 
 /* Append the services of the commands in this service, or in copies of it. Returns 0 or -ENOMEM. */
-static inline int commands_list(const char *service, StrList *commands) {
+[[nodiscard]] static inline int commands_list(const char *service, StrList *commands) {
         _cleanup_(globfree) glob_t found = { 0 };
         char pattern[PATH_MAX];
         int r = 0;

@@ -15,14 +15,14 @@
 /* manager.c: asks systemd */
 
 /* Fill in the target, whose order is set. */
-int target_read(Target *target, Diag *diag);
+[[nodiscard]] int target_read(Target *target, Diag *diag);
 
 /* Free the members. */
 void target_done(Target *target);
 
 /* The exit code of a failed service's command, or 128 + its signal. Returns a negative
  * errno if the command has not run to its end. */
-int manager_exit_code(const char *service);
+[[nodiscard]] int manager_exit_code(const char *service);
 
 /* Has systemd a job for this unit? In doubt it has. */
 bool manager_has_job(const char *unit);
@@ -33,7 +33,7 @@ bool manager_do(const char *verb, const char *unit);
 /* admit.c */
 
 /* May the command run? -EPERM: not for this client; -EBUSY: not now. */
-int target_admit(const Target *target, Diag *diag);
+[[nodiscard]] int target_admit(const Target *target, Diag *diag);
 
 /* command.c */
 
@@ -53,13 +53,14 @@ typedef struct Command {
 
 /* Make the streams, and write the service. -EBUSY: not now. After an error, too, the caller calls
  * command_tidy(). */
-int command_prepare(Command *ret_command, const Target *target, const char *id, Diag *diag);
+[[nodiscard]] int command_prepare(Command *ret_command, const Target *target, const char *id,
+                                  Diag *diag);
 
 /* Have systemd start it. Returns 0 or a negative errno. */
-int command_start(Command *command);
+[[nodiscard]] int command_start(Command *command);
 
 /* Once `starter_fd` has ended: calls command_tidy(), and returns as manager_exit_code(), or 0. */
-int command_finish(Command *command);
+[[nodiscard]] int command_finish(Command *command);
 
 /* Set the size of the terminal, if there is one. */
 void command_resize(const Command *command, uint16_t rows, uint16_t columns);

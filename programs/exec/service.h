@@ -58,25 +58,25 @@ typedef struct Wiring {
 
 /* Append the unit file. Errors as buf_append(), and -EINVAL if a container's service does not run
  * podman as the generator has written it. */
-int service_print(const Target *target, const Wiring *wiring, Buf *out);
+[[nodiscard]] int service_print(const Target *target, const Wiring *wiring, Buf *out);
 
 /* container.c: the command line of `podman run` */
 
 /* Split the ExecStart= of a container's service into words, which keep their quotes, escapes and
  * specifiers. Returns 0 or -ENOMEM. */
-int container_read_words(const UnitFile *settings, StrList *ret_words);
+[[nodiscard]] int container_read_words(const UnitFile *settings, StrList *ret_words);
 
 /* Append the command line of a copy, up to and including the image. Errors as service_print(). */
-int container_print_copy(const Target *target, const char *id, Buf *out);
+[[nodiscard]] int container_print_copy(const Target *target, const char *id, Buf *out);
 
 /* Could a container that is created by these words reach into its machine? Options that fleet does not
  * know count as such. Appends the named volumes, which the caller has yet to judge. Returns 0, -ENOMEM,
  * or -EPERM with the reason. */
-int container_check_confined(const StrList *words, StrList *volumes, Diag *diag);
+[[nodiscard]] int container_check_confined(const StrList *words, StrList *volumes, Diag *diag);
 
 /* root.c */
 
 /* Could a command with these settings of a service, as this user, become root on the machine? Looks up
  * users and groups. Returns as container_check_confined(). */
-int service_check_confined(const UnitFile *settings, const char *name, const char *user,
-                           Diag *diag);
+[[nodiscard]] int service_check_confined(const UnitFile *settings, const char *name,
+                                         const char *user, Diag *diag);

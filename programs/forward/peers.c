@@ -13,7 +13,8 @@
 #include "lib/unit/options/names.h"
 #include "machine/dns-answer.h"
 
-enum { REMEMBER_US = 30 * US_PER_S, LOG_PAUSE_US = 600 * US_PER_S };
+constexpr uint64_t REMEMBER_US = 30 * US_PER_S;
+constexpr uint64_t LOG_PAUSE_US = 600 * US_PER_S;
 
 static void ask_resolver(void) {
         const AddressList resolver = address_list_parse(NAMES_ADDRESS, NS_DEFAULTPORT);

@@ -23,7 +23,7 @@
 #include "lib/base/system/datagram.h"
 #include "lib/host/files/guard.h"
 
-enum { END_US = 100 * US_PER_MS };
+constexpr uint64_t END_US = 100 * US_PER_MS;
 
 /* Returns early on a signal. This clock also runs while the machine is suspended. */
 static void sleep_until(uint64_t us) {

@@ -23,9 +23,7 @@
 enum { POLL_MIN_MS = 10, POLL_MAX_MS = 100, FILE_MAX_BYTES = 64 };
 
 /* A stop by systemd (the parent) must not fail the unit; any other signal must not count as a pass. */
-static void on_terminate(int number, siginfo_t *info, void *context) {
-        (void)number;
-        (void)context;
+static void on_terminate(int, siginfo_t *info, void *) {
         _exit(info->si_pid == getppid() ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 

@@ -79,7 +79,7 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
         if (r == 0)
                 r = file_write(path, text.data, text.n_bytes, 0644);
         if (r < 0 && !*diag->message)
-                (void)diag_set(diag, r, "cannot write %s: %s", path, strerror(-r));
+                diag_set(diag, r, "cannot write %s: %s", path, strerror(-r));
         return r;
 }
 
@@ -96,13 +96,12 @@ static void end(Checked *unit, ProbeStep next, ProbeOutcome outcome, const char 
         probe_report(unit, outcome, "%s%s%s", what, *output ? ": " : "", output);
 }
 
-static int on_job_named(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_job_named(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         Checked *unit = userdata;
         Probe *probe = &unit->probe;
         const char *path = "";
 
-        (void)ret_error;
         probe->slot = sd_bus_slot_unref(probe->slot);
         if (!error && sd_bus_message_read_basic(reply, 'o', &path) > 0 && strrchr(path, '/'))
                 probe->job = (uint32_t)strtoul(strrchr(path, '/') + 1, NULL, 10);

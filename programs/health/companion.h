@@ -25,30 +25,33 @@ typedef struct Companion {
 
 /* Append the companion's unit file. Sets `ret_has_modes` if the file contains the present mode of a
  * directory, and so is valid for only one run. Errors as buf_append(). */
-int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes);
+[[nodiscard]] int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes);
 
 /* Its parts, for `fleetctl exec`. They use only `name`, `settings` and `mapped_mode`, and
  * have the errors of buf_append(). */
 
 /* Append the options of [Service] that are copied as they are. */
-int companion_print_copied(const Companion *companion, Buf *out);
+[[nodiscard]] int companion_print_copied(const Companion *companion, Buf *out);
 
 /* Append the mounts and the variable for the unit's directories of one kind. May set `has_modes`. */
-int companion_print_directories(const Companion *companion, const SandboxDirectory *kind, Buf *out,
-                                bool *has_modes);
+[[nodiscard]] int companion_print_directories(const Companion *companion,
+                                              const SandboxDirectory *kind, Buf *out,
+                                              bool *has_modes);
 
 /* Append only the variable, for the words of that kind's setting. */
-int companion_print_variable(const SandboxDirectory *kind, const StrList *words, Buf *out);
+[[nodiscard]] int companion_print_variable(const SandboxDirectory *kind, const StrList *words,
+                                           Buf *out);
 
 /* Append an option or a value of the unit `name`, expanding the specifiers that would differ in another
  * unit. With `has_escapes`, systemd unescapes the value, so backslashes in the name are doubled. */
-int companion_print_option(const char *name, const UnitOption *option, Buf *out);
-int companion_print_value(const char *name, const char *value, bool has_escapes, Buf *out);
+[[nodiscard]] int companion_print_option(const char *name, const UnitOption *option, Buf *out);
+[[nodiscard]] int companion_print_value(const char *name, const char *value, bool has_escapes,
+                                        Buf *out);
 
 /* companion-input.c: reads the input from the machine */
 
 /* Append the options of a unit file or drop-in. Returns 0, or a negative errno with a message. */
-int companion_add_settings(UnitFile *settings, const char *path, Diag *diag);
+[[nodiscard]] int companion_add_settings(UnitFile *settings, const char *path, Diag *diag);
 
 /* For Companion.mapped_mode. */
-int companion_mapped_mode(const char *path);
+[[nodiscard]] int companion_mapped_mode(const char *path);

@@ -56,12 +56,11 @@ static void on_properties_changed(Checker *checker, sd_bus_message *signal) {
                 checked_on_states(checker, name, active, sub);
 }
 
-static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret_error) {
+static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *) {
         const char *name, *result;
         Checked *unit;
         uint32_t id;
 
-        (void)ret_error;
         if (sd_bus_message_is_signal(message, NULL, "PropertiesChanged"))
                 on_properties_changed(userdata, message);
         else if (sd_bus_message_is_signal(message, systemd_manager_interface, "JobRemoved") &&
@@ -86,13 +85,12 @@ static void on_result(DirectoryWatch *watch, const char *name) {
 
 /* Startup */
 
-static int on_listed(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_listed(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         const char *name, *active, *sub;
         Checker *checker = userdata;
         char path[PATH_MAX];
         int r = sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
 
-        (void)ret_error;
         while (r > 0 && (r = sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, NULL, &active,
                                                  &sub, NULL, NULL, NULL, NULL, NULL)) > 0)
                 checked_on_states(checker, name, active, sub);

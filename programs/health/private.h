@@ -140,7 +140,7 @@ void network_expire(Checked *unit, uint64_t waited_ms);
 
 /* Write the companion's file, from the answer to GetAll for the unit. Returns 0, or a negative errno
  * with a message. */
-int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag);
+[[nodiscard]] int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag);
 
 /* Begin a probe. */
 void command_begin(Checked *unit);
@@ -172,8 +172,8 @@ void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...)
 
 /* Call a method of systemd's manager with the arguments `name` and `mode`. Cancels a pending call in
  * `slot`. Returns 0 or a negative errno. */
-int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char *name,
-               const char *mode, sd_bus_message_handler_t fn);
+[[nodiscard]] int probe_call(Checked *unit, sd_bus_slot **slot, const char *method,
+                             const char *name, const char *mode, sd_bus_message_handler_t fn);
 
 /* process.c */
 
@@ -193,13 +193,13 @@ enum { CONTAINER_EXIT_UNKNOWN = 125 /* podman's own status for its errors */ };
 
 /* Run the health command of the container `name` once, and return the exit status. `podman` is the
  * program and its global options, and ends with NULL. With `is_awaited`, podman learns of a pass. */
-int container_run(const char *name, char *const *podman, bool is_awaited);
+[[nodiscard]] int container_run(const char *name, char *const *podman, bool is_awaited);
 
 /* main.c and after.c */
 
 /* Connect to systemd's private socket, which gets all signals and needs no message bus. Returns 0 or
  * more, or a negative errno; the caller unrefs the bus in any case. */
-int checker_connect(const char *runtime, sd_bus **ret_bus);
+[[nodiscard]] int checker_connect(const char *runtime, sd_bus **ret_bus);
 
 /* Block until the check of the unit has passed, or its start has failed. Returns the exit status. */
-int after_run(const Checker *checker, const char *runtime, const char *name);
+[[nodiscard]] int after_run(const Checker *checker, const char *runtime, const char *name);

@@ -14,10 +14,10 @@ typedef struct ReplyStatus {
 
 /* Parse the start of a reply, skipping interim (1xx) replies. Returns 0, -EAGAIN if more bytes are
  * needed, or -EBADMSG if it is not HTTP. */
-int reply_parse(const char *bytes, size_t n_bytes, ReplyStatus *ret_status);
+[[nodiscard]] int reply_parse(const char *bytes, size_t n_bytes, ReplyStatus *ret_status);
 
 /* Does a reply redirect to `path` under some host name? `headers` begin within its final status line.
  * Returns 1 and writes that name, with at most `n_host_bytes`; 0 if not; or -EAGAIN if more bytes are
  * needed. */
-int reply_find_host(const char *headers, const char *end, const char *path, char *ret_host,
-                    size_t n_host_bytes);
+[[nodiscard]] int reply_find_host(const char *headers, const char *end, const char *path,
+                                  char *ret_host, size_t n_host_bytes);

@@ -22,15 +22,16 @@
 #include "lib/unit/active-state.h"
 #include "programs/health/private.h"
 
-enum {
-        LATE_US = 250 * US_PER_MS,
-        RETRY_US = 100 * US_PER_MS,       /* while systemd is late, or a command is being killed */
-        STARTING_MIN_US = 25 * US_PER_MS, /* between probes of a starting unit */
-        STARTING_MAX_US = US_PER_S,
-        EAGER_US = 300 * US_PER_S, /* a container is probed often for this long beyond its grace */
-        LINGER_US = 5 * US_PER_S, /* keep a unit that is down for this long: it may be restarting */
-        TEXTS_PER_MINUTE = 6,     /* each new text is a write to the store, and output may vary */
-};
+enum { TEXTS_PER_MINUTE = 6 }; /* each new text is a write to the store, and output may vary */
+constexpr uint64_t LATE_US = 250 * US_PER_MS;
+constexpr uint64_t RETRY_US = 100 *
+                              US_PER_MS; /* while systemd is late, or a command is being killed */
+constexpr uint64_t STARTING_MIN_US = 25 * US_PER_MS; /* between probes of a starting unit */
+constexpr uint64_t STARTING_MAX_US = US_PER_S;
+constexpr uint64_t EAGER_US =
+        300 * US_PER_S; /* a container is probed often for this long beyond its grace */
+constexpr uint64_t LINGER_US =
+        5 * US_PER_S; /* keep a unit that is down for this long: it may be restarting */
 
 static uint64_t now_of(const Checked *unit) {
         return loop_now_us(unit->checker->loop);
@@ -135,11 +136,10 @@ static void recall(Checked *unit) {
 
 /* Restarts */
 
-static int on_restarting(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_restarting(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         Checked *unit = userdata;
 
-        (void)ret_error;
         unit->slot = sd_bus_slot_unref(unit->slot);
         if (error) {
                 log_unit(LOG_INFO, unit->name, "Not restarting it now: %s", error->message);
@@ -358,7 +358,7 @@ void checked_read_main(Checked *unit, sd_bus_message *properties) {
         tell_of_end(unit);
 }
 
-static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         Checked *unit = userdata;
         const char *exit_type = "";
         const SystemdProperty wanted[] = { { "ExitType", "s", &exit_type },
@@ -366,7 +366,6 @@ static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *re
         Diag diag = { 0 };
         bool is_read;
 
-        (void)ret_error;
         unit->slot = sd_bus_slot_unref(unit->slot);
         /* Read them even if the unit has ended already: pause_start() needs the start timeout. */
         is_read = !sd_bus_message_is_method_error(reply, NULL) &&

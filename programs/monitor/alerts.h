@@ -32,7 +32,8 @@ typedef struct Observation {
 } Observation;
 
 /* Advance all alerts. Returns 0 or -ENOMEM, after which some may lack the observation. */
-int alerts_observe(MonitorRecord *record, const Observation *observation, uint32_t delay_ms);
+[[nodiscard]] int alerts_observe(MonitorRecord *record, const Observation *observation,
+                                 uint32_t delay_ms);
 
 /* Does the alert belong into the next message? */
 static inline bool alert_is_news(const Alert *alert) {
@@ -48,4 +49,4 @@ void alerts_delivered(MonitorRecord *record, uint32_t delay_ms);
 
 /* Add to `record` what a monitor has told of the store while it could not write `own`, so that the
  * all-clear follows. Returns 1 if `record` has changed, 0 or -ENOMEM. */
-int alerts_merge(MonitorRecord *record, const MonitorRecord *own);
+[[nodiscard]] int alerts_merge(MonitorRecord *record, const MonitorRecord *own);

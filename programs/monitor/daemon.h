@@ -9,10 +9,12 @@
 
 /* GET a path below /fleet/v1/, and decode the answer. Returns the HTTP status, or a negative errno.
  * `ret_value` is set only with 200. */
-int daemon_get(const char *path, unsigned timeout_s, const Schema *schema, void *ret_value);
+[[nodiscard]] int daemon_get(const char *path, unsigned timeout_s, const Schema *schema,
+                             void *ret_value);
 
 /* PUT a value. Returns as daemon_get(). */
-int daemon_put(const char *path, unsigned timeout_s, const Schema *schema, const void *value);
+[[nodiscard]] int daemon_put(const char *path, unsigned timeout_s, const Schema *schema,
+                             const void *value);
 
 /* The stream of the cluster's events. */
 typedef struct Events {

@@ -35,9 +35,9 @@ enum {
         DOCTOR_REST_FACTOR = 10,
         SLACK_MS = 5000,     /* added to the time within which the next write is promised */
         PARTING_DELAYS = 10, /* between two attempts to move the other monitor */
-        FLEETCTL_US = 60 * US_PER_S,
         QUERY_MAX_BYTES = 7 * 1024,
 };
+constexpr uint64_t FLEETCTL_US = 60 * US_PER_S;
 
 typedef struct Settings {
         char url_path[PATH_MAX], ping_path[PATH_MAX]; /* the latter is empty without a ping */

@@ -14,8 +14,9 @@ typedef enum Format {
 } Format;
 
 /* Choose by the name or, for "auto", by the URL's host. Returns 0 or -EINVAL. */
-int format_choose(const char *name, const char *url, Format *ret_format);
+[[nodiscard]] int format_choose(const char *name, const char *url, Format *ret_format);
 
 /* Append the header lines, an empty line and the body. `cluster` begins the title. Errors as
  * buf_append(). */
-int message_append(const MonitorRecord *record, Format format, const char *cluster, Buf *out);
+[[nodiscard]] int message_append(const MonitorRecord *record, Format format, const char *cluster,
+                                 Buf *out);

@@ -12,9 +12,7 @@
 
 #include "lib/base/system/trust.h"
 
-static size_t discard(const char *bytes, size_t size, size_t n, void *userdata) {
-        (void)bytes;
-        (void)userdata;
+static size_t discard(const char *, size_t size, size_t n, void *) {
         return size * n;
 }
 

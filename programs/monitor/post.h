@@ -11,7 +11,7 @@ enum { POST_TIMEOUT_MS = 10000, POST_MAX_BYTES = 1024 * 1024, POST_URL_MAX_BYTES
 
 /* Read a URL from a file, without the white space around it. The caller frees it. Returns 0, -EINVAL if
  * it is not one URL of HTTP or HTTPS, or as file_read(). */
-static inline int post_read_url(const char *path, char **ret_url) {
+[[nodiscard]] static inline int post_read_url(const char *path, char **ret_url) {
         _cleanup_(freep) char *text = NULL;
         const int r = file_read(path, POST_URL_MAX_BYTES, &text, NULL);
         const char *url;

@@ -158,8 +158,8 @@ static int explain(Task *task) {
 
 static void report(const Task *task, int error, Diag *diag) {
         if (!*diag->message)
-                (void)diag_set(diag, error, "fleet-quadlet failed in %s: %s",
-                               task->quadlet_directory, strerror(-error));
+                diag_set(diag, error, "fleet-quadlet failed in %s: %s", task->quadlet_directory,
+                         strerror(-error));
         (void)write_message(task, error == -EBADMSG ? generated_refusal : generated_delay, diag);
         (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
 }

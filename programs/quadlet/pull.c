@@ -237,7 +237,7 @@ static void check_login(const Task *task, const char *image, Diag *ret_hint) {
                 if (use->form == SECRET_LOGIN &&
                     file_read(path, UNIT_FILE_MAX_BYTES, &json, &n_bytes) == 0 &&
                     registry_login_lacks_password(json, n_bytes, image))
-                        (void)diag_set(
+                        diag_set(
                                 ret_hint, 0,
                                 " (the secret %s has no password for this registry: " REGISTRY_LOGIN_ADVICE
                                 ")",

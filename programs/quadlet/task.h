@@ -63,7 +63,7 @@ typedef struct Task {
 /* task.c */
 
 /* Parse the sources (see host_prepare()). `bytes` stay borrowed. Returns -EBADMSG if malformed. */
-int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag);
+[[nodiscard]] int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag);
 
 /* Free what the task owns. */
 void task_done(Task *task);
@@ -72,19 +72,19 @@ void task_done(Task *task);
 const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]);
 
 /* Replace each occurrence of `from`, which must not be empty, in the owned string `*text`. */
-int task_replace(char **text, const char *from, const char *to);
+[[nodiscard]] int task_replace(char **text, const char *from, const char *to);
 
 /* adapt.c: pure */
 
 /* Change `file`, a copy of the source's file, into the input for podman's generator. */
-int adapt_source(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_source(const Task *task, const Source *source, UnitFile *file);
 
 /* Change `file`, the generator's output for this source, into the service that systemd gets. */
-int adapt_service(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_service(const Task *task, const Source *source, UnitFile *file);
 
 /* For a container or pod: podman's word for it; its ContainerName= or PodName=, as quadlet_get(). */
 const char *source_kind_word(const Source *unit);
-int source_given_name(const Source *unit, char **ret_pattern);
+[[nodiscard]] int source_given_name(const Source *unit, char **ret_pattern);
 
 /* The source whose image the unit itself runs, or NULL. */
 const Source *task_image_source(const Task *task);
@@ -94,17 +94,17 @@ bool source_has_policy(const Source *source, const char *policy);
 bool source_follows_tag(const Source *source);
 
 /* Put Task.image into a copy of the source's file, after adapt_source(). */
-int adapt_image(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_image(const Task *task, const Source *source, UnitFile *file);
 
 /* explain.c */
 
 /* Set `line` to podman's error line about the unit's last start, if the journal has one. */
-int task_explain(const Task *task, Diag *line);
+[[nodiscard]] int task_explain(const Task *task, Diag *line);
 
 /* files.c */
 
 /* Redirect the paths in `file` to the source's attached files. Call it before adapt_source(). */
-int adapt_files(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_files(const Task *task, const Source *source, UnitFile *file);
 
 /* foreign.c: containers and pods that fleet has not made */
 
@@ -117,42 +117,42 @@ typedef struct NameUse {
 } NameUse;
 
 /* Returns -EAGAIN with a message if such a container or pod has the name; else 0. Runs podman. */
-int name_use_check(const NameUse *use, Diag *diag);
+[[nodiscard]] int name_use_check(const NameUse *use, Diag *diag);
 
 /* The same for the name of the unit. */
-int task_check_container_name(const Task *task, Diag *diag);
+[[nodiscard]] int task_check_container_name(const Task *task, Diag *diag);
 
 /* generate.c */
 
 /* Write the unit's service into its folder, and install the services of its networks, volumes and
  * images. Returns -EBADMSG if podman refuses the files, and `diag` says why. */
-int task_generate(const Task *task, Diag *diag);
+[[nodiscard]] int task_generate(const Task *task, Diag *diag);
 
 /* Append the lines that tell fleetd what task_settle() has found. Errors as buf_append(). */
-int task_print_findings(const Task *task, Buf *out);
+[[nodiscard]] int task_print_findings(const Task *task, Buf *out);
 
 /* image.c */
 
 /* Provide the unit's images, and find what its service must run and keep. Runs podman. */
-int task_settle(Task *task, const Known *known, Diag *diag);
+[[nodiscard]] int task_settle(Task *task, const Known *known, Diag *diag);
 
 /* Write the key under which the versions with the same image have their pin. Returns 0 or -ENOMEM. */
-int image_pin_key(const Task *task, const char *name, char ret_key[UNIT_HASH_BYTES]);
+[[nodiscard]] int image_pin_key(const Task *task, const char *name, char ret_key[UNIT_HASH_BYTES]);
 
 /* moved.c */
 
 /* Returns -EBADMSG if the image lacks a VOLUME of the former one that holds data, and has a new, empty
  * one of which the file says nothing. Call it once Task.volumes is set. Runs podman. */
-int task_check_moved_volume(const Task *task, const Known *known, Diag *diag);
+[[nodiscard]] int task_check_moved_volume(const Task *task, const Known *known, Diag *diag);
 
 /* names.c */
 
 /* Returns -EBADMSG if the unit has Names=true, but its pod or network rules that out. Pure. */
-int task_check_names(const Task *task, Diag *diag);
+[[nodiscard]] int task_check_names(const Task *task, Diag *diag);
 
 /* The parts of adapt_source() and adapt_service() for Names=, and for the unit's address. Pure. */
-int adapt_source_names(const Task *task, const Source *source, UnitFile *file);
-int adapt_service_names(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_source_names(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_service_names(const Task *task, const Source *source, UnitFile *file);
 
 /* address.c */
 
@@ -162,42 +162,45 @@ const char *container_address_choose(char *lines, const char *network);
 
 /* Write the address of a running "container" or "pod" to `path`; without one, remove the file. If it
  * is on a bridge, note that too, and have its ports forwarded (lib/unit/options/forward.h). */
-int address_record(const char *path, const char *kind, const char *name, const char *network);
+[[nodiscard]] int address_record(const char *path, const char *kind, const char *name,
+                                 const char *network);
 
 /* pull.c */
 
 /* Build the command that pulls a source's image or, with `inspects`, describes it. It
  * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
-int pull_command(const Task *task, const Source *source, bool inspects, StrList *ret_words);
+[[nodiscard]] int pull_command(const Task *task, const Source *source, bool inspects,
+                               StrList *ret_words);
 
 /* Pull the source's image, or the image `name` as if it were that. Returns -EAGAIN if podman fails. */
-int image_pull(const Task *task, const Source *source, const char *name, Diag *diag);
+[[nodiscard]] int image_pull(const Task *task, const Source *source, const char *name, Diag *diag);
 
 /* Likewise, look it up on the machine, and replace `image`. Returns 1 if it is there, else 0. */
-int image_inspect(const Task *task, const Source *source, const char *name, Image *image);
+[[nodiscard]] int image_inspect(const Task *task, const Source *source, const char *name,
+                                Image *image);
 void image_done(Image *image);
 
 /* secrets.c */
 
 /* Replace the cluster's secrets in a copy of the source's file by mounts, after adapt_source(). */
-int adapt_secrets(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_secrets(const Task *task, const Source *source, UnitFile *file);
 
 /* Cut a text of podman's to `max_bytes`, and mask the unit's secrets in it. */
 void task_mask(const Task *task, char *text, size_t max_bytes);
 
 /* Give the secrets' files the owners and modes that the container asks for; fleetd may not do that. */
-int task_own_secrets(const Task *task, Diag *diag);
+[[nodiscard]] int task_own_secrets(const Task *task, Diag *diag);
 
 /* tidy.c */
 
 /* Remove the services of networks, volumes and images that no unit uses. If one was removed, remove
  * unused networks too. With `is_thorough` (the unit is gone), always do so, and delete its files. */
-int task_tidy(const Task *task, bool is_thorough);
+[[nodiscard]] int task_tidy(const Task *task, bool is_thorough);
 
 /* volumes.c */
 
 /* Set Task.volumes, from those that the unit has had, and the VOLUMEs of its image. Pure. */
-int volumes_choose(Task *task, const StrList *former, const StrList *paths);
+[[nodiscard]] int volumes_choose(Task *task, const StrList *former, const StrList *paths);
 
 /* Does the unit's file have a volume without a source at this path? Pure. */
 bool volumes_are_declared(const Task *task, const char *path);
@@ -206,7 +209,7 @@ bool volumes_are_declared(const Task *task, const char *path);
 bool volumes_find_source(const Task *task, const char *path, char ret_source[PATH_MAX]);
 
 /* Put Task.volumes into a copy of the source's file, after adapt_source(). Pure. */
-int adapt_volumes(const Task *task, const Source *source, UnitFile *file);
+[[nodiscard]] int adapt_volumes(const Task *task, const Source *source, UnitFile *file);
 
 /* running.c */
 
@@ -220,8 +223,8 @@ typedef struct Running {
 } Running;
 
 /* Fill in a zeroed Running, and give the data in volumes without a name to named ones. Runs podman. */
-int running_adopt(const Task *task, Running *ret_running, Diag *diag);
+[[nodiscard]] int running_adopt(const Task *task, Running *ret_running, Diag *diag);
 void running_done(Running *running);
 
 /* Give the data in a volume's folder to another one, while it may be mounted. */
-int running_hand_over(const char *from, const char *to);
+[[nodiscard]] int running_hand_over(const char *from, const char *to);

@@ -24,8 +24,7 @@ static const char help[] =
         "\n"
         "fleetctl secrets-key changes the keys on all machines, over SSH.\n";
 
-static int run_create(const char *path, Keyring *keyring, Diag *diag) {
-        (void)keyring;
+static int run_create(const char *path, Keyring *, Diag *diag) {
         return keyring_create(path, diag);
 }
 
@@ -78,14 +77,13 @@ static int run_prune(const char *path, Keyring *keyring, Diag *diag) {
         return r < 0 ? r : keyring_write(path, keyring, diag);
 }
 
-static int print_value(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+static int print_value(const void *value, size_t n_bytes, void *, Diag *diag) {
         const int r = file_write_all(STDOUT_FILENO, value, n_bytes);
 
-        (void)userdata;
         return r < 0 ? diag_set(diag, r, "cannot print the value: %s", strerror(-r)) : 0;
 }
 
-static int run_decrypt(const char *path, Keyring *keyring, Diag *diag) {
+static int run_decrypt(const char *path, Keyring *, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make((size_t)2 * CIPHER_DATA_MAX_BYTES);
         _cleanup_(freep)
                 CipherResult *result = calloc(1, sizeof(*result) + CIPHER_DATA_MAX_BYTES + 1);
@@ -93,7 +91,6 @@ static int run_decrypt(const char *path, Keyring *keyring, Diag *diag) {
         const char *name = strsep(&rest, " "), *version = strsep(&rest, " "),
                    *key = strsep(&rest, " ");
 
-        (void)keyring;
         if (!result)
                 return diag_set(diag, -ENOMEM, "out of memory");
         if (!rest)

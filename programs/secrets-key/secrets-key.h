@@ -5,4 +5,4 @@
  * it on all machines. */
 
 /* `argv[0]` is "secrets-key". Returns the exit code. */
-int secrets_key_main(int argc, char **argv);
+[[nodiscard]] int secrets_key_main(int argc, char **argv);

@@ -23,4 +23,4 @@ typedef struct StoreSubcommand {
 const StoreSubcommand *store_subcommand_at(size_t i);
 
 /* Run the subcommand that argv[1] names; argv[0] is "store". Returns the exit code. */
-int store_command_main(int argc, char **argv);
+[[nodiscard]] int store_command_main(int argc, char **argv);

@@ -9,7 +9,7 @@
 #include "machine/config/config-keys.h"
 #include "machine/state/store-choice.h"
 
-enum { TIMEOUT_US = 5 * US_PER_S };
+constexpr uint64_t TIMEOUT_US = 5 * US_PER_S;
 
 /* Stops waiting for a file, which will not open later. With URLs it waits on, since another member of
  * etcd may still answer. */
@@ -35,8 +35,7 @@ static void on_probed(StoreRequest *request, int status, const StoreReply *reply
         loop_exit(place->blocking.loop, 0);
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         loop_exit(userdata, 0);
 }
 

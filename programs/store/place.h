@@ -36,7 +36,7 @@ typedef struct StorePlace {
 
 /* Open a store, and run the loop until it is usable. Returns 0, or a negative errno with a message, and
  * then the place is closed. */
-int store_place_open(StorePlace *place, const StorePlaceOptions *options, Diag *diag);
+[[nodiscard]] int store_place_open(StorePlace *place, const StorePlaceOptions *options, Diag *diag);
 
 /* Close the connection or the file properly, if it is open. */
 void store_place_close(StorePlace *place);

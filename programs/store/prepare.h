@@ -22,5 +22,5 @@ typedef struct StoreReplaced {
  * those that are known to have moved get a warning on standard error. The records of data that only the
  * replaced store has are kept.
  * `ret_summary` describes `from`, if that is given. Returns 0, or a negative errno with a message. */
-int store_prepare(const char *path, const char *from, const StoreReplaced *replaced,
-                  SqliteSummary *ret_summary, Diag *diag);
+[[nodiscard]] int store_prepare(const char *path, const char *from, const StoreReplaced *replaced,
+                                SqliteSummary *ret_summary, Diag *diag);

@@ -22,9 +22,9 @@
 enum {
         POLL_MS = 200,
         POLLS_PER_DATA = 10, /* the list of data can be long */
-        RETRY_FIRST_US = 30 * US_PER_S,
-        RETRY_MAX_US = 600 * US_PER_S,
 };
+constexpr uint64_t RETRY_FIRST_US = 30 * US_PER_S;
+constexpr uint64_t RETRY_MAX_US = 600 * US_PER_S;
 
 /* Returns -ESTALE if the data has been moved, restored or forgotten since, or its unit destroyed. */
 static int check_data_here(const Job *job, Diag *diag) {

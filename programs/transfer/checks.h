@@ -12,5 +12,5 @@
 void checks_excuse(const char *service, uint64_t until_us);
 
 /* Append a service that runs the command like a check of this loaded unit, and prints to the FIFO. */
-int checks_print_service(const char *unit, const char *command, const char *fifo, Buf *out,
-                         Diag *diag);
+[[nodiscard]] int checks_print_service(const char *unit, const char *command, const char *fifo,
+                                       Buf *out, Diag *diag);

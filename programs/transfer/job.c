@@ -12,13 +12,13 @@
 #include "programs/data/reserve.h"
 
 enum {
-        POLL_MS = 50,       /* while the units are stopped */
-        SLOW_POLL_MS = 250, /* while they run */
-        REPORT_PAUSE_US = 2 * US_PER_S,
+        POLL_MS = 50,             /* while the units are stopped */
+        SLOW_POLL_MS = 250,       /* while they run */
         REPORT_PAUSE_FACTOR = 20, /* measuring the progress takes at most this part of the time */
         REPORT_ATTEMPTS = 16,
-        TELL_PAUSE_US = 10 * US_PER_S,
 };
+constexpr uint64_t REPORT_PAUSE_US = 2 * US_PER_S;
+constexpr uint64_t TELL_PAUSE_US = 10 * US_PER_S;
 
 Path path_of(const char *format, ...) {
         va_list args;

@@ -43,7 +43,7 @@
 /* rsync's exit statuses for files that it could not copy, or that have vanished while it ran. */
 enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
 
-enum { API_RETRY_US = 15 * US_PER_S }; /* how long a step waits for fleetd or the store */
+constexpr uint64_t API_RETRY_US = 15 * US_PER_S; /* how long a step waits for fleetd or the store */
 
 /* A path, by value. */
 typedef struct Path {
@@ -131,83 +131,84 @@ void job_done(Job *job);
 bool job_is_source(const Job *job);
 
 /* Read the record. Returns -ESTALE if it is gone, or -EAGAIN without an answer in `retry_us`. */
-int job_read(Job *job, uint64_t retry_us, Diag *diag);
+[[nodiscard]] int job_read(Job *job, uint64_t retry_us, Diag *diag);
 
 /* Bring the record to this stage, with the news. Returns -ECANCELED if the transfer has failed, and
  * -EALREADY if it was to fail, but has switched. After -EAGAIN the write may still happen. */
-int job_report(Job *job, TransferStage stage, Diag *diag);
+[[nodiscard]] int job_report(Job *job, TransferStage stage, Diag *diag);
 
 /* Wait until the other machine has reached this stage. Fails if it leaves the cluster, or if the store
  * does not answer for `patience_us`, or if the work hangs while the units are down. */
-int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag);
+[[nodiscard]] int job_await(Job *job, TransferStage stage, uint64_t patience_us, Diag *diag);
 
 /* Add a sentence for the user to the news. */
 void job_note(Job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* A RunTick for a Job: places_check_space(), and now and then a report of the progress. Fails if the
  * work hangs while the units are down. */
-int job_tick(void *userdata, Diag *diag);
+[[nodiscard]] int job_tick(void *userdata, Diag *diag);
 
 /* Like durable_write(), but it also works on a full disk. Sets a message. */
-int job_write(const char *path, const char *text, Diag *diag);
+[[nodiscard]] int job_write(const char *path, const char *text, Diag *diag);
 
 /* Write the journal; read it, which returns -ENOENT if there is none; remove it. */
-int job_save(const Job *job, Diag *diag);
-int job_load(Job *job, Diag *diag);
+[[nodiscard]] int job_save(const Job *job, Diag *diag);
+[[nodiscard]] int job_load(Job *job, Diag *diag);
 void job_forget(const Job *job);
 
 /* Call this after any function of programs/admin/pki/local.h; it returns `result`. The decoders of
  * lib/model leave jansson with an arena, in which our own values would not last. */
-int after_decoding(int result);
+[[nodiscard]] int after_decoding(int result);
 
 /* local_get() and local_send(), with after_decoding(). */
-int daemon_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
-               Diag *diag);
-int daemon_put(const char *path, const char *json, uint64_t retry_us, Diag *diag);
+[[nodiscard]] int daemon_get(const char *path, const Schema *schema, void *ret_value,
+                             uint64_t retry_us, Diag *diag);
+[[nodiscard]] int daemon_put(const char *path, const char *json, uint64_t retry_us, Diag *diag);
 
 /* Read a unit from the cluster into a zeroed value, which the caller frees in any case. */
-int unit_fetch(const char *name, Unit *ret_unit, Diag *diag);
+[[nodiscard]] int unit_fetch(const char *name, Unit *ret_unit, Diag *diag);
 
 /* places.c */
 
 /* Read the parts' units and the records of data, make the places, and set up WORK_DIRECTORY. */
-int places_list(Job *job, Diag *diag);
+[[nodiscard]] int places_list(Job *job, Diag *diag);
 
 /* At the source: find the places, and mount them. Fails if data is missing or stale. */
-int places_expose(Job *job, Diag *diag);
+[[nodiscard]] int places_expose(Job *job, Diag *diag);
 
 /* Mount what is at the place at place_source(). */
-int place_expose(Place *place, Diag *diag);
+[[nodiscard]] int place_expose(Place *place, Diag *diag);
 
 /* The place that contains this one, or NULL. Borrowed. */
 const Place *place_find_outer(const Job *job, const Place *place);
 
 /* Fill in `first`; mount the places again, and fill in `last`; check that nothing has changed since. */
-int places_scan_first(Job *job, Diag *diag);
-int places_scan_last(Job *job, Diag *diag);
-int places_check_unchanged(const Job *job, Diag *diag);
+[[nodiscard]] int places_scan_first(Job *job, Diag *diag);
+[[nodiscard]] int places_scan_last(Job *job, Diag *diag);
+[[nodiscard]] int places_check_unchanged(const Job *job, Diag *diag);
 
 /* Write the manifest: {NAME: {"number", "file", "bytes", "holeBytes", "changedHoles", "owners",
  * "mount", "mounter", "volumes", "parents", "wayBack"}}. Only a way back has the last, with
  * overwrite_inbox_bytes(). */
-int places_describe(const Job *job, const char *path, Diag *diag);
+[[nodiscard]] int places_describe(const Job *job, const char *path, Diag *diag);
 
 /* A number of a manifest's entry; 0 if it has none. */
 uint64_t manifest_number(const json_t *entry, const char *key);
 
 /* Make and mount the place's staging folder, if the disk has room for that many bytes. */
-int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag);
+[[nodiscard]] int place_stage(Job *job, Place *place, uint64_t bytes, Diag *diag);
 
 /* Like place_stage(), for a place that is to be replaced by this entry of a manifest. */
-int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes, Diag *diag);
+[[nodiscard]] int place_prepare(Job *job, Place *place, const json_t *entry, uint64_t bytes,
+                                Diag *diag);
 
 /* Instead of place_prepare(): let what is at the place become the data, if it has the same contents as
  * `from`. `run` is as for place_rsync(). Sets STALE_REUSED if so. */
-int place_reuse(Job *job, Place *place, const json_t *entry, const char *from, Run *run,
-                Diag *diag);
+[[nodiscard]] int place_reuse(Job *job, Place *place, const json_t *entry, const char *from,
+                              Run *run, Diag *diag);
 
 /* Fail unless its disk has room for the `needed_bytes` of all places that are staged there. */
-int place_check_room(const Job *job, const Place *place, Diag *diag);
+[[nodiscard]] int place_check_room(const Job *job, const Place *place, Diag *diag);
 
 /* The sum of `needed_bytes` on this disk. */
 uint64_t places_needed_bytes(const Job *job, dev_t device);
@@ -224,32 +225,34 @@ Path place_copy(const Place *place);
 Path place_tag(const Job *job, size_t number);
 
 /* Mount a folder or file at `to`, which is created with its parents. */
-int place_mount(const char *from, const char *to, Diag *diag);
+[[nodiscard]] int place_mount(const char *from, const char *to, Diag *diag);
 
 /* A RunTick for a Job: fails with -ENOSPC before the disk of a staging folder is full. */
-int places_check_space(void *userdata, Diag *diag);
+[[nodiscard]] int places_check_space(void *userdata, Diag *diag);
 
 /* Fail if the transfer would replace the data of another unit. Reads Job.data again. */
-int places_check_vacant(Job *job, Diag *diag);
+[[nodiscard]] int places_check_vacant(Job *job, Diag *diag);
 
 /* Bring the staged copies onto the disk. */
-int places_sync(const Job *job, Diag *diag);
+[[nodiscard]] int places_sync(const Job *job, Diag *diag);
 
 /* Which run of rsync. */
 typedef enum Pass { PASS_EARLY, PASS_LAST } Pass;
 
 /* Bring the place's copy up to date from `from`. `run` has the words "rsync" and any flags. If
  * `last` has paths, only these are copied, and nothing is deleted. */
-int place_rsync(const Place *place, const char *from, Pass pass, Run *run, Diag *diag);
+[[nodiscard]] int place_rsync(const Place *place, const char *from, Pass pass, Run *run,
+                              Diag *diag);
 
 /* mounts.c */
 
 /* Fail if the place is only the folder under a mount. If it is on a mount that the machine's own
  * configuration lacks, as that of a script, `foreign_mount` gets the mount point; else it is empty. */
-int mounts_check_source(const Job *job, Place *place, Diag *diag);
+[[nodiscard]] int mounts_check_source(const Job *job, Place *place, Diag *diag);
 
 /* Fail if a mount could hide a new copy, or a part of it. `foreign_mount` is the source's, or NULL. */
-int mounts_check_target(const Job *job, Place *place, const char *foreign_mount, Diag *diag);
+[[nodiscard]] int mounts_check_target(const Job *job, Place *place, const char *foreign_mount,
+                                      Diag *diag);
 
 /* folders/former.c: what a mount point had before. No unit may run on it meanwhile. */
 
@@ -258,16 +261,16 @@ void former_copy_early(const Location *location, const char *tag);
 
 /* After location_install(): move its `aside` out of the mount point, and update that path. After an
  * error it is still inside, and belongs to the owner of the mount point. */
-int former_take_out(const Location *location, const char *tag, char aside[static PATH_MAX],
-                    Diag *diag);
+[[nodiscard]] int former_take_out(const Location *location, const char *tag,
+                                  char aside[static PATH_MAX], Diag *diag);
 
 /* folders/linked.c */
 
 /* Right after place_prepare(): fill the copy with hard links to the files that are at the place. */
-int linked_begin(Job *job, const Place *place, Diag *diag);
+[[nodiscard]] int linked_begin(Job *job, const Place *place, Diag *diag);
 
 /* Set `needed_bytes` to the most that the next pass takes. `run` is as for place_rsync(). */
-int linked_measure(Place *place, Pass pass, Run *run, Diag *diag);
+[[nodiscard]] int linked_measure(Place *place, Pass pass, Run *run, Diag *diag);
 
 /* Add the flags by which rsync does the work of tree_map_owners(). Otherwise the stale copy's files
  * would belong to the wrong users for a while. */
@@ -279,29 +282,29 @@ void linked_separate(const Location *location, const char *aside);
 /* folders/links.c: symbolic links to folders with data that the job does not have */
 
 /* After places_scan_first(): fail if a place has one. */
-int links_check_source(const Job *job, Diag *diag);
+[[nodiscard]] int links_check_source(const Job *job, Diag *diag);
 
 /* Let the links in the place's copy that lead into the folder `from` lead into `to` instead. */
-int links_redirect(const Place *place, const char *from, const char *to, Diag *diag);
+[[nodiscard]] int links_redirect(const Place *place, const char *from, const char *to, Diag *diag);
 
 /* Fail if the place would have one, once its complete copy is installed. */
-int links_check_copy(const Job *job, const Place *place, Diag *diag);
+[[nodiscard]] int links_check_copy(const Job *job, const Place *place, Diag *diag);
 
 /* folders/overwrite.c */
 
 /* At the source: let the target send files; after COPIED, end that and keep them durably. */
-int overwrite_open_inboxes(Job *job, Diag *diag);
-int overwrite_keep_inboxes(Job *job, Diag *diag);
+[[nodiscard]] int overwrite_open_inboxes(Job *job, Diag *diag);
+[[nodiscard]] int overwrite_keep_inboxes(Job *job, Diag *diag);
 
 /* How much the target may send for this place. */
 uint64_t overwrite_inbox_bytes(const Job *job, const Place *place);
 
 /* After place_prepare() has found no room: check that the entry's copy fits in place of the stale
  * one, and send the source the files that would be lost. */
-int overwrite_prepare(Job *job, Place *place, const json_t *entry, Diag *diag);
+[[nodiscard]] int overwrite_prepare(Job *job, Place *place, const json_t *entry, Diag *diag);
 
 /* After STOPPED: turn these stale copies into the staged ones. */
-int overwrite_begin(Job *job, Diag *diag);
+[[nodiscard]] int overwrite_begin(Job *job, Diag *diag);
 
 /* folders/volume.c */
 
@@ -310,12 +313,13 @@ int overwrite_begin(Job *job, Diag *diag);
 json_t *place_describe_volumes(const Job *job, const Place *place);
 
 /* Create those of this manifest's entry that the machine lacks. */
-int place_create_volumes(const Job *job, const Place *place, const json_t *entry, Diag *diag);
+[[nodiscard]] int place_create_volumes(const Job *job, const Place *place, const json_t *entry,
+                                       Diag *diag);
 
 /* Fail if podman would change the copy at the first use of one of them. That depends on whether it is
  * empty, which PASS_EARLY takes from the entry, and PASS_LAST from the complete copy. */
-int place_check_volumes(const Job *job, const Place *place, const json_t *entry, Pass pass,
-                        Diag *diag);
+[[nodiscard]] int place_check_volumes(const Job *job, const Place *place, const json_t *entry,
+                                      Pass pass, Diag *diag);
 
 /* folders/parents.c */
 
@@ -323,14 +327,14 @@ int place_check_volumes(const Job *job, const Place *place, const json_t *entry,
 json_t *parents_describe(const Place *place);
 
 /* Create those of them that are missing. `parents` may be NULL. */
-int parents_create(const Place *place, const json_t *parents, Diag *diag);
+[[nodiscard]] int parents_create(const Place *place, const json_t *parents, Diag *diag);
 
 /* arrival.c: in JOB_RELEASED, see that the record's `starts` run, here or on another machine, and
  * report DONE. After an error, call it again. */
-int arrival_conclude(Job *job, Diag *diag);
+[[nodiscard]] int arrival_conclude(Job *job, Diag *diag);
 
 /* startable.c: pull the images of the record's `starts`, and fail if one could not start here. */
-int startable_check(Job *job, Diag *diag);
+[[nodiscard]] int startable_check(Job *job, Diag *diag);
 
 /* folders/origin.c: tells the snapshots of different data apart */
 
@@ -350,48 +354,48 @@ void origin_pass_on(const Job *job);
 
 /* Freeze those that run, and get the time by which they must be thawed. Thaw them also after an error.
  * services_thaw() works in any process, and does nothing unless some are frozen. */
-int services_freeze(const Job *job, uint64_t *ret_deadline_us, Diag *diag);
+[[nodiscard]] int services_freeze(const Job *job, uint64_t *ret_deadline_us, Diag *diag);
 void services_thaw(const char *id);
 
 /* Have a child thaw them at this time, even if this process hangs. End it with run_end_child(). */
 pid_t services_thaw_at(const char *id, uint64_t deadline_us);
 
 /* Stop them, and keep them from starting until services_release() or a reboot. */
-int services_stop(Job *job, Diag *diag);
+[[nodiscard]] int services_stop(Job *job, Diag *diag);
 
 /* Likewise, but a reboot does not end it. */
-int services_stop_durably(Job *job, Diag *diag);
+[[nodiscard]] int services_stop_durably(Job *job, Diag *diag);
 
 /* Enter JOB_IN_DOUBT. From now on, no unit starts on either copy, not even after a reboot. */
-int services_hold(Job *job, Diag *diag);
+[[nodiscard]] int services_hold(Job *job, Diag *diag);
 
 /* Let them start again; or never again, since this copy is stale. */
-int services_release(const Job *job, Diag *diag);
-int services_retire(const Job *job, Diag *diag);
+[[nodiscard]] int services_release(const Job *job, Diag *diag);
+[[nodiscard]] int services_retire(const Job *job, Diag *diag);
 
 /* After a restore in place: start the parts' launched units that had failed. */
 void services_revive(const Job *job);
 
 /* Then wait a while for their starts, since the store may still have their states from before. */
-int services_await_start(const Job *job, Diag *diag);
+[[nodiscard]] int services_await_start(const Job *job, Diag *diag);
 
 /* The work of each verb, up to DONE or SWITCHED, after places_list(). */
-int backup_run(Job *job, Diag *diag);
-int snapshots_run(Job *job, Diag *diag);
-int inspect_run(const Job *job, Diag *diag);
-int restore_run(Job *job, Diag *diag);
-int move_send(Job *job, Diag *diag);
-int move_receive(Job *job, Diag *diag);
+[[nodiscard]] int backup_run(Job *job, Diag *diag);
+[[nodiscard]] int snapshots_run(Job *job, Diag *diag);
+[[nodiscard]] int inspect_run(const Job *job, Diag *diag);
+[[nodiscard]] int restore_run(Job *job, Diag *diag);
+[[nodiscard]] int move_send(Job *job, Diag *diag);
+[[nodiscard]] int move_receive(Job *job, Diag *diag);
 
 /* The first words of an rsync that reaches the source of a move. Free it with run_done(). */
 Run move_rsync(Job *job);
 
 /* conclude.c: complete or undo the job, and report that. `why` is NULL if its work has succeeded. After
  * an error, call it again. */
-int job_conclude(Job *job, const char *why, Diag *diag);
+[[nodiscard]] int job_conclude(Job *job, const char *why, Diag *diag);
 
 /* Just before the switch, after which there is no way back: fail if a copy could not be installed. */
-int job_check_installable(const Job *job, Diag *diag);
+[[nodiscard]] int job_check_installable(const Job *job, Diag *diag);
 
 /* plan.c: start the jobs that this machine owes, and set the timer for its next backup. */
-int plan_run(Diag *diag);
+[[nodiscard]] int plan_run(Diag *diag);

@@ -20,9 +20,9 @@
 enum {
         FAILED_RETRY_S = 3600,
         BUSY_RETRY_S = 60,
-        ROUNDS_US = 300 * US_PER_S, /* after that, systemd starts us again */
         ROUND_PAUSE_MS = 1000,
 };
+constexpr uint64_t ROUNDS_US = 300 * US_PER_S; /* after that, systemd starts us again */
 
 typedef struct Plan {
         Identity identity;

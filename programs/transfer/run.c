@@ -16,8 +16,8 @@
 enum {
         PAUSE_MAX_MS = 20,
         TERMINATE_MS = 1000, /* time for rsync to end its children, and for restic to unlock */
-        WORDS_TIMEOUT_US = 120 * US_PER_S,
 };
+constexpr uint64_t WORDS_TIMEOUT_US = 120 * US_PER_S;
 
 void need(int r) {
         if (r >= 0)

@@ -24,7 +24,7 @@ void *need_pointer(void *pointer);
 void words_add(StrList *list, ...) __attribute__((sentinel));
 
 /* Return -errno, with the message "cannot VERB OBJECT: ERROR". */
-int fail_errno(Diag *diag, const char *verb, const char *object);
+[[nodiscard]] int fail_errno(Diag *diag, const char *verb, const char *object);
 
 /* Called several times a second while a program runs. An error kills the program. */
 typedef int (*RunTick)(void *userdata, Diag *diag);
@@ -49,23 +49,24 @@ typedef struct Run {
 void run_done(Run *run);
 
 /* Start the program. Returns -ENOENT if it is not installed. */
-int run_start(Run *run, Diag *diag);
+[[nodiscard]] int run_start(Run *run, Diag *diag);
 
 /* Wait for its end. Returns -ECHILD if it fails, -ETIMEDOUT, or the error of `tick`. */
-int run_await(Run *run, Diag *diag);
+[[nodiscard]] int run_await(Run *run, Diag *diag);
 
 /* run_start(), then run_await(). */
-int run_program(Run *run, Diag *diag);
+[[nodiscard]] int run_program(Run *run, Diag *diag);
 
 /* Run the words up to a NULL. Unless `ret_output` is NULL, it gets the output without its last newline,
  * which the caller frees. */
-int run_words(char **ret_output, Diag *diag, ...) __attribute__((sentinel));
+[[nodiscard]] int run_words(char **ret_output, Diag *diag, ...) __attribute__((sentinel));
 
 /* Ask systemd for a property of a unit. The caller frees the value. */
-int run_show(const char *unit, const char *property, char **ret_value, Diag *diag);
+[[nodiscard]] int run_show(const char *unit, const char *property, char **ret_value, Diag *diag);
 
 /* Like run_show(), but append the words of the value, without systemctl's quotes. */
-int run_show_words(const char *unit, const char *property, StrList *words, Diag *diag);
+[[nodiscard]] int run_show_words(const char *unit, const char *property, StrList *words,
+                                 Diag *diag);
 
 /* Fork a child that dies with this process. Returns its PID, or 0 in the child. */
 pid_t run_fork(void);

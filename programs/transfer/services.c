@@ -18,15 +18,15 @@
 #include "programs/transfer/job.h"
 
 enum {
-        FREEZE_MAX_US = 60 * US_PER_S,
         FREEZE_POLL_MS = 2,
         WATCHDOG_DIVISOR = 3, /* a service pings after half of its time */
         STOP_POLL_MS = 20,
         START_POLL_MS = 200,
-        START_WAIT_US = 30 * US_PER_S,
         SYSTEMCTL_NOT_LOADED = 5, /* its exit status */
         LIST_MAX_BYTES = 1024 * 1024,
 };
+constexpr uint64_t FREEZE_MAX_US = 60 * US_PER_S;
+constexpr uint64_t START_WAIT_US = 30 * US_PER_S;
 
 static bool uses_data(const Job *job, const DataRecord *record) {
         if (!streq(record->machine, job->identity.machine) || !record->has_unit)

@@ -168,8 +168,7 @@ static void note_times(Tree *tree, const struct stat *st) {
         tree->written_ns = MAX(tree->written_ns, written_ns);
 }
 
-static int note_link(const Entry *entry, void *links, Diag *diag) {
-        (void)diag;
+static int note_link(const Entry *entry, void *links, Diag *) {
         if (S_ISLNK(entry->st->st_mode))
                 need(strlist_add(links, entry->name));
         return 0;
@@ -243,8 +242,7 @@ int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag) {
         return scan_tree(path, &scan, diag);
 }
 
-static int note_copied(const Entry *entry, void *copied, Diag *diag) {
-        (void)diag;
+static int note_copied(const Entry *entry, void *copied, Diag *) {
         numbers_append(copied, digest_looks(entry));
         return 0;
 }
@@ -371,10 +369,9 @@ static int put_back_attributes(const Entry *entry, const Capabilities *saved, Di
 }
 
 /* A file system without holes is no reason to fail. */
-static int dig_entry(const Entry *entry, void *userdata, Diag *diag) {
+static int dig_entry(const Entry *entry, void *, Diag *diag) {
         Capabilities saved;
 
-        (void)userdata;
         if (!S_ISREG(entry->st->st_mode) || entry->st->st_size < DUG_MIN_BYTES)
                 return 0;
         saved = capabilities_of(entry);

@@ -46,34 +46,34 @@ void tree_done(Tree *tree);
 bool tree_is_foreign(const char *name);
 
 /* Walk before the first copy, and fill in a zeroed tree with `settled`. Syncs the file system. */
-int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag);
+[[nodiscard]] int tree_scan_first(const char *path, Tree *ret_tree, Diag *diag);
 
 /* Walk over a copy that was made since tree_scan_first(), so that the next walk can list `paths`. */
-int tree_scan_copy(const char *copy, Tree *first, Diag *diag);
+[[nodiscard]] int tree_scan_copy(const char *copy, Tree *first, Diag *diag);
 
 /* Walk, and fill in a zeroed tree; with `changed`, unless `first` is NULL. */
-int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag);
+[[nodiscard]] int tree_scan(const char *path, const Tree *first, Tree *ret_tree, Diag *diag);
 
 /* Append the paths of the symbolic links below the top, each with a slash in front. */
-int tree_list_links(const char *path, StrList *links, Diag *diag);
+[[nodiscard]] int tree_list_links(const char *path, StrList *links, Diag *diag);
 
 /* Make the next `rsync --inplace` into this copy take the changed files, whatever their size and
  * time. */
-int tree_invalidate(const char *copy, const Numbers *changed, Diag *diag);
+[[nodiscard]] int tree_invalidate(const char *copy, const Numbers *changed, Diag *diag);
 
 /* The same without a walk, for a tree that has `paths`. */
-int tree_invalidate_paths(const char *copy, const Tree *last, Diag *diag);
+[[nodiscard]] int tree_invalidate_paths(const char *copy, const Tree *last, Diag *diag);
 
 /* After rsync has copied the `paths`, remove from the copy what the tree lacks. Fails if the copy lacks
  * anything. */
-int tree_trim(const char *copy, Tree *last, Diag *diag);
+[[nodiscard]] int tree_trim(const char *copy, Tree *last, Diag *diag);
 
 /* Turn the zeroes in the copy's large files into holes. */
-int tree_dig_holes(const char *copy, Diag *diag);
+[[nodiscard]] int tree_dig_holes(const char *copy, Diag *diag);
 
 /* The names of the tree's owners, as {"users":{"101":"postgres"},"groups":{}}. A new reference. */
 json_t *tree_name_owners(const Tree *tree);
 
 /* Give the copy's files to the users and groups that have those names here. Fails if one is unknown. If
  * `copy` is NULL, only check that. `owners` may be NULL. */
-int tree_map_owners(const char *copy, const json_t *owners, Diag *diag);
+[[nodiscard]] int tree_map_owners(const char *copy, const json_t *owners, Diag *diag);

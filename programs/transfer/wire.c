@@ -24,9 +24,9 @@ enum {
         HANDSHAKE_S = 10,
         KEEPALIVE_S = 5,
         KEEPALIVE_PROBES = 4,
-        PORT_WAIT_US = 10 * US_PER_S,
         PORT_POLL_MS = 100,
 };
+constexpr uint64_t PORT_WAIT_US = 10 * US_PER_S;
 
 static int load_relay(PkiRelay **ret_relay, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 };

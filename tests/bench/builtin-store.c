@@ -34,10 +34,9 @@ static uint64_t turns[TURNS_MAX];
 
 static void start(Writer *writer);
 
-static void on_done(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_done(StoreRequest *request, int status, const StoreReply *) {
         Writer *writer = container_of(request, Writer, request);
 
-        (void)reply;
         if (status != 0) {
                 (void)fprintf(stderr, "a write ended with %d\n", status);
                 exit(EXIT_FAILURE);

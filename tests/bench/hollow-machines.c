@@ -128,14 +128,11 @@ static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         return membership_lease(hollow->membership);
 }
 
-static int on_measure(Usages *ret_usages, void *userdata) {
-        (void)ret_usages;
-        (void)userdata;
+static int on_measure(Usages *, void *) {
         return 0;
 }
 
-static void on_notify(void *userdata) {
-        (void)userdata;
+static void on_notify(void *) {
 }
 
 static void on_boot(LoopTimer *timer) {

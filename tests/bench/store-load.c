@@ -75,8 +75,7 @@ static unsigned n_running, n_done, n_ops;
 
 static void write_on(Writer *writer);
 
-static void on_written(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)reply;
+static void on_written(StoreRequest *request, int status, const StoreReply *) {
         if (status != 0)
                 give_up("a write failed", status);
         n_done++;
@@ -131,8 +130,7 @@ static double writes_per_s(unsigned n_writers, unsigned n_ops_each) {
 static size_t n_received;
 static int64_t revision; /* of the last answer */
 
-static void on_end(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
+static void on_end(StoreRequest *, int status, const StoreReply *reply) {
         if (status != 0)
                 give_up("a request failed", status);
         n_received = reply->n_kvs;
@@ -178,8 +176,7 @@ static void on_put(StoreRequest *request, int status, const StoreReply *reply) {
         on_end(request, status, reply);
 }
 
-static void on_event(StoreWatch *watch, const StoreWatchReport *report) {
-        (void)watch;
+static void on_event(StoreWatch *, const StoreWatchReport *report) {
         if (report->kind != STORE_WATCH_EVENTS)
                 give_up("the watch ended", (int)report->kind);
         seen_us = now_us();
@@ -236,13 +233,11 @@ typedef struct Watcher {
         bool has_seen;
 } Watcher;
 
-static void on_seen(StoreWatch *watch, const StoreWatchReport *report) {
-        (void)report;
+static void on_seen(StoreWatch *watch, const StoreWatchReport *) {
         container_of(watch, Watcher, watch)->has_seen = true;
 }
 
-static void on_input(LoopIo *io) {
-        (void)io;
+static void on_input(LoopIo *) {
         loop_exit(loop, 0);
 }
 

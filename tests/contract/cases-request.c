@@ -174,11 +174,10 @@ static bool chain_is_complete(void *userdata) {
         return chain->n_done == 50;
 }
 
-static void chain_on_done(StoreRequest *request, int status, const StoreReply *reply) {
+static void chain_on_done(StoreRequest *request, int status, const StoreReply *) {
         Chain *chain = container_of(request, Chain, request);
         const StoreRange one = { .key = key("a") };
 
-        (void)reply;
         chain->last_status = status;
         if (++chain->n_done < 50)
                 ck_assert_int_eq(store_range(harness_store(), request, &one, STORE_CALL_TIMEOUT_US,
@@ -259,11 +258,9 @@ typedef struct Canceller {
         bool is_done;
 } Canceller;
 
-static void canceller_on_done(StoreRequest *request, int status, const StoreReply *reply) {
+static void canceller_on_done(StoreRequest *request, int, const StoreReply *) {
         Canceller *canceller = container_of(request, Canceller, request);
 
-        (void)status;
-        (void)reply;
         canceller->is_done = true;
         store_cancel(&canceller->victim->request);
 }

@@ -227,14 +227,10 @@ END_TEST
 
 static char trouble[256];
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)listener;
-        (void)is_connected;
-        (void)detail;
+static void on_connection(StoreListener *, bool, const char *) {
 }
 
-static void on_trouble(StoreListener *listener, const char *why) {
-        (void)listener;
+static void on_trouble(StoreListener *, const char *why) {
         (void)snprintf(trouble, sizeof(trouble), "%s", why);
 }
 

@@ -314,10 +314,7 @@ void etcd_process_compact(EtcdProcess *etcd, int64_t revision) {
         }
 }
 
-static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *ftw) {
-        (void)st;
-        (void)kind;
-        (void)ftw;
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 

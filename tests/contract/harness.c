@@ -172,10 +172,9 @@ void harness_set_up_private_etcd(void) {
         harness_set_up_on(&harness.private_etcd);
 }
 
-static void on_closed(Store *store, void *userdata) {
+static void on_closed(Store *, void *userdata) {
         bool *is_closed = userdata;
 
-        (void)store;
         *is_closed = true;
 }
 

@@ -100,8 +100,7 @@ static uint32_t number_of(StoreBytes key) {
         return (uint32_t)strtoul(text + strlen("key-"), NULL, 10);
 }
 
-static void on_report(StoreWatch *watch, const StoreWatchReport *report) {
-        (void)watch;
+static void on_report(StoreWatch *, const StoreWatchReport *report) {
         if (report->kind != STORE_WATCH_EVENTS) {
                 fail("the watch ended", 0, (int)report->kind, report->revision);
                 return;
@@ -134,8 +133,7 @@ static Store *connect_client(void) {
         return store;
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 
@@ -255,10 +253,7 @@ static uint64_t check_everything(Store *store) {
         return page.n_found;
 }
 
-static int on_check_row(void *userdata, int n, char **values, char **names) {
-        (void)userdata;
-        (void)n;
-        (void)names;
+static int on_check_row(void *, int, char **values, char **) {
         if (!streq(values[0], "ok")) {
                 (void)fprintf(stderr, "integrity_check: %s\n", values[0]);
                 has_failed = true;

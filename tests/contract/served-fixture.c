@@ -162,10 +162,9 @@ Client *ask_put(const char *key, size_t n_bytes) {
         return start("/etcdserverpb.KV/Put", true, &put.base);
 }
 
-void own_done(StoreRequest *request, int status, const StoreReply *reply) {
+void own_done(StoreRequest *request, int status, const StoreReply *) {
         Own *own = container_of(request, Own, request);
 
-        (void)reply;
         own->is_done = true;
         own->status = status;
 }
@@ -193,9 +192,7 @@ void own_put(size_t n_keys, size_t n_bytes) {
 
 /* ---- the case */
 
-static void on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
-        (void)channel;
-        (void)userdata;
+static void on_lost(GrpcChannel *, const char *reason, void *) {
         if (!f.may_lose) {
                 (void)fprintf(stderr, "the connection was lost: %s\n", reason);
                 abort();
@@ -230,13 +227,11 @@ static void set_up(void) {
         turn_until(is_connected, f.own);
 }
 
-static void on_store_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_store_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 
-static void on_serve_closed(Serve *serve, void *userdata) {
-        (void)serve;
+static void on_serve_closed(Serve *, void *userdata) {
         *(bool *)userdata = true;
 }
 

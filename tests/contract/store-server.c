@@ -14,9 +14,7 @@
 
 static Loop *loop;
 
-static void on_closed(Serve *serve, void *userdata) {
-        (void)serve;
-        (void)userdata;
+static void on_closed(Serve *, void *) {
         loop_exit(loop, EXIT_SUCCESS);
 }
 

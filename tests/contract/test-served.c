@@ -16,10 +16,9 @@ typedef struct Writer {
 
 static void writer_begin(Writer *writer);
 
-static void writer_done(StoreRequest *request, int status, const StoreReply *reply) {
+static void writer_done(StoreRequest *request, int status, const StoreReply *) {
         Writer *writer = container_of(request, Writer, request);
 
-        (void)reply;
         ck_assert_int_eq(status, STORE_E_NO_SPACE);
         writer->n_ends++;
         if (!writer->may_end)

@@ -286,14 +286,10 @@ static void host_fake_abandon(Host *base, HostOp *base_op) {
         op->is_waiting_for_job = false;
 }
 
-static void host_fake_release(Host *base, HostOp *base_op) {
-        (void)base;
-        (void)base_op;
+static void host_fake_release(Host *, HostOp *) {
 }
 
-static void host_fake_forget(Host *base, HostEntry *entry) {
-        (void)base;
-        (void)entry;
+static void host_fake_forget(Host *, HostEntry *) {
 }
 
 /* Brings the host's view up to date with the machine. */
@@ -382,23 +378,16 @@ static void host_fake_ask_end(Host *base) {
         host_end_is(base, container_of(base, FakeHost, base)->machine->end);
 }
 
-static int host_fake_attach(Host *base, const char *name, const char *hash, const void *data,
-                            size_t n_bytes) {
+static int host_fake_attach(Host *base, const char *, const char *, const void *, size_t) {
         FakeMachine *machine = container_of(base, FakeHost, base)->machine;
 
-        (void)name;
-        (void)hash;
-        (void)data;
-        (void)n_bytes;
         if (machine->is_full)
                 return -ENOSPC;
         machine->n_attached++;
         return 0;
 }
 
-static const char *host_fake_check_reason(const Host *base, const char *name) {
-        (void)base;
-        (void)name;
+static const char *host_fake_check_reason(const Host *, const char *) {
         return "its health check fails: connection refused";
 }
 
@@ -413,19 +402,16 @@ static int host_fake_address(const Host *base, const char *name,
         return 0;
 }
 
-static HostListening host_fake_inner_listener(const Host *base, const char *name, uint16_t port) {
+static HostListening host_fake_inner_listener(const Host *base, const char *, uint16_t port) {
         const FakeMachine *machine = container_of(base, const FakeHost, base)->machine;
 
-        (void)name;
         for (size_t i = 0; i < ELEMENTSOF(machine->ports); i++)
                 if (machine->ports[i].number == port)
                         return machine->ports[i].where;
         return HOST_LISTENING_UNKNOWN;
 }
 
-static HostListening host_fake_listener(const Host *base, int family, uint16_t port, bool is_udp) {
-        (void)family;
-        (void)is_udp;
+static HostListening host_fake_listener(const Host *base, int, uint16_t port, bool) {
         return host_fake_inner_listener(base, NULL, port);
 }
 

@@ -5,8 +5,7 @@
 #include "lib/backup/file.h"
 #include "tests/fuzz/fuzz.h"
 
-static int count(const BackupEntry *entry, void *userdata, Diag *diag) {
-        (void)diag;
+static int count(const BackupEntry *entry, void *userdata, Diag *) {
         *(size_t *)userdata += entry->type == BACKUP_RECORD;
         return 0;
 }

@@ -36,8 +36,7 @@ static int read_file(const char *path, char **ret_text, size_t *ret_n_bytes) {
         return 0;
 }
 
-static int list_folder(const char *path, StrList *ret_names) {
-        (void)path;
+static int list_folder(const char *, StrList *ret_names) {
         return strlist_add(ret_names, "a");
 }
 

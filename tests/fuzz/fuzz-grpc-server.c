@@ -70,13 +70,11 @@ static void on_finished(GrpcServerCall *call, void *userdata) {
         let_go(call, userdata);
 }
 
-static void on_gone(GrpcServerCall *call, void *userdata) {
-        (void)call;
+static void on_gone(GrpcServerCall *, void *userdata) {
         ((Service *)userdata)->n_held--;
 }
 
-static void on_drained(GrpcServerCall *call, void *userdata) {
-        (void)userdata;
+static void on_drained(GrpcServerCall *call, void *) {
         answer(call, ANSWER_BYTES);
 }
 
@@ -94,13 +92,11 @@ static const GrpcMethod methods[] = {
         { .path = "/e", .message = on_message, .gone = on_gone },
 };
 
-static uint64_t fixed_now_us(Env *env) {
-        (void)env;
+static uint64_t fixed_now_us(Env *) {
         return US_PER_S;
 }
 
-static void fixed_bytes(Env *env, void *bytes, size_t n_bytes) {
-        (void)env;
+static void fixed_bytes(Env *, void *bytes, size_t n_bytes) {
         memset(bytes, 0, n_bytes);
 }
 

@@ -6,9 +6,7 @@
 #include "api/events/query.h"
 #include "tests/fuzz/fuzz.h"
 
-static int on_event(Event *event, void *userdata) {
-        (void)event;
-        (void)userdata;
+static int on_event(Event *, void *) {
         return 1;
 }
 

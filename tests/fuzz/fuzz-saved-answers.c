@@ -7,10 +7,9 @@
 #include "machine/dns-answer.h"
 #include "tests/fuzz/fuzz.h"
 
-static void on_name(const char *key, const char *lines, size_t n_bytes, void *userdata) {
+static void on_name(const char *key, const char *lines, size_t n_bytes, void *) {
         _cleanup_(answer_done) Answer answer = { 0 };
 
-        (void)userdata;
         fuzz_require(*key && *key != '.' && !strchr(key, '/'), "a key names a file in the folder");
         fuzz_require(n_bytes <= strlen(lines), "the lines are within the text");
         fuzz_require(answer_parse(strndup(lines, n_bytes), &answer) == 0, "there is memory");

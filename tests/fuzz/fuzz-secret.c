@@ -20,8 +20,7 @@ static void require_keyring(const char *bytes, size_t n_bytes) {
                      "a keyring survives printing");
 }
 
-static uint64_t lookup(const char *name, void *userdata) {
-        (void)userdata;
+static uint64_t lookup(const char *name, void *) {
         fuzz_require(secret_name_is_valid(name), "only valid names are looked up");
         return *name == 'p' ? 0 : strlen(name);
 }

@@ -39,10 +39,9 @@ int clock_gettime(clockid_t id, struct timespec *ret) {
         return 0;
 }
 
-int gettimeofday(struct timeval *restrict ret, void *restrict zone) {
+int gettimeofday(struct timeval *restrict ret, void *restrict) {
         struct timespec now;
 
-        (void)zone;
         if (clock_gettime(CLOCK_REALTIME, &now) < 0)
                 return -1;
 

@@ -186,11 +186,10 @@ int dprintf(int fd, const char *format, ...) {
 }
 
 /* What dprintf() becomes with _FORTIFY_SOURCE. */
-int __dprintf_chk(int fd, int level, const char *format, ...) {
+int __dprintf_chk(int fd, int, const char *format, ...) {
         va_list arguments;
         int r;
 
-        (void)level;
         va_start(arguments, format);
         r = print_request(fd, format, arguments);
         va_end(arguments);

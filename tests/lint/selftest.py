@@ -13,8 +13,8 @@ CLEAN = {
     "NEWS.md": "## 1.2.0\n## 1.1.0\n",
     "packaging/rpm/fleet.spec": SPEC,
     "tests/functional/test_a.py": "class A:\n    def test_a(self):\n        pass\n",
-    "lib/base/a.h": "#pragma once\n\n/* Says what it promises. */\nint a(void);\nint a2(void);\n",
-    "lib/loop/b.c": '#include "lib/base/a.h"\n\n#include <event2/event.h>\n\nint a(void) {\n        return 0; /* time() */\n}\n',
+    "lib/base/a.h": "#pragma once\n\n/* Says what it promises. */\n[[nodiscard]] int a(void);\n[[nodiscard]] int a2(void);\n",
+    "lib/loop/b.c": '#include "lib/base/a.h"\n\n#include <event2/event.h>\n\n[[nodiscard]] int a(void) {\n        return 0; /* time() */\n}\n',
 }
 
 MUTATIONS = 'MUTATIONS = [("a-b", "lib/loop/b.c", "return 0;", "return 1;", "lib/loop/b", "a promise")]\n'
@@ -60,6 +60,7 @@ PLANTED = [
         "g(1, t[a ? b : c] ?: d)",
     ]),
     ("conditionals", "lib/unit/x.h", "#define F(a) \\\n        (a ? 1 : b ? 2 : 3)\n", "x.h:2: nests conditional"),
+    ("results", "lib/unit/x.h", "/* Says. */\nint f(void);\n", "x.h:2: f() lacks"),
     ("names", "tests/unit/x.c", "START_TEST(test_a) {\n}\n", "has a test_a, too"),
     ("compatibility", "tests/compatibility.md", "| rule | here | test |\n|---|---|---|\n| 1.1 x | as it was | |\n", "has 3 cells"),
     ("compatibility", "tests/compatibility.md", "| 1.1 x | as it was | by hand |\n", "names no test"),

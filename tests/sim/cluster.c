@@ -63,9 +63,7 @@ static void on_down(void *userdata) {
         api_set_available(machine->server.api, false);
 }
 
-static void on_change(const char *name, bool is_active, void *userdata) {
-        (void)name;
-        (void)is_active;
+static void on_change(const char *, bool, void *userdata) {
         ((SimMachine *)userdata)->n_changes++;
 }
 
@@ -153,10 +151,9 @@ const char *sim_secret(uint64_t version) {
                        : "";
 }
 
-static int run_cipher(const CipherJob *job, const char *keyring, CipherResult *result) {
+static int run_cipher(const CipherJob *job, const char *, CipherResult *result) {
         const size_t n_bytes = job->n_input_bytes / 2;
 
-        (void)keyring;
         (void)snprintf(result->key, sizeof(result->key), "k1");
         if (job->verb == CIPHER_ENCRYPT) {
                 keyring_hex_encode(job->input, job->n_input_bytes, result->data);
@@ -237,8 +234,7 @@ static bool is_closed(void *userdata) {
         return ((SimMachine *)userdata)->n_closing == 0;
 }
 
-static void on_agent_left(Agent *agent, void *userdata) {
-        (void)agent;
+static void on_agent_left(Agent *, void *userdata) {
         ((SimMachine *)userdata)->has_left = true;
 }
 

@@ -37,14 +37,10 @@ typedef struct Call {
         uint64_t readable_us; /* when what the daemon has sent arrives; 0 = there is nothing */
 } Call;
 
-void http_add_header(Http *http, const char *header) {
-        (void)http;
-        (void)header;
+void http_add_header(Http *, const char *) {
 }
 
-int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag) {
-        (void)relay;
-        (void)diag;
+int http_new(const Options *options, HttpTunnel *, Http **ret_http, Diag *) {
         *ret_http = malloc(sizeof(Http));
         if (!*ret_http)
                 return -ENOMEM;
@@ -57,8 +53,7 @@ Http *http_free(Http *http) {
         return NULL;
 }
 
-bool http_next_endpoint(Http *http) {
-        (void)http;
+bool http_next_endpoint(Http *) {
         return false;
 }
 

@@ -49,8 +49,7 @@ const Command cmd_ui = { .name = "ui" };
 
 static Ctl *current;
 
-static uint64_t ctl_now_us(Env *env) {
-        (void)env;
+static uint64_t ctl_now_us(Env *) {
         return current->sim->rig.env.now_us + current->skipped_us;
 }
 
@@ -59,8 +58,7 @@ static uint64_t ctl_wall_us(Env *env) {
                (uint64_t)current->sim->ctl_ahead_us;
 }
 
-static void ctl_random_bytes(Env *env, void *bytes, size_t n_bytes) {
-        (void)env;
+static void ctl_random_bytes(Env *, void *bytes, size_t n_bytes) {
         env_random_bytes(&current->sim->rig.env.env, bytes, n_bytes);
 }
 

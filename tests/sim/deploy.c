@@ -68,16 +68,13 @@ void append_to(const char *name, const char *lines) {
         ck_assert_int_eq(fclose(file), 0);
 }
 
-void count_write(Ctl *ctl, const char *method, const char *target, const char *body) {
-        (void)body;
+void count_write(Ctl *ctl, const char *method, const char *target, const char *) {
         if (!streq(method, "GET") && !strstr(target, "/wait") && !strstr(target, "/versions") &&
             n_writes_left > 0 && --n_writes_left == 0)
                 victim = ctl;
 }
 
-void count_writes(Site *unused, SiteChild *child, bool has_ended) {
-        (void)unused;
-        (void)has_ended;
+void count_writes(Site *, SiteChild *child, bool) {
         child->ctl.on_request = count_write;
 }
 

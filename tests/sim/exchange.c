@@ -126,10 +126,9 @@ HttpMethod http_exchange_method(const HttpExchange *exchange) {
         return exchange->method;
 }
 
-const HttpPeer *http_exchange_peer(const HttpExchange *exchange) {
+const HttpPeer *http_exchange_peer(const HttpExchange *) {
         static const HttpPeer root = { .kind = HTTP_PEER_OWNER };
 
-        (void)exchange;
         return &root;
 }
 
@@ -141,8 +140,7 @@ const char *http_exchange_query(const HttpExchange *exchange) {
         return exchange->query;
 }
 
-const char *http_exchange_header(const HttpExchange *exchange, const char *name) {
-        (void)exchange;
+const char *http_exchange_header(const HttpExchange *, const char *name) {
         return strcasecmp(name, "Content-Type") == 0 ? "application/json" : NULL;
 }
 
@@ -166,19 +164,16 @@ void http_reply(HttpExchange *exchange, int status, const char *content_type, co
         exchange_end(exchange, status);
 }
 
-int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *value) {
-        (void)value;
+int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *) {
         if (exchange->client && streq(name, "Retry-After"))
                 exchange->client->has_retry_after = true;
         return 0;
 }
 
-void http_exchange_hide_server(HttpExchange *exchange) {
-        (void)exchange;
+void http_exchange_hide_server(HttpExchange *) {
 }
 
-void http_reply_begin(HttpExchange *exchange, int status, const char *content_type) {
-        (void)content_type;
+void http_reply_begin(HttpExchange *exchange, int status, const char *) {
         exchange->status = status;
         if (exchange->client)
                 exchange->client->on_bytes(exchange->client, status, "", 0);

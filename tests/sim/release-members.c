@@ -59,11 +59,10 @@ expect(Story *story, bool holds, const char *format, ...) {
 
 /* --- the machines --- */
 
-static void on_event(Site *site, Copy copy, FakeEvent event, const Process *before) {
+static void on_event(Site *site, Copy copy, FakeEvent event, const Process *) {
         Story *story = container_of(site, Story, site);
         const unsigned program = site_process(site, copy)->program;
 
-        (void)before;
         story->n_begun += event == FAKE_BEGAN;
         if (event == FAKE_BEGAN && copy.service == JOB)
                 expect(story, ++story->n_runs[program] == 1, "the job runs program %u again",
@@ -134,10 +133,9 @@ static void begin(Story *story, Ctl *ctl, const char *label, const char *line) {
         rig_run_ms(rig, draw(story, draw(story, 2) ? 100 : 5000));
 }
 
-static void on_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+static void on_request(Ctl *ctl, const char *method, const char *target, const char *) {
         Story *story = container_of(ctl->sim, Story, site.sim);
 
-        (void)body;
         story->is_under_way |= strstr(target, "update=") ||
                                (streq(method, "POST") && streq(target, "/fleet/v1/units"));
 }

@@ -37,8 +37,7 @@ size_t rig_connect(Rig *rig) {
         return rig_connect_on(rig, rig->loop);
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 

@@ -108,11 +108,10 @@ static void on_check_secrets(LoopTimer *timer) {
         }
 }
 
-static void on_event(Site *site, Copy copy, FakeEvent event, const Process *before) {
+static void on_event(Site *site, Copy copy, FakeEvent event, const Process *) {
         Story *story = container_of(site, Story, site);
         unsigned *secret = &story->started_with[copy.service][copy.replica][copy.machine];
 
-        (void)before;
         if (event == FAKE_BEGAN) {
                 *secret = (unsigned)strtoul(site_secret(site, copy), NULL, 10);
                 story->n_begun++;
@@ -550,11 +549,10 @@ static void step_rollback_set(Story *story, const ModelService *before) {
                 arrive(story, number);
 }
 
-static void step_rollback_during_apply(Story *story, const ModelService *before) {
+static void step_rollback_during_apply(Story *story, const ModelService *) {
         const unsigned number = newest_complete(story, story->n_releases);
         Ctl rival = { 0 };
 
-        (void)before;
         if (number > 0)
                 begin_rival(story, &rival);
         if (!ctl_is_running(&rival))

@@ -22,12 +22,11 @@ static struct {
 static Story story; /* large */
 
 /* Prints the seed even if a story ends in an abort (a spinning loop, a failed assertion). */
-static void on_abort(int signal) {
+static void on_abort(int) {
         static const char text[] = "the story was that of seed ";
         char digits[24];
         size_t i = sizeof(digits);
 
-        (void)signal;
         digits[--i] = '\n';
         for (uint64_t seed = options.story.seed; seed > 0 || i == sizeof(digits) - 1; seed /= 10)
                 digits[--i] = (char)('0' + seed % 10);

@@ -57,13 +57,11 @@ static void note_line(StoryJournal *journal, const char *text) {
                 journal->n_taken++;
 }
 
-static bool journal_write(int priority, const LogSubject *subject, const char *text,
-                          uint64_t until_us, void *userdata) {
+static bool journal_write(int, const LogSubject *, const char *text, uint64_t until_us,
+                          void *userdata) {
         StoryJournal *journal = userdata;
         uint64_t now_us = journal_now_us(&journal->env);
 
-        (void)priority;
-        (void)subject;
         if (room_us(journal, now_us) > now_us && room_us(journal, now_us) > until_us) {
                 daemon_waits(journal, until_us);
                 return false;

@@ -167,8 +167,7 @@ static void destroy_unit(SimMachine *server, StoryUnit *unit) {
         exchange_send(&server->server, "DELETE", path, NULL, on_answer, request);
 }
 
-static void on_patched(int status, const Buf *body, void *userdata) {
-        (void)body;
+static void on_patched(int status, const Buf *, void *userdata) {
         story_tell(userdata, "metadata: %d", status);
 }
 

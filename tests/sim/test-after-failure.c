@@ -132,9 +132,7 @@ typedef struct End {
         const char *lost_image;
 } End;
 
-static void stop_migration(Ctl *client, size_t machine) {
-        (void)client;
-        (void)machine;
+static void stop_migration(Ctl *, size_t) {
         expect_exit(shop_run(shop, "stop migrate.container"), 0);
 }
 
@@ -145,33 +143,26 @@ static void overlap(ShopPart failing) {
         accept_services(OVERLAPPING);
 }
 
-static void overlap_with_bad_migration(Ctl *client, size_t machine) {
-        (void)client;
-        (void)machine;
+static void overlap_with_bad_migration(Ctl *, size_t) {
         overlap(SHOP_MIGRATE);
 }
 
-static void overlap_with_bad_worker(Ctl *client, size_t machine) {
-        (void)client;
-        (void)machine;
+static void overlap_with_bad_worker(Ctl *, size_t) {
         overlap(SHOP_WORKER);
 }
 
-static void lose_machine(Ctl *client, size_t machine) {
-        (void)client;
+static void lose_machine(Ctl *, size_t machine) {
         site_trace(&shop->site, "machine %zu loses power", machine);
         sim_power_off(sim, machine);
 }
 
-static void cut_machine_off(Ctl *client, size_t machine) {
-        (void)client;
+static void cut_machine_off(Ctl *, size_t machine) {
         site_trace(&shop->site, "machine %zu is cut off", machine);
         site_cut(&shop->site, machine, true);
 }
 
 /* The leader's child ends when the way back has begun. */
-static void kill_child(Ctl *client, size_t machine) {
-        (void)machine;
+static void kill_child(Ctl *client, size_t) {
         while (shop->n_begun[SHOP_WEB][FORMER] == 0 && !ctl_wait(client, POLL_MS))
                 continue;
         FOREACH_IN_ARRAY (SiteChild, child, shop->site.children, SITE_CHILDREN_MAX)

@@ -30,9 +30,7 @@ static bool runs(Copy copy) {
                (process->event == FAKE_BEGAN || process->event == FAKE_READY);
 }
 
-static void on_event(Site *unused, Copy copy, FakeEvent event, const Process *before) {
-        (void)unused;
-        (void)before;
+static void on_event(Site *, Copy copy, FakeEvent event, const Process *) {
         if (event != FAKE_BEGAN || copy.service > 1)
                 return;
         n_begun++;
@@ -449,9 +447,7 @@ START_TEST(test_a_unit_that_has_never_run_has_nothing_to_leave) {
 }
 END_TEST
 
-static void on_shared_event(Site *unused, Copy copy, FakeEvent event, const Process *before) {
-        (void)unused;
-        (void)before;
+static void on_shared_event(Site *, Copy copy, FakeEvent event, const Process *) {
         if (event != FAKE_BEGAN || copy.service != 0)
                 return;
         n_begun++;
@@ -727,7 +723,7 @@ START_TEST(test_a_replaced_volume_stays_in_the_list) {
 }
 END_TEST
 
-int main(int argc, char **argv) {
+int main(int argc, char **) {
         const TTest *const tests[] = {
                 test_a_pruned_unit_returns_to_its_data,
                 test_a_stranded_unit_keeps_its_new_content,
@@ -762,7 +758,6 @@ int main(int argc, char **argv) {
                 test_only_forget_gives_a_lost_machines_data_up,
         };
 
-        (void)argv;
         is_traced = argc > 1;
         return tests_run("sim data", tests, ELEMENTSOF(tests));
 }

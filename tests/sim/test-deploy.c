@@ -597,14 +597,12 @@ END_TEST
 static unsigned n_children;
 
 /* Until its first change, each read of the child takes almost as long as a request may. */
-static void on_slow_request(Ctl *ctl, const char *method, const char *target, const char *body) {
-        (void)body;
+static void on_slow_request(Ctl *ctl, const char *method, const char *target, const char *) {
         if (!streq(method, "GET") && !strstr(target, "/updates"))
                 ctl->latency_us = US_PER_MS;
 }
 
-static void slow_down(Site *unused, SiteChild *child, bool has_ended) {
-        (void)unused;
+static void slow_down(Site *, SiteChild *child, bool has_ended) {
         n_children += !has_ended;
         child->ctl.latency_us = (uint64_t)1000 * US_PER_MS;
         child->ctl.on_request = on_slow_request;
@@ -619,9 +617,7 @@ START_TEST(test_a_slow_plan_keeps_its_deployment) {
 }
 END_TEST
 
-static void fill_store_at_stop(Ctl *ctl, const char *method, const char *target, const char *body) {
-        (void)ctl;
-        (void)body;
+static void fill_store_at_stop(Ctl *, const char *method, const char *target, const char *) {
         memory_store_set_full(site->sim.rig.memory,
                               streq(method, "PUT") && strstr(target, "/updates"));
 }

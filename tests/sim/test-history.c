@@ -40,8 +40,7 @@ static uint64_t wall_ms(Sim *sim) {
         return env_wall_us(loop_env(sim->rig.loop)) / US_PER_MS;
 }
 
-static void on_reply(int status, const Buf *body, void *userdata) {
-        (void)userdata;
+static void on_reply(int status, const Buf *body, void *) {
         ck_assert_msg(status >= 200 && status < 300, "%d %s", status, body->data ?: "");
 }
 

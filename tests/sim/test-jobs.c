@@ -113,14 +113,12 @@ static void violate(const Job *job, size_t machine, const char *what) {
 }
 
 /* The store has changed: keeps what it says of the jobs. */
-static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_commit(unsigned, const StoreKv *kv, bool is_deletion, void *) {
         _cleanup_(job_record_done) JobRecord record = { 0 };
         const char *word = memmem(kv->key.data, kv->key.n_bytes, "/job/", 5);
         char name[16] = "";
         Job *job;
 
-        (void)from;
-        (void)userdata;
         if (word)
                 (void)snprintf(name, sizeof(name), "%.*s",
                                (int)((const char *)kv->key.data + kv->key.n_bytes - word - 5),

@@ -28,26 +28,21 @@ static unsigned n_machine_lists;   /* ...and for all machines */
 static unsigned n_neighbour_lists; /* ...and for the states of one machine */
 static unsigned n_unrelated;
 
-static void on_request(Ctl *command, const char *method, const char *target, const char *body) {
+static void on_request(Ctl *, const char *method, const char *target, const char *) {
         const char *prefix = strstr(target, "/state?") ? strstr(target, "machinePrefix=") : NULL;
         const bool is_one_machine = prefix && strcspn(strchr(prefix, '=') + 1, "&") == 32;
 
-        (void)command;
-        (void)body;
         n_neighbour_lists += is_one_machine;
         n_lists += streq(method, "GET") && !is_one_machine &&
                    (strstr(target, "/units?") || strstr(target, "/state?"));
         n_machine_lists += strstr(target, "/machines?") && !strstr(target, "machinePrefix=");
 }
 
-static void on_bad(const char *key, const char *why, void *userdata) {
-        (void)why;
-        (void)userdata;
+static void on_bad(const char *key, const char *, void *) {
         n_unrelated += strstr(key, "unrelated") != NULL;
 }
 
-static bool is_complete(void *userdata) {
-        (void)userdata;
+static bool is_complete(void *) {
         return streq_optional(rig_get(&sim.rig, "engine/sets"), SET_INDEX_COMPLETE);
 }
 
@@ -218,9 +213,7 @@ START_TEST(test_the_index_follows_the_sets) {
 }
 END_TEST
 
-static void index_on_post(Ctl *command, const char *method, const char *target, const char *body) {
-        (void)command;
-        (void)body;
+static void index_on_post(Ctl *, const char *method, const char *target, const char *) {
         if (streq(method, "POST") && strstr(target, "/units"))
                 rig_set(&sim.rig, "engine/sets", "building");
 }

@@ -20,8 +20,7 @@ static const char batch[] =
         "{\"name\":\"b.service\",\"desiredState\":\"launched\",\"options\":"
         "[{\"section\":\"Service\",\"name\":\"ExecStart\",\"value\":\"/bin/true\"}]}]}";
 
-static void on_answer(int status, const Buf *body, void *userdata) {
-        (void)body;
+static void on_answer(int status, const Buf *, void *userdata) {
         *(int *)userdata = status;
 }
 

@@ -87,10 +87,9 @@ static bool key_begins(const StoreKv *kv, const char *prefix) {
                memcmp(kv->key.data, prefix, strlen(prefix)) == 0;
 }
 
-static void on_change(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_change(unsigned, const StoreKv *kv, bool is_deletion, void *userdata) {
         Overload *o = userdata;
 
-        (void)from;
         o->n_lost += is_deletion && key_begins(kv, "/fleet/machine/");
         o->n_joined += !is_deletion && key_begins(kv, "/fleet/machine/");
         o->n_withdrawn += is_deletion && key_begins(kv, "/fleet/schedule/");
@@ -324,10 +323,7 @@ START_TEST(test_overload_by_a_foreign_client_ends) {
 }
 END_TEST
 
-static void on_ignored(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)status;
-        (void)reply;
+static void on_ignored(StoreRequest *, int, const StoreReply *) {
 }
 
 /* The store refuses renewals until long after all leases have ended, as etcd does while it revokes them. The

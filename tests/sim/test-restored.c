@@ -17,9 +17,7 @@ static const JobState LAUNCHED = JOB_STATE_LAUNCHED;
 
 static unsigned n_says; /* log lines which say that etcd was restored */
 
-static void sink(int priority, const LogSubject *subject, const char *text) {
-        (void)priority;
-        (void)subject;
+static void sink(int, const LogSubject *, const char *text) {
         n_says += strstr(text, "etcd was emptied or restored") != NULL;
 }
 
@@ -121,10 +119,7 @@ END_TEST
 
 static unsigned watched, n_written; /* by this client */
 
-static void count(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
-        (void)kv;
-        (void)is_deletion;
-        (void)userdata;
+static void count(unsigned from, const StoreKv *, bool, void *) {
         n_written += from == watched;
 }
 

@@ -17,11 +17,9 @@ static const char slow_start[] = "[X-Fleet]\nMachineMetadata=on=yes\n"
 static Story story; /* large */
 
 /* The test makes its own requests, so only the mirror is updated. */
-static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_commit(unsigned, const StoreKv *kv, bool is_deletion, void *) {
         MirrorKey key = mirror_key(&story.mirror, kv->key);
 
-        (void)from;
-        (void)userdata;
         mirror_apply(&story.mirror, &key, kv->value, is_deletion, story.sim.rig.env.now_us);
 }
 

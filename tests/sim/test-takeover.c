@@ -114,10 +114,9 @@ static Run run;            /* large */
 static const char *wanted; /* the name of the only run to play, or NULL */
 static bool plays_all;
 
-static void on_event(Site *site, Copy copy, FakeEvent event, const Process *before) {
+static void on_event(Site *site, Copy copy, FakeEvent event, const Process *) {
         const unsigned program = site_process(site, copy)->program;
 
-        (void)before;
         run.outcome.n_begun[copy.service][program] += event == FAKE_BEGAN;
         if (event == FAKE_READY && program == OLD)
                 run.recovered_us = site_now_us(site);
@@ -131,8 +130,7 @@ static void set_store_down(bool is_down) {
 }
 
 /* The write has been carried out, but its answer has not arrived. */
-static void on_kill(LoopTimer *timer) {
-        (void)timer;
+static void on_kill(LoopTimer *) {
         run.killed_us = site_now_us(&run.site);
         if (run.target == &run.client || run.victim == CHILD)
                 ctl_kill(run.target);
@@ -140,11 +138,10 @@ static void on_kill(LoopTimer *timer) {
                 set_store_down(true);
 }
 
-static void on_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+static void on_request(Ctl *ctl, const char *method, const char *target, const char *) {
         const bool stores = !streq(method, "GET") && begins_with(target, run.storing_path);
         const bool is_counted = (ctl == &run.client) == (run.victim == CLIENT);
 
-        (void)body;
         run.is_stored |= stores;
         if (streq(method, "GET") || begins_with(target, "/fleet/v1/wait"))
                 return;
@@ -154,9 +151,7 @@ static void on_request(Ctl *ctl, const char *method, const char *target, const c
         }
 }
 
-static void on_child(Site *site, SiteChild *child, bool has_ended) {
-        (void)site;
-        (void)has_ended;
+static void on_child(Site *, SiteChild *child, bool) {
         child->ctl.on_request = on_request;
 }
 
@@ -210,8 +205,7 @@ static void look(Outcome *outcome) {
         ctl_done(&history);
 }
 
-static bool is_struck_or_over(void *userdata) {
-        (void)userdata;
+static bool is_struck_or_over(void *) {
         return run.target != &run.client && run.target && !timer_is_set(&run.kill);
 }
 

@@ -36,8 +36,7 @@ static void sick_watch(Host *host) {
                 host->pinged_us = loop_now_us(host->loop);
 }
 
-static int sick_check_writable(Host *host) {
-        (void)host;
+static int sick_check_writable(Host *) {
         return sick.write_error;
 }
 

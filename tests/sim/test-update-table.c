@@ -241,10 +241,7 @@ static int count_new_files(void) {
         return n;
 }
 
-static void on_event(Site *of, Copy copy, FakeEvent event, const Process *before) {
-        (void)of;
-        (void)copy;
-        (void)before;
+static void on_event(Site *, Copy, FakeEvent event, const Process *) {
         seen.n_starts += event == FAKE_BEGAN;
         if (count_alive(0) < seen.worst)
                 seen.worst = count_alive(0);

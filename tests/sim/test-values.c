@@ -193,7 +193,7 @@ START_TEST(test_the_time_left_is_the_shorter_one) {
 }
 END_TEST
 
-int main(int argc, char **argv) {
+int main(int argc, char **) {
         const TTest *const tests[] = {
                 test_the_advised_command_has_the_values,
                 test_a_return_to_the_default_must_be_asked_for,
@@ -204,7 +204,6 @@ int main(int argc, char **argv) {
                 test_the_time_left_is_the_shorter_one,
         };
 
-        (void)argv;
         is_traced = argc > 1;
         return tests_run("sim values", tests, ELEMENTSOF(tests));
 }

@@ -5,7 +5,5 @@
 
 void __wrap__mark_point(const char *file, int line);
 
-void __wrap__mark_point(const char *file, int line) {
-        (void)file;
-        (void)line;
+void __wrap__mark_point(const char *, int) {
 }

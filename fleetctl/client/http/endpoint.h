@@ -20,11 +20,11 @@ void endpoint_done(Endpoint *endpoint);
 /* Parse unix:///PATH (or file:///PATH, its old name), http://HOST[:PORT] or https://HOST[:PORT]. In
  * a comma-separated list only the first endpoint counts; a warning is logged about the rest.
  * Returns 0, or -EINVAL with a message. */
-int endpoint_parse(const char *text, Endpoint *ret_endpoint, Diag *diag);
+[[nodiscard]] int endpoint_parse(const char *text, Endpoint *ret_endpoint, Diag *diag);
 
 /* Append HOST:PORT of a TCP endpoint. The port defaults to that of the scheme. Errors as
  * buf_append(). */
-int endpoint_append_target(const Endpoint *endpoint, Buf *out);
+[[nodiscard]] int endpoint_append_target(const Endpoint *endpoint, Buf *out);
 
 /* Fallback endpoints; a zeroed queue is empty. */
 typedef struct EndpointQueue {
@@ -34,7 +34,8 @@ typedef struct EndpointQueue {
 
 /* Parse a list, separated by commas or blanks, into `first` and `others`. Returns as endpoint_parse();
  * the caller frees both, even after an error. */
-int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag);
+[[nodiscard]] int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others,
+                                      Diag *diag);
 
 /* Put `current` at the end of the queue, which must not be empty, and replace it with the head. */
 void endpoint_queue_rotate(EndpointQueue *queue, Endpoint *current);

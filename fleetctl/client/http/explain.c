@@ -271,13 +271,13 @@ void http_cause(const HttpFailure *failure, Diag *ret_cause) {
         const char *cause = explanation_find(failure)->cause;
 
         if (failure->code == CURLE_OPERATION_TIMEDOUT) {
-                (void)diag_set(ret_cause, 0, "%s within %g s", silence_cause(failure),
-                               (double)failure->waited_ms / 1000);
+                diag_set(ret_cause, 0, "%s within %g s", silence_cause(failure),
+                         (double)failure->waited_ms / 1000);
                 return;
         }
         if (!cause && failure->code == CURLE_COULDNT_CONNECT && failure->error > 0)
                 cause = strerror(failure->error);
-        (void)diag_set(ret_cause, 0, "%s", cause ? cause : failure->words);
+        diag_set(ret_cause, 0, "%s", cause ? cause : failure->words);
 }
 
 static Remedy remedy_of(const HttpFailure *failure) {

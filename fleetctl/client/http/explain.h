@@ -35,8 +35,9 @@ void http_cause(const HttpFailure *failure, Diag *ret_cause);
 /* Put the endpoint, the cause and a remedy into `diag`. Returns -EHOSTUNREACH if the failure may be
  * temporary, or else -EPROTO. `cluster` is the name of the login that supplied the endpoint, or NULL;
  * with a login, the remedy does not mention flags or files. */
-int http_explain(const HttpFailure *failure, const char *cluster, Diag *diag);
+[[nodiscard]] int http_explain(const HttpFailure *failure, const char *cluster, Diag *diag);
 
 /* Returns 0 if the reply may come from fleet. If it comes from a proxy or another server, returns
  * -EHOSTUNREACH if the failure may be temporary, or else -EPROTO, with a message. */
-int http_check_sender(const HttpRequest *request, const Endpoint *endpoint, Diag *diag);
+[[nodiscard]] int http_check_sender(const HttpRequest *request, const Endpoint *endpoint,
+                                    Diag *diag);

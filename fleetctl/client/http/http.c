@@ -161,12 +161,10 @@ static bool slot_is_stream(const Slot *slot) {
 }
 
 /* Body bytes count as a sign of life, unless they belong to a 503, or are sent again after one. */
-static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t down,
-                            curl_off_t up_total, curl_off_t up) {
+static int slot_on_progress(void *userdata, curl_off_t, curl_off_t down, curl_off_t,
+                            curl_off_t up) {
         Slot *slot = userdata;
 
-        (void)down_total;
-        (void)up_total;
         if (down + up == slot->n_moved)
                 return 0;
 

@@ -81,7 +81,7 @@ struct HttpRequest {
 /* Prepare to talk to the endpoint in `options`; this does not connect yet. Connections go through
  * `relay`, unless it is NULL. `relay`, `options` and its strings must outlive the Http. Returns 0,
  * -ENOMEM, or -EINVAL with a message for a bad endpoint. */
-int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag);
+[[nodiscard]] int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag);
 
 /* Send this line, "Name: value", with every DELETE and every request with a body. */
 void http_add_header(Http *http, const char *header);
@@ -100,13 +100,13 @@ bool http_next_endpoint(Http *http);
  * are then abandoned. -EHOSTUNREACH means that the failure may be temporary: nothing is listening,
  * or the reply broke off. So does -ETIME, for a server that took the request and did not answer.
  * If on_bytes() or on_tick() returns non-zero, the request ends and this returns that value. */
-int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag);
+[[nodiscard]] int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag);
 
 /* Only connect, for another protocol than HTTP; `http` serves no requests afterwards. Returns the
  * descriptor for poll(2), which stays with `http`, or an error as http_run(). */
-int http_connect(Http *http, Diag *diag);
+[[nodiscard]] int http_connect(Http *http, Diag *diag);
 
 /* Use that connection, without blocking. Return how many bytes were moved, which may be 0, or
  * -ECONNRESET once it has ended. Bytes that were not sent must be passed again at the same address. */
-int http_send(Http *http, const void *bytes, size_t n_bytes);
-int http_receive(Http *http, void *bytes, size_t max_bytes);
+[[nodiscard]] int http_send(Http *http, const void *bytes, size_t n_bytes);
+[[nodiscard]] int http_receive(Http *http, void *bytes, size_t max_bytes);

@@ -22,4 +22,4 @@ typedef struct Post {
 /* Send the request. As OTLP/HTTP demands, it is retried after a lost connection and after status 429,
  * 502, 503 or 504: when Retry-After says, or else after growing pauses. `answer`, which must be empty,
  * gets the first 64 KiB of the last body. Returns 0 for a 2xx status, or -EIO with a message. */
-int post_json(const Post *post, Buf *answer, Diag *diag);
+[[nodiscard]] int post_json(const Post *post, Buf *answer, Diag *diag);

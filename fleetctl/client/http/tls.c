@@ -117,16 +117,12 @@ static int check_certificate(const Crls *crls, const struct curl_slist *fields) 
 
 /* libcurl calls this after the handshake, and before it sends the request. It shows certificates only
  * for a new connection, and closes one that is refused here. */
-static int on_connected(void *userdata, char *peer, char *own, int peer_port, int own_port) {
+static int on_connected(void *userdata, char *, char *, int, int) {
         const TlsCheck *check = userdata;
         struct curl_certinfo *chain = NULL;
         long n_connects = 1;
         int r;
 
-        (void)peer;
-        (void)own;
-        (void)peer_port;
-        (void)own_port;
         (void)curl_easy_getinfo(check->easy, CURLINFO_NUM_CONNECTS, &n_connects);
         if (n_connects == 0)
                 return CURL_PREREQFUNC_OK;

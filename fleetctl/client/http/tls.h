@@ -13,11 +13,11 @@
 /* Check the TLS files of `options` before connecting, so that the message can name one that cannot be
  * read. Without TLS they have no effect; for http:// that is logged as a warning. Returns 0, or a
  * negative errno with a message. */
-int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag);
+[[nodiscard]] int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag);
 
 /* Read the CRLs of --ca-file into a zeroed `crls`, and warn if one has expired. Returns 0, or a
  * negative errno with a message. */
-int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag);
+[[nodiscard]] int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag);
 
 /* The check of one transfer against CRLs. Both members are borrowed. */
 typedef struct TlsCheck {

@@ -337,7 +337,7 @@ static int run_revoke(Cli *cli) {
         if (r == 0)
                 r = client_revoke(cli->client, &request, &keys, &diag);
         if (r == -ENOENT && request.person)
-                (void)diag_set(
+                diag_set(
                         &diag, r,
                         "nobody called %s has been invited; see: fleetctl list-users. For a certificate of fleet-certs, use --key=FILE",
                         request.person);

@@ -64,7 +64,7 @@ typedef struct Listing {
 
 /* Read the list and print it as --output says. Returns the exit code. On a terminal, the `why` of each
  * row is printed below the table, unless a column shows it. */
-int listing_run(Cli *cli, const Listing *listing);
+[[nodiscard]] int listing_run(Cli *cli, const Listing *listing);
 
 /* Append a machine's label, with its address if known (section 2.4 of tests/compatibility.md). NULL
  * appends nothing. */

@@ -12,7 +12,8 @@
  * If `snapshot` is empty, the states that matter are read. Returns 0; -ESTALE with a
  * message if a unit would get an older secret than a machine holds, or if a unit needs the
  * user to choose which machine's data to use; or as snapshot_read(). */
-int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);
+[[nodiscard]] int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot,
+                              Diag *diag);
 
 /* Before the units are stopped, unloaded or destroyed: warn of each that waits because its data may
  * have moved, since the request ends that wait. */

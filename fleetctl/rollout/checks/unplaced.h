@@ -9,11 +9,13 @@
 
 /* Returns 0, perhaps after warnings; -ESTALE with a message if the user has to choose the data; or as
  * client_call(). */
-int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);
+[[nodiscard]] int unplaced_check(Client *client, const Changes *changes, const Snapshot *snapshot,
+                                 Diag *diag);
 
 /* The same before the data of this record, whose unit has no machine, is backed up or moved. */
-int unplaced_check_record(Client *client, const DataRecord *record, const Snapshot *snapshot,
-                          Diag *diag);
+[[nodiscard]] int unplaced_check_record(Client *client, const DataRecord *record,
+                                        const Snapshot *snapshot, Diag *diag);
 
 /* Returns -ESTALE with a message for `unit` if the record lists a diverged copy, and otherwise 0. */
-int unplaced_refuse_if_diverged(const DataRecord *record, const char *unit, Diag *diag);
+[[nodiscard]] int unplaced_refuse_if_diverged(const DataRecord *record, const char *unit,
+                                              Diag *diag);

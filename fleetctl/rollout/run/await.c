@@ -19,21 +19,21 @@
 #include "lib/unit/options/update.h"
 
 enum {
-        FEW_UNITS = 16,     /* up to this many, fleetd watches each unit separately */
-        POLL_US = US_PER_S, /* shortest pause between two polls of the states */
-        POLL_SHARE = 10,    /* the pause is at least this many times a poll's duration */
+        FEW_UNITS = 16,  /* up to this many, fleetd watches each unit separately */
+        POLL_SHARE = 10, /* the pause is at least this many times a poll's duration */
         /* How long a wait collects further outcomes before it ends. In a large cluster fleetd watches
-         * each unit separately, so starting a new wait is expensive for the store. */
+ * each unit separately, so starting a new wait is expensive for the store. */
         GATHER_MS = 500,
         POLL_RETRY_MS = 30 * 1000,
-        FIRST_REPORT_US = 10 * US_PER_S, /* delay before printing "Waiting for ..." */
-        REPORT_US = 60 * US_PER_S,       /* interval at which that message is repeated */
         REPORTED_MAX = 5,
         LAST_CHANCE_MS = 500, /* shortest wait, for a copy whose deadline has already passed */
-        SHARE_US = US_PER_S,  /* time slice of a wait if other waits are pending */
-        /* Time for fleetd to notice that a machine has not confirmed a healthy period. */
-        SILENCE_US = 6 * US_PER_S,
 };
+constexpr uint64_t POLL_US = US_PER_S; /* shortest pause between two polls of the states */
+constexpr uint64_t FIRST_REPORT_US = 10 * US_PER_S; /* delay before printing "Waiting for ..." */
+constexpr uint64_t REPORT_US = 60 * US_PER_S;       /* interval at which that message is repeated */
+constexpr uint64_t SHARE_US = US_PER_S; /* time slice of a wait if other waits are pending */
+/* Time for fleetd to notice that a machine has not confirmed a healthy period. */
+constexpr uint64_t SILENCE_US = 6 * US_PER_S;
 
 /* Like step_awaited(), but empty for a step that has ended other than as STEP_DONE. */
 static const Copies *awaited_copies(const Step *step) {

@@ -54,13 +54,13 @@ static inline UpdateProgress *run_progress(Run *run) {
 
 /* send.c: send the requests in order, and print the accepted changes. `ret_n_sent` is how many were
  * accepted. Returns 0, or a negative errno with a message. */
-int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
+[[nodiscard]] int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
 
 /* Add to one of the lists of that progress, and set Run.has_unsaved if the item is new. */
 void run_add_progress(Run *run, StrList *list, const char *item);
 
 /* Store the update if Run.has_unsaved says so. The only error is -ECANCELED: the update was lost. */
-int run_save_progress(Run *run, Diag *diag);
+[[nodiscard]] int run_save_progress(Run *run, Diag *diag);
 
 /* Record in the cluster which contents have failed; with `is_final` also which have passed. An error is
  * only a warning. */
@@ -71,22 +71,23 @@ void run_send_verdicts(Run *run, bool is_final);
 void run_mark_bad_versions(Run *run);
 
 /* await.c: wait until an awaited copy has an outcome. Returns as run_send(). */
-int run_await(Run *run, Diag *diag);
+[[nodiscard]] int run_await(Run *run, Diag *diag);
 
 /* Note a unit whose journal will be shown: one per template, since instances tend to fail alike. */
 void run_note_failure(Run *run, const char *unit, const char *machine_id);
 
 /* Read the states of the units with these prefixes, once. Returns as run_send(). */
-int run_read_states(const Run *run, Selection selection, Page *ret_states, Diag *diag);
+[[nodiscard]] int run_read_states(const Run *run, Selection selection, Page *ret_states,
+                                  Diag *diag);
 
 /* Read the states that matter to the rollout. Returns as run_send(). */
-int run_observe(Run *run, Diag *diag);
+[[nodiscard]] int run_observe(Run *run, Diag *diag);
 
 /* Find the instances that may be in a crash loop. After an error, the usual order applies. */
 void run_find_unsteady(Run *run);
 
 /* Ask which machines are to run the step's global unit. Returns as run_send(). */
-int run_locate(Run *run, Step *step, Diag *diag);
+[[nodiscard]] int run_locate(Run *run, Step *step, Diag *diag);
 
 /* room.c: call this before a step gets its former content back. It sets Step.gave_way_to for
  * the units that this rollout has started and that are in that content's way, so that they are
@@ -115,15 +116,15 @@ void run_read_left_down(const Run *run);
 
 /* users.c: find the users of the steps. Read the records of those that may be restarted next, since
  * somebody may have stopped them. Both return as run_send(). */
-int run_find_users(Run *run, Diag *diag);
-int run_read_users(const Run *run, Diag *diag);
+[[nodiscard]] int run_find_users(Run *run, Diag *diag);
+[[nodiscard]] int run_read_users(const Run *run, Diag *diag);
 
 /* Read these units or their states, with all instances of their templates. Returns as run_send(). */
-int run_read_services(const Run *run, ListKind kind, const StrList *names, Page *ret_page,
-                      Diag *diag);
+[[nodiscard]] int run_read_services(const Run *run, ListKind kind, const StrList *names,
+                                    Page *ret_page, Diag *diag);
 
 /* Read all states of the machines on which the steps may restart other units. Returns as run_send(). */
-int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
+[[nodiscard]] int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
 
 /* Store the users' lists of copies that are left down. A server that keeps none is no error. */
 void run_store_users(const Run *run);
@@ -133,7 +134,8 @@ void run_store_users(const Run *run);
 void run_restart_user(const Run *run, const Request *request);
 
 /* As client_list(), with retries while the cluster does not answer. */
-int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
+[[nodiscard]] int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page,
+                           Diag *diag);
 
 /* Has somebody stopped the unit, and has nothing started this copy since? The state must have facts. */
 bool copy_is_stopped(const Unit *unit, const UnitState *state);
@@ -158,7 +160,8 @@ enum { RUN_POLL_MS = 250 }; /* between two reads of a state that is awaited */
 /* Returns an Obstacle, or a negative errno with a message. OBSTACLE_PENDING means that it has waited
  * for one to clear, for up to ten minutes, so the caller must read the copy again. `ret_beside` gets
  * the states of the copy's machine; the caller calls page_done(). */
-int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside, Diag *diag);
+[[nodiscard]] int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside,
+                                    Diag *diag);
 
 /* How the run of a watched copy has ended. */
 typedef enum RunEnd {
@@ -169,20 +172,21 @@ typedef enum RunEnd {
 
 /* watch.c: watch a copy that is up, at most `until` then. The state must have facts. Returns a RunEnd,
  * or a negative errno with a message. */
-int run_watch_copy(Client *client, const UnitState *state, Deadline until, Diag *diag);
+[[nodiscard]] int run_watch_copy(Client *client, const UnitState *state, Deadline until,
+                                 Diag *diag);
 
 /* dependents.c: does the rollout look after the copies that systemd restarts with the step's unit? */
 bool step_has_dependents(const Step *step, const RolloutPolicy *policy);
 
 /* Before the first request: note which of those copies are down already. `states` has all units of
  * the steps' machines. Returns as run_send(). */
-int run_find_down_dependents(Run *run, const Page *states, Diag *diag);
+[[nodiscard]] int run_find_down_dependents(Run *run, const Page *states, Diag *diag);
 
 /* After the last request: list the copies that it has missed. Returns as run_send(). */
-int run_find_late_dependents(Run *run, Diag *diag);
+[[nodiscard]] int run_find_late_dependents(Run *run, Diag *diag);
 
 /* List the copies that these requests restart. Returns as run_send(). */
-int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
+[[nodiscard]] int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
 
 /* Add a copy to UpdateProgress.dependents. It needs only its name, machine and hash. */
 void run_add_dependent(Run *run, const UnitState *copy);
@@ -202,20 +206,20 @@ bool run_is_awaited(Run *run, const UnitState *copy);
 void run_forget_settled(Run *run);
 
 /* excluded.c: list the copies that the update has stopped by Conflicts=. Returns as run_send(). */
-int run_find_excluded(Run *run, Diag *diag);
+[[nodiscard]] int run_find_excluded(Run *run, Diag *diag);
 
 /* The copy has been stopped. Add it to `stopped` if it is the command's own, or else warn. */
 void run_take_stop(Run *run, const UnitState *state);
 
 /* recover.c: as rollout_recover(). */
-int run_recover(Run *run, RecoveryScope scope, Diag *diag);
+[[nodiscard]] int run_recover(Run *run, RecoveryScope scope, Diag *diag);
 
 /* serving.c: in an apply, await the started services until they serve, and fail the steps of those that
  * do not. Returns as run_send(). */
-int run_await_serving(Run *run, Diag *diag);
+[[nodiscard]] int run_await_serving(Run *run, Diag *diag);
 
 /* taken-down.c: before the first request, fill Run.watches. */
 void run_watch_taken_down(Run *run);
 
 /* After a success, make sure that no copy is left of the units taken down. Returns the exit code. */
-int run_confirm_taken_down(Run *run);
+[[nodiscard]] int run_confirm_taken_down(Run *run);

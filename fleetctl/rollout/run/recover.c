@@ -427,7 +427,7 @@ int run_recover(Run *run, RecoveryScope scope, Diag *diag) {
 
                 if (!strlist_has(listed, *entry))
                         continue;
-                (void)diag_set(
+                diag_set(
                         diag, 0,
                         "%s is down since an update has stopped or restarted it. Remove the cause and start it, or stop it; see: fleetctl why %s",
                         name.unit, name.unit);

@@ -8,7 +8,7 @@
 
 /* Make room for `n_items` in the array that `slot` points to, which may move. Returns 0, or -ENOMEM
  * with the array unchanged. */
-int array_reserve(void *slot, size_t n_items, size_t item_bytes);
+[[nodiscard]] int array_reserve(void *slot, size_t n_items, size_t item_bytes);
 #define ARRAY_RESERVE(array, n_items) array_reserve(&(array), (n_items), sizeof(*(array)))
 
 /* Insert a zeroed item at index `i` (at most `*n_items`), and increment `*n_items`. Returns the item,

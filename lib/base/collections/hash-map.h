@@ -41,7 +41,7 @@ void hash_map_free_all(HashMap *map);
 
 /* Link an object under `key`. Returns 0, -EEXIST if the key is taken, or -ENOMEM if the first
  * buckets cannot be allocated. If the map cannot grow later, it gets slower but stays correct. */
-int hash_map_put(HashMap *map, HashNode *node, const char *key);
+[[nodiscard]] int hash_map_put(HashMap *map, HashNode *node, const char *key);
 
 /* Allocate and link a zeroed object whose first member is its node. A copy of `key` is stored right
  * after the object. The caller frees the object. Returns NULL if out of memory, or if the key is taken.
@@ -63,4 +63,4 @@ HashNode *hash_map_next(const HashMap *map, const HashNode *node);
 
 /* All nodes in byte order of their keys, as an array of n_nodes that the caller frees. Returns 0 or
  * -ENOMEM. */
-int hash_map_sorted(const HashMap *map, HashNode ***ret_nodes);
+[[nodiscard]] int hash_map_sorted(const HashMap *map, HashNode ***ret_nodes);

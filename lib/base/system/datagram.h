@@ -7,7 +7,7 @@
  * abstract name. It never blocks: sending fails with EAGAIN while the receiver's queue is full, and
  * the descriptor becomes writable once there is room. Returns the descriptor, which the caller
  * closes, or a negative errno. */
-int datagram_open(const char *path);
+[[nodiscard]] int datagram_open(const char *path);
 
 /* Send a state such as READY=1 to $NOTIFY_SOCKET, if that is set; this may block. Like sd_notify(3),
  * but without libsystemd, which is larger than the programs that use this function. */

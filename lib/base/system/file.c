@@ -21,10 +21,7 @@
 
 enum { REMOVE_DESCRIPTORS = 4 };
 
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *walk) {
-        (void)status;
-        (void)type;
-        (void)walk;
+static int remove_one(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 
@@ -144,7 +141,7 @@ char *text_trim(char *text) {
         return text;
 }
 
-enum { NS_PER_US = 1000 };
+constexpr uint64_t NS_PER_US = 1000;
 
 uint64_t file_time_to_us(struct timespec at) {
         return at.tv_sec < 0 ? 0

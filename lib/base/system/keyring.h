@@ -46,7 +46,7 @@ const char *keyring_path(const char *directory, char room[PATH_MAX]);
 void keyring_done(Keyring *keyring);
 
 /* Parse the text of a keyring file. Returns 0, or -EBADMSG with a message that quotes none of it. */
-int keyring_parse(const char *text, size_t n_bytes, Keyring *ret_keyring, Diag *diag);
+[[nodiscard]] int keyring_parse(const char *text, size_t n_bytes, Keyring *ret_keyring, Diag *diag);
 
 /* Write the keyring as the text of its file. Returns the length of the text. */
 size_t keyring_print(const Keyring *keyring, char ret_text[KEYRING_TEXT_BYTES]);
@@ -55,28 +55,28 @@ size_t keyring_print(const Keyring *keyring, char ret_text[KEYRING_TEXT_BYTES]);
 const KeyringKey *keyring_find(const Keyring *keyring, const char *id);
 
 /* Put a new, random key first; its ID sorts after all others. Returns 0, or -E2BIG with a message. */
-int keyring_generate(Keyring *keyring, Env *env, Diag *diag);
+[[nodiscard]] int keyring_generate(Keyring *keyring, Env *env, Diag *diag);
 
 /* Append the keys of `other` that `keyring` lacks. Returns 0; or, with a message, -E2BIG for too many
  * keys, or -EEXIST if two different keys have the same ID. */
-int keyring_merge(Keyring *keyring, const Keyring *other, Diag *diag);
+[[nodiscard]] int keyring_merge(Keyring *keyring, const Keyring *other, Diag *diag);
 
 /* The following functions block, and set a message with each error. */
 
 /* Read the file. Returns 0, -ENOENT, -EBADMSG, or another negative errno. */
-int keyring_read(const char *path, Keyring *ret_keyring, Diag *diag);
+[[nodiscard]] int keyring_read(const char *path, Keyring *ret_keyring, Diag *diag);
 
 /* Replace the file atomically, for its owner only, and wait for the disk. Creates its folder. Returns
  * 0 or a negative errno. */
-int keyring_write(const char *path, const Keyring *keyring, Diag *diag);
+[[nodiscard]] int keyring_write(const char *path, const Keyring *keyring, Diag *diag);
 
 /* Create the file with a new key, unless it exists. Returns 1 if it was created, 0 if it exists and is
  * valid, or a negative errno. */
-int keyring_create(const char *path, Diag *diag);
+[[nodiscard]] int keyring_create(const char *path, Diag *diag);
 
 /* Install the text of another machine's keyring file. Keys that only this machine has are kept, after
  * the others; an invalid local file is replaced. Returns 0 or a negative errno. */
-int keyring_install(const char *path, const char *text, size_t n_bytes, Diag *diag);
+[[nodiscard]] int keyring_install(const char *path, const char *text, size_t n_bytes, Diag *diag);
 
 /* Write 2 * n_bytes hexadecimal digits in lower case, and a NUL. */
 void keyring_hex_encode(const uint8_t *bytes, size_t n_bytes, char *ret_text);

@@ -18,7 +18,7 @@ int module_load(const ModuleHead **ret_head, const char *path, const char *symbo
 
         head = dlsym(module, symbol);
         if (!head || !streq(head->version, FLEET_VERSION)) {
-                (void)diag_set(
+                diag_set(
                         diag, -ELIBBAD,
                         "the module for %s %s is of version %s, and this program of version " FLEET_VERSION
                         ": install both from the same package",

@@ -14,5 +14,5 @@ typedef struct ModuleHead {
 /* Load the module at `path`, which provides `purpose` ("TLS"), and return the object that it
  * exports as `symbol`. The module stays loaded. Returns 0, -ELIBACC if it cannot be loaded, or
  * -ELIBBAD if it is not a module of fleet, or is of another version; errors come with a message. */
-int module_load(const ModuleHead **ret_head, const char *path, const char *symbol,
-                const char *purpose, Diag *diag);
+[[nodiscard]] int module_load(const ModuleHead **ret_head, const char *path, const char *symbol,
+                              const char *purpose, Diag *diag);

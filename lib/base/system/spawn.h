@@ -27,4 +27,5 @@ pid_t spawn_program(const Spawn *spawn, char *const *argv, char *const *environm
 /* Run a program as spawn_program() does, and wait for it to exit. Its standard output is appended to
  * `out`, unless that is NULL. Returns its exit status, or a negative errno: -ETIMEDOUT if it was killed
  * after `timeout_us`, -EINTR if a signal ended it. */
-int spawn_run(char *const *argv, char *const *environment, Buf *out, uint64_t timeout_us);
+[[nodiscard]] int spawn_run(char *const *argv, char *const *environment, Buf *out,
+                            uint64_t timeout_us);

@@ -86,17 +86,17 @@ bool state_is_path(StateFile file, const char *path);
 bool state_has(StateFile file);
 
 /* Read the file; the caller frees the text. Returns -ENOENT if the file is missing. */
-int state_read(StateFile file, char **ret_text, Diag *diag);
+[[nodiscard]] int state_read(StateFile file, char **ret_text, Diag *diag);
 
 /* Append the file's non-empty lines, trimmed, to `lines`. A missing file counts as empty. */
-int state_read_lines(StateFile file, StrList *lines, Diag *diag);
+[[nodiscard]] int state_read_lines(StateFile file, StrList *lines, Diag *diag);
 
 /* Create or replace the file with this text or these lines, unless it has that content already. */
-int state_write(StateFile file, const char *text, Diag *diag);
-int state_write_lines(StateFile file, const StrList *lines, Diag *diag);
+[[nodiscard]] int state_write(StateFile file, const char *text, Diag *diag);
+[[nodiscard]] int state_write_lines(StateFile file, const StrList *lines, Diag *diag);
 
 /* Remove the file, if it exists. A folder is removed together with its files. */
-int state_remove(StateFile file, Diag *diag);
+[[nodiscard]] int state_remove(StateFile file, Diag *diag);
 
 /* Can the file be recreated from the store or by a command? False for a store, backups and keys. */
 bool state_is_replaceable(StateFile file);
@@ -104,4 +104,4 @@ bool state_is_replaceable(StateFile file);
 /* Rename the file to NAME.TIME, where TIME is its mtime, and set `ret_path` to the new path, or to ""
  * if the file does not exist. A store's write-ahead log is renamed too, even if only the log is left.
  */
-int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag);
+[[nodiscard]] int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* Connect. That, and each later read or write, fails with EAGAIN after `timeout_us`; 0 is no limit. */
-int unix_socket_connect(const char *path, uint64_t timeout_us);
+[[nodiscard]] int unix_socket_connect(const char *path, uint64_t timeout_us);
 
 /* Listen. The socket does not block. */
-int unix_socket_listen(const char *path);
+[[nodiscard]] int unix_socket_listen(const char *path);

@@ -30,7 +30,8 @@ struct BusGlue {
  * from the loop and not from within a callback of sd-bus, so it may free the connection. The caller
  * keeps the connection, which must outlive the attachment. Returns 0, or a negative errno if
  * nothing was attached. */
-int bus_glue_attach(BusGlue *glue, Loop *loop, sd_bus *bus, void (*lost)(BusGlue *glue, int error));
+[[nodiscard]] int bus_glue_attach(BusGlue *glue, Loop *loop, sd_bus *bus,
+                                  void (*lost)(BusGlue *glue, int error));
 
 /* Stop driving the connection; no callback runs afterwards. Does nothing if detached. May be called
  * from the callbacks of the connection. */

@@ -21,11 +21,12 @@ typedef struct SystemdProperty {
 
 /* Read properties, from the beginning of an answer to GetAll or of PropertiesChanged; missing ones keep
  * their values. Returns 0 or a negative errno, also if the answer is an error. */
-int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted, size_t n_wanted);
+[[nodiscard]] int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted,
+                                          size_t n_wanted);
 
 /* Move to the value of a property of this type in a GetAll answer or PropertiesChanged signal. Returns
  * 1, 0 if the property is missing, or a negative errno. */
-int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
+[[nodiscard]] int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
 
 /* Move to the first name in such a property that lists units. Returns false if it is missing. */
 bool systemd_enter_names(sd_bus_message *reply, const char *name);
@@ -52,4 +53,4 @@ typedef struct SystemdCommand {
 
 /* With `reply` at the value of a property such as ExecStop, find the first command that has failed and
  * lacks the prefix "-". Returns 1, 0 if there is none, or a negative errno. */
-int systemd_read_failed_command(sd_bus_message *reply, SystemdCommand *ret_command);
+[[nodiscard]] int systemd_read_failed_command(sd_bus_message *reply, SystemdCommand *ret_command);

@@ -41,11 +41,9 @@ static const char check_pause_folder[] = "pause/";
 static const char check_output_folder[] = "output/";
 static const char check_frozen_folder[] = "frozen/";
 
-enum {
-        CHECK_TEXT_BYTES = 400, /* size of a result's text, with its NUL */
-        /* Longest pause before a restart: it bounds how late a unit notices that an outage is over. */
-        CHECK_PAUSE_MAX_US = 30 * US_PER_S,
-};
+enum { CHECK_TEXT_BYTES = 400 }; /* size of a result's text, with its NUL */
+/* Longest pause before a restart: it bounds how late a unit notices that an outage is over. */
+constexpr uint64_t CHECK_PAUSE_MAX_US = 30 * US_PER_S;
 
 /* How long one ExecCondition= may pause under this TimeoutStartSec=, with room for a slow machine. */
 static inline uint64_t check_pause_step_us(uint64_t timeout_us) {
@@ -69,11 +67,12 @@ typedef struct CheckSpec {
 
 /* Append the drop-in for the service `name`, whose file has this text; nothing if it has no check.
  * Returns 0, -ENOMEM, or -EINVAL with the reason. */
-int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag);
+[[nodiscard]] int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag);
 
 /* Read the check from the service's drop-in. Returns 0, -ENOENT if the service has none, -EBADMSG,
  * or an error of file_read(). Call check_spec_done() in any case. */
-int check_spec_read(const char *link_directory, const char *name, CheckSpec *ret_spec);
+[[nodiscard]] int check_spec_read(const char *link_directory, const char *name,
+                                  CheckSpec *ret_spec);
 
 /* Free and zero. */
 void check_spec_done(CheckSpec *spec);
@@ -102,10 +101,12 @@ typedef struct CheckResult {
 } CheckResult;
 
 /* Read a unit's result. Returns 0, or with a zeroed result -ENOENT, -EBADMSG or file_read()'s error. */
-int check_result_read(const char *directory, const char *name, CheckResult *ret_result);
+[[nodiscard]] int check_result_read(const char *directory, const char *name,
+                                    CheckResult *ret_result);
 
 /* Write a unit's result file. Returns as file_write(). */
-int check_result_write(const char *directory, const char *name, const CheckResult *result);
+[[nodiscard]] int check_result_write(const char *directory, const char *name,
+                                     const CheckResult *result);
 
 /* Turn arbitrary bytes into a result's text: each run of blanks and control characters becomes one
  * blank, invalid UTF-8 becomes "?", and what does not fit is cut off. */
@@ -117,4 +118,4 @@ uint64_t check_excused_until_us(const char *directory, const char *name);
 
 /* Append CheckSpec.container for the generated service of a container. `flags` are for `podman exec`,
  * each after a blank. Errors as buf_append(). */
-int check_print_container(const UnitFile *service, const char *flags, Buf *out);
+[[nodiscard]] int check_print_container(const UnitFile *service, const char *flags, Buf *out);

@@ -42,14 +42,16 @@ const char *data_file_path(const char *directory, const char *service, const cha
 
 /* Write a file unless it has this text, or remove it if `text` is NULL. Returns 0 or a negative errno.
  */
-int data_file_set(const char *directory, const char *service, const char *suffix, const char *text);
+[[nodiscard]] int data_file_set(const char *directory, const char *service, const char *suffix,
+                                const char *text);
 
 /* Write the expectation, or remove it if its ID is 0. Returns 0 or a negative errno. */
-int data_expectation_write(const char *directory, const char *service, DataExpectation expected);
+[[nodiscard]] int data_expectation_write(const char *directory, const char *service,
+                                         DataExpectation expected);
 
 /* Read the expectation; its ID is 0 if there is none. Returns 0 or a negative errno. */
-int data_expectation_read(const char *directory, const char *service,
-                          DataExpectation *ret_expected);
+[[nodiscard]] int data_expectation_read(const char *directory, const char *service,
+                                        DataExpectation *ret_expected);
 
 /* The path of a hold, in `room`. While fleet-transfer has this file for some data, no unit starts on
  * it; the content says why. It is in the folder "data" of the runtime or of the state directory. */

@@ -24,7 +24,8 @@ struct DirectoryWatch {
 
 /* Start watching the folder at `path`, which must exist; an active watch is restarted. Returns 0,
  * or a negative errno, after which nothing is watched. */
-int directory_watch_start(DirectoryWatch *watch, Loop *loop, const char *path, DirectoryWatchFn fn);
+[[nodiscard]] int directory_watch_start(DirectoryWatch *watch, Loop *loop, const char *path,
+                                        DirectoryWatchFn fn);
 
 /* Stop watching. Does nothing if the watch is off. */
 void directory_watch_stop(DirectoryWatch *watch);

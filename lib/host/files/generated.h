@@ -41,7 +41,8 @@ static const char generated_error[] = "error";
 
 /* Append the text of `service` with a header that has the name and text of its Quadlet file, and a
  * checksum. Errors as buf_append(). */
-int generated_seal(const char *name, const char *source, const char *service, Buf *out);
+[[nodiscard]] int generated_seal(const char *name, const char *source, const char *service,
+                                 Buf *out);
 
 /* Was this text generated from the Quadlet unit `name`? If `name` is NULL, any unit matches. */
 bool generated_is_of(const char *text, const char *name);
@@ -51,10 +52,10 @@ bool generated_is_of(const char *text, const char *name);
 bool generated_unseal(char *text);
 
 /* Append the rest of each line that has this beginning. Returns 0 or -ENOMEM. */
-int generated_list(const char *text, const char *beginning, StrList *list);
+[[nodiscard]] int generated_list(const char *text, const char *beginning, StrList *list);
 
 /* Append a line with this beginning for each item. Errors as buf_append(). */
-int generated_print(const char *beginning, const StrList *list, Buf *out);
+[[nodiscard]] int generated_print(const char *beginning, const StrList *list, Buf *out);
 
 /* Does the text have this line? */
 bool generated_says(const char *text, const char *line);

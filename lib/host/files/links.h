@@ -40,7 +40,7 @@ char *links_resolve_alias(const char *link_directory, const char *name);
 
 /* Append the other names that Alias= in this file gives the unit `name`. Those that systemd would
  * refuse for their form are left out. Returns 0 or -ENOMEM. */
-int links_list_aliases(const UnitFile *file, const char *name, StrList *ret_aliases);
+[[nodiscard]] int links_list_aliases(const UnitFile *file, const char *name, StrList *ret_aliases);
 
 /* Can links_disable() replace systemd's DisableUnitFiles for this unit? */
 bool unit_links_can_disable(const UnitLinks *links);
@@ -48,4 +48,4 @@ bool unit_links_can_disable(const UnitLinks *links);
 /* Remove the alias and dependency links of these units, whatever their files say now, but not the links
  * under their own names. Reads the whole folder, so pass many at once. Returns 0 or a negative errno.
  */
-int links_disable(const char *link_directory, const StrList *names);
+[[nodiscard]] int links_disable(const char *link_directory, const StrList *names);

@@ -32,4 +32,5 @@ const HostUnit *host_origin_show(const Host *host, HostOrigin *origin);
 void host_origin_remove(Host *host, HostOrigin *origin);
 
 /* Like HostVtable.read(), but for a Quadlet unit returns the Quadlet file instead of its service. */
-int host_origin_read(const Host *host, const char *name, char **ret_text, size_t *ret_n_bytes);
+[[nodiscard]] int host_origin_read(const Host *host, const char *name, char **ret_text,
+                                   size_t *ret_n_bytes);

@@ -21,13 +21,14 @@ const char *secret_files_path(const char *files_directory, const char *service,
 
 /* Write a secret's file, and create its folders. Returns 0, or with a message: -EMEDIUMTYPE if the
  * folders are not in memory, -EILSEQ if a variable cannot hold the value, or another negative errno. */
-int secret_files_put(const char *files_directory, const char *service, const SecretUse *use,
-                     const void *value, size_t n_bytes, Diag *diag);
+[[nodiscard]] int secret_files_put(const char *files_directory, const char *service,
+                                   const SecretUse *use, const void *value, size_t n_bytes,
+                                   Diag *diag);
 
 /* Write or remove the drop-in that passes the secrets in `file` to the service. A NULL file means that
  * the unit is gone: remove its secrets, too. Returns 0 or a negative errno. */
-int secret_files_bind(const char *files_directory, const char *link_directory, const char *service,
-                      const UnitFile *file);
+[[nodiscard]] int secret_files_bind(const char *files_directory, const char *link_directory,
+                                    const char *service, const UnitFile *file);
 
 /* Mask the service's secrets in a text from its output, in place: each line of a value, and each part
  * of such a line that has at least 8 bytes, becomes up to three asterisks. `is_cut` says that the text

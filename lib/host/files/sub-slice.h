@@ -30,20 +30,20 @@ bool sub_slice_is_wanted(const SubSliceSituation *situation);
 
 /* Name the sub-slice with this number for the template of an instance. Pure. Returns 0 or
  * -ENAMETOOLONG. */
-int sub_slice_name(const char *instance, bool is_user, unsigned number,
-                   char ret_name[UNIT_NAME_MAX_BYTES]);
+[[nodiscard]] int sub_slice_name(const char *instance, bool is_user, unsigned number,
+                                 char ret_name[UNIT_NAME_MAX_BYTES]);
 
 /* Does the instance have the drop-in that names a sub-slice? */
 bool sub_slice_is_joined(const char *link_directory, const char *name);
 
 /* Give the instance the drop-in of the first sub-slice with room, unless it has such a drop-in. Returns
  * 0, or a negative errno, in which case nothing has changed. */
-int sub_slice_join(const char *link_directory, bool is_user, const char *name,
-                   const UnitFile *file);
+[[nodiscard]] int sub_slice_join(const char *link_directory, bool is_user, const char *name,
+                                 const UnitFile *file);
 
 /* Remove the instance's drop-in, and the sub-slice's files if this was its last instance. Returns 0,
  * also if there was no drop-in, or a negative errno. */
-int sub_slice_leave(const char *link_directory, const char *name);
+[[nodiscard]] int sub_slice_leave(const char *link_directory, const char *name);
 
 /* Call `found` for each instance that has the drop-in; it returns whether the machine has the unit.
  * Also removes leftovers of a crash or an earlier version: the drop-ins of units that are neither found

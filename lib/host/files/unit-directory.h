@@ -16,17 +16,17 @@ typedef struct UnitDirectory {
 
 /* Copy the path, without touching the file system. Returns 0, -ENOMEM, or -EINVAL if the path is
  * not absolute. */
-int unit_directory_init(UnitDirectory *directory, const char *path);
+[[nodiscard]] int unit_directory_init(UnitDirectory *directory, const char *path);
 
 /* Free the memory. */
 void unit_directory_done(UnitDirectory *directory);
 
 /* The path of a file. Returns as path_format(). */
-int unit_directory_locate(const UnitDirectory *directory, const char *name,
-                          char ret_path[PATH_MAX]);
+[[nodiscard]] int unit_directory_locate(const UnitDirectory *directory, const char *name,
+                                        char ret_path[PATH_MAX]);
 
 /* Create the folder and any missing parents (mode 0755). Returns 0 or a negative errno. */
-int unit_directory_create(const UnitDirectory *directory);
+[[nodiscard]] int unit_directory_create(const UnitDirectory *directory);
 
 /* Would systemd treat a file of this name as a unit? */
 bool unit_directory_is_unit(const char *name);
@@ -34,32 +34,33 @@ bool unit_directory_is_unit(const char *name);
 /* Call `fn` for each entry that has a unit name and is no folder. Leftovers of an interrupted
  * unit_directory_write() are removed. Returns 0, the first non-zero result of `fn`, which ends the
  * scan, or a negative errno. */
-int unit_directory_scan(const UnitDirectory *directory, int (*fn)(const char *name, void *userdata),
-                        void *userdata);
+[[nodiscard]] int unit_directory_scan(const UnitDirectory *directory,
+                                      int (*fn)(const char *name, void *userdata), void *userdata);
 
 /* Read a file, as file_read() does. Returns 0, -ENOENT, -EFBIG (over UNIT_FILE_MAX_BYTES), or another
  * negative errno. */
-int unit_directory_read(const UnitDirectory *directory, const char *name, char **ret_text,
-                        size_t *ret_n_bytes);
+[[nodiscard]] int unit_directory_read(const UnitDirectory *directory, const char *name,
+                                      char **ret_text, size_t *ret_n_bytes);
 
 /* Read and parse a unit file. Errors as unit_directory_read() and unit_file_parse(). */
-int unit_directory_parse(const UnitDirectory *directory, const char *name, UnitFile **ret_file);
+[[nodiscard]] int unit_directory_parse(const UnitDirectory *directory, const char *name,
+                                       UnitFile **ret_file);
 
 /* Write a file atomically, with mode 0644. Creates the folder if it was removed. Returns 0, or a
  * negative errno, in which case nothing has changed. */
-int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
-                         size_t n_bytes);
+[[nodiscard]] int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
+                                       size_t n_bytes);
 
 /* Find out whether a unit could be written. After a failed write, each call writes a test file, until
  * one succeeds. Returns 0 (also if that is unknown), -ENOSPC, -EDQUOT, -EROFS or -EIO. */
-int unit_directory_check(UnitDirectory *directory);
+[[nodiscard]] int unit_directory_check(UnitDirectory *directory);
 
 /* Remove a file; a missing one is not an error. Returns 0 or a negative errno. */
-int unit_directory_remove(const UnitDirectory *directory, const char *name);
+[[nodiscard]] int unit_directory_remove(const UnitDirectory *directory, const char *name);
 
 /* Set or clear the mark that says "systemd may have other content loaded than the files". It
  * outlives the daemon. Returns 0 or a negative errno. */
-int unit_directory_set_stale(UnitDirectory *directory, bool is_stale);
+[[nodiscard]] int unit_directory_set_stale(UnitDirectory *directory, bool is_stale);
 
 /* Is the mark of unit_directory_set_stale() set? */
 bool unit_directory_is_stale(const UnitDirectory *directory);

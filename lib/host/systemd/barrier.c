@@ -478,10 +478,9 @@ static void batch_continue(SystemdBatch *batch) {
         begin_ops(&batch->ops);
 }
 
-static int on_stops_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_stops_asked(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         SystemdBatch *batch = userdata;
 
-        (void)ret_error;
         if (!systemd_reply_is_void(batch->host) && sd_bus_message_is_method_error(reply, NULL))
                 batch_continue(batch);
         return 0;

@@ -67,10 +67,9 @@ void systemd_call_drop(SystemdCall *call) {
         call->slot = sd_bus_slot_unref(call->slot);
 }
 
-static int on_call_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_call_reply(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         SystemdCall *call = userdata;
 
-        (void)ret_error;
         if (systemd_reply_is_void(call->host))
                 return 0;
 
@@ -138,10 +137,9 @@ static void op_drop_call(SystemdOp *op) {
                 loop_defer(host->base.loop, &host->flush);
 }
 
-static int on_op_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_op_reply(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         SystemdOp *op = userdata;
 
-        (void)ret_error;
         if (systemd_reply_is_void(systemd_of_op(op)))
                 return 0;
 

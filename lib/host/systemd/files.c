@@ -24,10 +24,8 @@
 #include "lib/host/files/guard.h"
 #include "lib/host/systemd/state.h"
 
-enum {
-        FILES_QUIET_US = 200 * US_PER_MS,
-        FILES_WAIT_US = 10 * US_PER_S,
-};
+constexpr uint64_t FILES_QUIET_US = 200 * US_PER_MS;
+constexpr uint64_t FILES_WAIT_US = 10 * US_PER_S;
 
 /* Computes the file's hash; empty if there is no readable file. Returns 0 or -ENOMEM. */
 static int file_hash(HostSystemd *host, const char *name, char ret_hash[UNIT_HASH_BYTES]) {

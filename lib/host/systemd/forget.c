@@ -14,8 +14,7 @@
 #include "lib/host/files/guard.h"
 #include "lib/host/systemd/steps.h"
 
-static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
-        (void)reply;
+static void on_failure_reset(SystemdOp *op, sd_bus_message *) {
         op->then(op);
 }
 
@@ -57,8 +56,7 @@ static void on_refreshed_again(SystemdOp *op, const sd_bus_error *error) {
 }
 
 /* Go on even if the reload fails: a full /run must not keep the unit on this machine for ever. */
-static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
-        (void)id;
+static void on_reloaded(SystemdOp *op, SystemdStageId, const sd_bus_error *error) {
         if (error) {
                 log_unit(
                         LOG_WARNING, host_op_user_name(&op->base),

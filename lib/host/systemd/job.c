@@ -297,8 +297,7 @@ int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call) {
                                     host_op_name(&op->base), "replace");
 }
 
-static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
-        (void)reply;
+static void on_failure_reset(SystemdOp *op, sd_bus_message *) {
         systemd_op_call(op, compose_job, on_job_asked);
 }
 

@@ -24,7 +24,9 @@
 #include "lib/unit/options/names.h"
 #include "lib/unit/quadlet.h"
 
-enum { RETRY_MIN_US = US_PER_S, RETRY_MAX_US = 8 * US_PER_S, OWNER_MAX_BYTES = 128 };
+enum { OWNER_MAX_BYTES = 128 };
+constexpr uint64_t RETRY_MIN_US = US_PER_S;
+constexpr uint64_t RETRY_MAX_US = 8 * US_PER_S;
 
 static const char port_owner_path[] = "/run/fleet/dns-port-owner"; /* units/fleet-dns.socket.in */
 static const char host_service[] = "fleet-host-names.service";
@@ -190,10 +192,9 @@ static void start_resolver_later(HostSystemd *host) {
                              backoff_us(host->n_resolver_tries, RETRY_MIN_US, RETRY_MAX_US));
 }
 
-static int on_resolver_job(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_resolver_job(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
 
-        (void)ret_error;
         if (systemd_reply_is_void(userdata) || !error)
                 return 0;
         /* Only masking is a fault. Other errors, such as a conflict with a stop, are temporary. */
@@ -264,10 +265,9 @@ void systemd_names_clear(HostSystemd *host) {
 
 /* fleet's names for the whole machine (host_names) */
 
-static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
 
-        (void)ret_error;
         if (!systemd_reply_is_void(userdata) && error)
                 log_line(LOG_ERR, "Cannot apply host_names: %s", error->message ?: error->name);
         return 0;

@@ -180,7 +180,7 @@ static void marker_follow(const HostSystemd *host, SystemdUnit *unit, const char
 
 /* The cause of a failure */
 
-static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         HostSystemd *host = userdata;
         const char *name = "", *active = "", *sub = "", *result = "";
         uint64_t limit_us = UINT64_MAX, began_us = 0, ended_us = 0;
@@ -198,7 +198,6 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
         HostEntry *entry;
         SystemdBefore before;
 
-        (void)ret_error;
         if (systemd_reply_is_void(host))
                 return 0;
         /* Without this answer the unit's state cannot be trusted: reconnect, as refresh.c does. */

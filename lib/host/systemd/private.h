@@ -53,12 +53,12 @@ enum {
         SYSTEMD_BUS_JOBS_MAX = 256, /* jobs in progress over a message bus; see job.c */
         SYSTEMD_BATCH_MAX = 512,    /* operations, or units, that share one call */
         SYSTEMD_EARLY_JOBS = 4,     /* job results kept per operation until a reply names its job */
-
-        /* systemd does not answer while it reloads: 45 s with 5,000 units (measured on 252). A call
-         * may wait for one reload, and a reload for another. */
-        SYSTEMD_CALL_TIMEOUT_US = 90 * US_PER_S,
-        SYSTEMD_RELOAD_TIMEOUT_US = 300 * US_PER_S,
 };
+
+/* systemd does not answer while it reloads: 45 s with 5,000 units (measured on 252). A call
+ * may wait for one reload, and a reload for another. */
+constexpr uint64_t SYSTEMD_CALL_TIMEOUT_US = 90 * US_PER_S;
+constexpr uint64_t SYSTEMD_RELOAD_TIMEOUT_US = 300 * US_PER_S;
 
 typedef struct HostSystemd HostSystemd;
 typedef struct SystemdBatch SystemdBatch;
@@ -328,25 +328,26 @@ static inline bool systemd_job_succeeded(const char *result) {
 
 /* Create a call to a method of the manager, with arguments as for sd_bus_message_append(3). This and
  * the following functions return a negative errno on failure. */
-int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call, const char *member,
-                         const char *types, ...);
+[[nodiscard]] int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call,
+                                       const char *member, const char *types, ...);
 
 /* Create a call that gets a property of the object at `path`, or of the unit `name`. If `property` is
  * NULL, the call gets all properties of the interface. The interface "" stands for all interfaces. */
-int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call, const char *path,
-                          const char *interface, const char *property);
-int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,
-                      const char *interface, const char *property);
+[[nodiscard]] int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call,
+                                        const char *path, const char *interface,
+                                        const char *property);
+[[nodiscard]] int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,
+                                    const char *interface, const char *property);
 
 /* Send a call at once; `call` must be free. A timeout of 0 is the default of sd-bus. */
-int systemd_call_send(HostSystemd *host, SystemdCall *call, sd_bus_message *message,
-                      uint64_t timeout_us, SystemdOnAnswer on_answer);
+[[nodiscard]] int systemd_call_send(HostSystemd *host, SystemdCall *call, sd_bus_message *message,
+                                    uint64_t timeout_us, SystemdOnAnswer on_answer);
 
 /* Stop waiting for the answer, if there is a call in flight. */
 void systemd_call_drop(SystemdCall *call);
 
 /* Append the path of a unit's file to a call. Returns 0 or a negative errno. */
-int systemd_append_path(HostSystemd *host, sd_bus_message *call, const char *name);
+[[nodiscard]] int systemd_append_path(HostSystemd *host, sd_bus_message *call, const char *name);
 
 /* Did sd-bus generate this reply because the connection ended? Then ignore it: the loss is handled
  * in one place. */

@@ -29,9 +29,10 @@
 enum {
         MANY_UNITS = 200,
         STAT_MAX_BYTES = 2048,
-        PROOF_US = 50 * US_PER_MS,
-        PROOF_MAX_US = 10 * US_PER_S, /* after this, a process still in setup counts as started */
 };
+constexpr uint64_t PROOF_US = 50 * US_PER_MS;
+constexpr uint64_t PROOF_MAX_US =
+        10 * US_PER_S; /* after this, a process still in setup counts as started */
 
 /* /proc/PID/stat */
 enum {

@@ -173,11 +173,10 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
         }
 }
 
-static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret_error) {
+static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *) {
         HostSystemd *host = userdata;
         const char *path = sd_bus_message_get_path(message);
 
-        (void)ret_error;
         if (systemd_reply_is_void(host) || !path || !sd_bus_message_is_signal(message, NULL, NULL))
                 return 0;
 
@@ -192,10 +191,9 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret
         return 1;
 }
 
-static int on_match_added(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_match_added(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         HostSystemd *host = userdata;
 
-        (void)ret_error;
         if (!systemd_reply_is_void(host) && sd_bus_message_is_method_error(reply, NULL))
                 systemd_disconnect(host);
         return 0;

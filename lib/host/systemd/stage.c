@@ -18,7 +18,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/steps.h"
 
-enum { RELOAD_RETRY_US = 5 * US_PER_S };
+constexpr uint64_t RELOAD_RETRY_US = 5 * US_PER_S;
 
 static const struct {
         char member[20];  /* the D-Bus method of systemd's manager */
@@ -178,14 +178,13 @@ static void units_reloaded(HostSystemd *host, uint64_t n_changes) {
                 (void)unit_directory_set_stale(&host->directory, false);
 }
 
-static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         SystemdStage *stage = userdata;
         SystemdStageId id = stage_id(stage);
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         List done = { 0 };
         bool is_shared = id != SYSTEMD_STAGE_RELOAD && stage->n_sent > 1;
 
-        (void)ret_error;
         if (systemd_reply_is_void(stage->host))
                 return 0;
 

@@ -48,14 +48,14 @@ void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, c
 
 /* Add every file in the units directory to the host's units, and start watching the directory.
  * Returns 0 or a negative errno. */
-int systemd_files_adopt(HostSystemd *host);
+[[nodiscard]] int systemd_files_adopt(HostSystemd *host);
 
 /* Compare all files with what the host's units show, and report what others have changed. */
 void systemd_files_scan(HostSystemd *host);
 
 /* Read the unit's file into SystemdOp.old_text. If somebody else changes the file during this
  * operation, it can be restored from there. Returns as unit_directory_read(). */
-int systemd_files_keep(SystemdOp *op);
+[[nodiscard]] int systemd_files_keep(SystemdOp *op);
 
 /* Call before a reload. Returns false while files that others have changed are being restored; in that
  * case call again in the next flush, which this function schedules. */
@@ -81,7 +81,7 @@ bool systemd_timer_release(HostSystemd *host, const char *name);
 
 /* The stamps of persistent timers; see HostVtable. */
 uint64_t systemd_timer_stamp_us(const Host *base, const char *name);
-int systemd_timer_set_stamp(Host *base, const char *name, uint64_t wall_us);
+[[nodiscard]] int systemd_timer_set_stamp(Host *base, const char *name, uint64_t wall_us);
 
 /* facts.c */
 
@@ -113,10 +113,10 @@ void systemd_facts_drop(HostSystemd *host);
 /* checks.c. Names are those of services. */
 
 /* How often an operation polls the result that it waits for. */
-enum { CHECK_POLL_US = 50 * US_PER_MS };
+constexpr uint64_t CHECK_POLL_US = 50 * US_PER_MS;
 
 /* Find the units that an earlier daemon has given a check. Returns 0 or -ENOMEM. */
-int systemd_checks_adopt(HostSystemd *host);
+[[nodiscard]] int systemd_checks_adopt(HostSystemd *host);
 
 /* After that: bind the containers that have a check of their own, but no drop-in for it yet. */
 void systemd_checks_adopt_containers(HostSystemd *host);
@@ -125,11 +125,11 @@ void systemd_checks_adopt_containers(HostSystemd *host);
 void systemd_checks_connect(HostSystemd *host);
 
 /* Returns 0, or HOST_E_LOAD with a message if the check in this text is invalid. */
-int systemd_checks_admit(const char *name, const char *text, Diag *why);
+[[nodiscard]] int systemd_checks_admit(const char *name, const char *text, Diag *why);
 
 /* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns
  * 0 or a negative errno. */
-int systemd_checks_bind(HostSystemd *host, const char *name, const char *text);
+[[nodiscard]] int systemd_checks_bind(HostSystemd *host, const char *name, const char *text);
 
 /* Read the unit's result now, without waiting for the kernel to report a change. */
 void systemd_checks_read(HostSystemd *host, const char *name);
@@ -180,17 +180,17 @@ void systemd_checks_clear(HostSystemd *host);
 /* data.c. Names are those of services. */
 
 /* Give the check to the units of an older daemon, and follow the messages. Returns 0 or -ENOMEM. */
-int systemd_data_adopt(HostSystemd *host);
+[[nodiscard]] int systemd_data_adopt(HostSystemd *host);
 
 /* See host_tell_image(). */
-int systemd_quadlet_tell(Host *base, const char *name, const char *known);
+[[nodiscard]] int systemd_quadlet_tell(Host *base, const char *name, const char *known);
 
 /* Begin to follow the messages of lib/host/files/data.h, if not done yet. Returns 0 or -ENOMEM. */
-int systemd_data_follow(HostSystemd *host);
+[[nodiscard]] int systemd_data_follow(HostSystemd *host);
 
 /* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns
  * 0 or a negative errno. */
-int systemd_data_bind(HostSystemd *host, const char *name, const char *text);
+[[nodiscard]] int systemd_data_bind(HostSystemd *host, const char *name, const char *text);
 
 /* The unit may have got data without a start: have its folders noted, if it has a check. */
 void systemd_data_note(HostSystemd *host, const char *name);
@@ -199,7 +199,7 @@ void systemd_data_note(HostSystemd *host, const char *name);
 const char *systemd_data_checker(const HostSystemd *host, const char *name, char room[PATH_MAX]);
 
 /* See HostVtable. */
-int systemd_data_expect(Host *base, const char *name, DataExpectation expected);
+[[nodiscard]] int systemd_data_expect(Host *base, const char *name, DataExpectation expected);
 const char *systemd_data_message(const Host *base, const char *name, const char *suffix);
 
 /* Stop following the messages, and free them. */
@@ -212,15 +212,15 @@ static const char systemd_resolver[] = "fleet-dns.service";
 
 /* Returns 0, or HOST_E_LOAD with a message if the file, which may be NULL, requires fleet's DNS names
  * and this machine cannot provide them. */
-int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
+[[nodiscard]] int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
 
 /* The same for a file with Backup=, if this machine cannot make backups (data.c). */
-int systemd_data_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
+[[nodiscard]] int systemd_data_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
 
 /* Add or remove the drop-in that gives a unit fleet's names. `file` is the parsed `text`; NULL = the
  * unit is gone. Returns 0 or a negative errno. */
-int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,
-                       const UnitFile *file);
+[[nodiscard]] int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,
+                                     const UnitFile *file);
 
 /* All states are known: start or stop the service that gives the whole machine the names, and start
  * the resolver if it is needed. Failures are logged. */
@@ -231,16 +231,17 @@ void systemd_names_on_resolver(HostSystemd *host, const char *active);
 void systemd_names_on_job(HostSystemd *host, const char *name, const char *result);
 
 /* See HostVtable. */
-int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]);
+[[nodiscard]] int systemd_names_address(const Host *base, const char *name,
+                                        char ret_address[INET6_ADDRSTRLEN]);
 
 /* See host_find_inner_listener(). */
 HostListening systemd_names_listener(const Host *base, const char *name, uint16_t port);
 
 /* See host_unit_bridge(). Returns 0, or -ENOENT if it is on no such bridge. */
-int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards);
+[[nodiscard]] int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards);
 
 /* See host_set_domain_check(). */
-int systemd_checks_set_domain(Host *base, const char *name, bool is_on);
+[[nodiscard]] int systemd_checks_set_domain(Host *base, const char *name, bool is_on);
 
 /* Stop keeping the resolver running. */
 void systemd_names_clear(HostSystemd *host);
@@ -248,7 +249,8 @@ void systemd_names_clear(HostSystemd *host);
 /* next-files.c */
 
 /* As attached_files_set(), but a run in progress keeps its files. Call it before `file` is written. */
-int systemd_next_files_bind(HostSystemd *host, const char *name, const UnitFile *file);
+[[nodiscard]] int systemd_next_files_bind(HostSystemd *host, const char *name,
+                                          const UnitFile *file);
 
 /* Give the units whose runs have ended the files that they await. */
 void systemd_next_files_flush(HostSystemd *host);
@@ -274,7 +276,7 @@ uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
                                sd_bus_message *properties);
 
 /* Delay the unit's next start until systemd_release_files(). Returns 0 or -ENOMEM. */
-int systemd_await_files(HostSystemd *host, const char *name);
+[[nodiscard]] int systemd_await_files(HostSystemd *host, const char *name);
 
 /* Is the unit's next start delayed in that way? */
 bool systemd_awaits_files(const HostSystemd *host, const char *name);
@@ -295,7 +297,7 @@ void systemd_keep_guard(HostSystemd *host, const SystemdUnit *unit);
 bool systemd_name_is_barrier(const char *name);
 
 /* Ask which units are held. Returns 0 or a negative errno. */
-int systemd_holds_adopt(HostSystemd *host);
+[[nodiscard]] int systemd_holds_adopt(HostSystemd *host);
 
 /* The connection has ended: forget the holds. They stay in force. */
 void systemd_holds_clear(HostSystemd *host);
@@ -326,7 +328,7 @@ void systemd_relations_clear(HostSystemd *host);
 /* conflicts.c */
 
 /* See HostVtable. */
-int systemd_conflicts_find(Host *base, HostConflictQuery *query);
+[[nodiscard]] int systemd_conflicts_find(Host *base, HostConflictQuery *query);
 void systemd_conflicts_cancel(Host *base, HostConflictQuery *query);
 
 /* Send the next call for the queries; or end them all, because the connection has ended. */
@@ -337,11 +339,12 @@ void systemd_conflicts_clear(HostSystemd *host);
 
 /* Write or remove the drop-in that makes the unit's After= wait for health checks. A NULL file means
  * that the unit is being removed. Returns 1 if the drop-in has changed, 0, or a negative errno. */
-int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file);
+[[nodiscard]] int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file);
 
 /* Like systemd_after_bind(), with the unit's file on disk. An unreadable file changes nothing. */
-int systemd_after_renew(HostSystemd *host, const char *name);
+[[nodiscard]] int systemd_after_renew(HostSystemd *host, const char *name);
 
 /* Also wait for the checks of units that only systemd's property After names, which is in `reply`.
  * Returns 1 if systemd must reload for that, 0, or a negative errno. */
-int systemd_after_complete(HostSystemd *host, const char *name, sd_bus_message *reply);
+[[nodiscard]] int systemd_after_complete(HostSystemd *host, const char *name,
+                                         sd_bus_message *reply);

@@ -25,7 +25,7 @@ void systemd_stages_clear(HostSystemd *host);
 
 /* Does something on the machine prevent a load? `file` is the parsed text to load, or NULL if it does
  * not parse. Returns 0, or with a message the status that ends the operation. */
-int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why);
+[[nodiscard]] int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why);
 
 /* Find out whether systemd has the unit loaded, and whose it is. Ends the operation if the machine
  * uses a unit of its own of this name; else sets `was_known` and `needs_reload`, and continues. */
@@ -52,7 +52,7 @@ void systemd_slices_adopt(HostSystemd *host);
 void systemd_job_ask(SystemdOp *op, SystemdOnJob then);
 
 /* A SystemdCompose that calls StopUnit, for an operation whose own verb is not a stop. */
-int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call);
+[[nodiscard]] int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call);
 
 /* Wait for the job that systemd's reply names, then call SystemdOp.on_job. */
 void systemd_job_await(SystemdOp *op, sd_bus_message *reply);
@@ -83,7 +83,7 @@ void systemd_helper_stop(SystemdOp *op, SystemdOnJob then);
 void systemd_helper_run(SystemdOp *op, SystemdOnJob then);
 
 /* Read a file of lib/host/files/generated.h for the operation's unit. Returns as file_read(). */
-int systemd_helper_read(SystemdOp *op, const char *file, char **ret_text);
+[[nodiscard]] int systemd_helper_read(SystemdOp *op, const char *file, char **ret_text);
 
 /* Returns the path of a file of lib/host/files/generated.h for the operation's unit, in `room`. */
 const char *systemd_helper_path(SystemdOp *op, const char *file, char room[PATH_MAX]);
@@ -143,7 +143,7 @@ void systemd_reload_unit_adopt(HostSystemd *host);
 void systemd_reload_unit_close(SystemdOp *op);
 
 /* Find the Quadlet units of an earlier daemon. Returns 0 or a negative errno. */
-int systemd_quadlet_adopt(HostSystemd *host);
+[[nodiscard]] int systemd_quadlet_adopt(HostSystemd *host);
 
 /* Call before any operation begins. For the load of a Quadlet unit, replaces the text by that of the
  * generated service. Returns false if the operation must not begin, and has been ended. */
@@ -154,10 +154,10 @@ void systemd_unload_end(SystemdOp *op);
 
 /* See HostVtable. */
 void systemd_end_begin(Host *base);
-int systemd_set_stop_timeout(Host *base, uint64_t timeout_us);
+[[nodiscard]] int systemd_set_stop_timeout(Host *base, uint64_t timeout_us);
 void systemd_unblock_stops(Host *base);
 void systemd_ping(Host *base);
-int systemd_reboot(Host *base);
+[[nodiscard]] int systemd_reboot(Host *base);
 
 /* The connection has ended: drop the pending calls of the functions above. */
 void systemd_manager_drop(HostSystemd *host);
@@ -169,4 +169,4 @@ void systemd_reset_stop_timeout(HostSystemd *host);
 /* signal.c */
 
 /* Handle systemd's signals, subscribing on a message bus. Returns 0 or a negative errno. */
-int systemd_signals_start(HostSystemd *host);
+[[nodiscard]] int systemd_signals_start(HostSystemd *host);

@@ -43,11 +43,10 @@ static const char system_private_address[] = "unix:path=/run/systemd/private";
 static const char system_bus_address[] = "unix:path=/run/dbus/system_bus_socket";
 static const char system_link_directory[] = "/run/systemd/system";
 
-enum {
-        SYSTEMD_WAYS = 2,
-        SYSTEMD_RETRY_MIN_US = 100 * US_PER_MS, /* back-off between attempts to connect */
-        SYSTEMD_RETRY_MAX_US = 2 * US_PER_S,
-};
+enum { SYSTEMD_WAYS = 2 };
+constexpr uint64_t SYSTEMD_RETRY_MIN_US = 100 *
+                                          US_PER_MS; /* back-off between attempts to connect */
+constexpr uint64_t SYSTEMD_RETRY_MAX_US = 2 * US_PER_S;
 
 /* Adopting units */
 

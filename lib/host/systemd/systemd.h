@@ -24,7 +24,7 @@ typedef struct HostSystemdOptions {
 } HostSystemdOptions;
 
 /* Create the host. Returns 0, -ENOMEM or -EINVAL. */
-int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *options);
+[[nodiscard]] int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *options);
 
 /* Set the address of this machine at which health checks look for its units; "" changes nothing. */
 void host_systemd_set_address(Host *base, const char *address);

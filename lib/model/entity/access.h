@@ -53,8 +53,8 @@ typedef struct KeyList {
 DECLARE_ENTITY(KeyList, key_list)
 
 /* Append a copy. Both return 0 or -ENOMEM. */
-int token_list_add(TokenList *list, const TokenEntry *entry);
-int key_list_add(KeyList *list, const KeyEntry *entry);
+[[nodiscard]] int token_list_add(TokenList *list, const TokenEntry *entry);
+[[nodiscard]] int key_list_add(KeyList *list, const KeyEntry *entry);
 
 /* The body of POST redemptions and POST renewals: may this key get a certificate? */
 typedef struct KeyRequest {

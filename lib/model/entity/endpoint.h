@@ -22,13 +22,15 @@ typedef struct EndpointList {
 DECLARE_ENTITY(EndpointList, endpoint_list)
 
 /* Append an entry copied from a valid endpoint/ record. Returns 0 or -ENOMEM. */
-int endpoint_list_add(EndpointList *list, const Record *record);
+[[nodiscard]] int endpoint_list_add(EndpointList *list, const Record *record);
 
 /* Append the entries that `keeps` selects, as one array. Returns like an encoder. */
-int endpoint_list_encode_array(const EndpointList *list,
-                               bool (*keeps)(const EndpointEntry *entry, const void *userdata),
-                               const void *userdata, Buf *out);
+[[nodiscard]] int endpoint_list_encode_array(const EndpointList *list,
+                                             bool (*keeps)(const EndpointEntry *entry,
+                                                           const void *userdata),
+                                             const void *userdata, Buf *out);
 
 /* Append the list as JSON for Prometheus's HTTP service discovery: one target group for each TCP port,
  * or only for ports named `port_name` if that is set. Returns like an encoder. */
-int endpoint_list_encode_targets(const EndpointList *list, const char *port_name, Buf *out);
+[[nodiscard]] int endpoint_list_encode_targets(const EndpointList *list, const char *port_name,
+                                               Buf *out);

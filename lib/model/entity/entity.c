@@ -48,11 +48,10 @@ static int options_read(const json_t *object, const char *key, void *value, Diag
         return r;
 }
 
-static void options_write(JsonOut *out, const char *key, const void *value) {
+static void options_write(JsonOut *out, const char *, const void *value) {
         const UnitFile *options = *(UnitFile *const *)value;
         static const Field array = { "options", MEMBER_ARRAY(UnitFile, options, n_options) };
 
-        (void)key;
         if (options)
                 field_write(&array, &(FieldLink){ .element = &option_schema }, options, out);
 }

@@ -201,15 +201,16 @@ extern const Schema batch_schema;
 char *page_peek_token(const char *json);
 
 /* Append the entries of a page as one array, "[]" if there are none. Returns like an encoder. */
-int page_encode_array(const Page *page, Buf *out);
+[[nodiscard]] int page_encode_array(const Page *page, Buf *out);
 
 /* Append the error body {"error":{"code":C,"message":"M"}}, code first (section 4.1 of
  * tests/compatibility.md). `code` must not be negative. */
-int error_encode(int code, const char *message, Buf *out);
+[[nodiscard]] int error_encode(int code, const char *message, Buf *out);
 
 /* Read an error body. The caller frees the message, which may be empty. Returns 0, -ENOMEM, or
  * -EBADMSG if it is not an error body. */
-int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **ret_message);
+[[nodiscard]] int error_decode(const char *json, size_t n_bytes, int *ret_code,
+                               const char **ret_message);
 
 /* One change of machine metadata (section 4.8 of tests/compatibility.md). Strings are owned. */
 typedef struct MetadataChange {
@@ -222,8 +223,8 @@ typedef struct MetadataChange {
  * {"value":"..."} or {"Value":"..."}. On -EBADMSG, `diag` contains one of the messages of fleet
  * 1.0. -E2BIG is as for schema_decode_body(). The caller frees the changes with
  * metadata_changes_free(). */
-int metadata_changes_decode(const char *json, size_t n_bytes, MetadataChange **ret_changes,
-                            size_t *ret_n, Diag *diag);
+[[nodiscard]] int metadata_changes_decode(const char *json, size_t n_bytes,
+                                          MetadataChange **ret_changes, size_t *ret_n, Diag *diag);
 void metadata_changes_free(MetadataChange *changes, size_t n_changes);
 
 /* The body of POST /fleet/v1/wait (docs/reference/api.md):
@@ -292,7 +293,7 @@ typedef struct DoctorOutcome {
 DECLARE_ENTITY(DoctorOutcome, doctor_outcome)
 
 /* Append a copy of the finding. Returns 0 or -ENOMEM. */
-int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding);
+[[nodiscard]] int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding);
 
 /* Limits of the answer to GET removals/MACHINE (docs/reference/api.md). */
 

@@ -20,7 +20,7 @@ typedef struct EventsQuery {
 } EventsQuery;
 
 /* Parse the parameter `after` or `back`: a positive decimal number. Returns 0 or -EINVAL. */
-int events_number_parse(const char *text, int64_t *ret_number);
+[[nodiscard]] int events_number_parse(const char *text, int64_t *ret_number);
 
 /* What has happened. */
 typedef enum EventKind {

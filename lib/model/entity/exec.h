@@ -91,7 +91,8 @@ bool exec_queue_put_number(ExecQueue *queue, ExecFrameType type, uint32_t number
 
 /* Add a frame with up to `max_bytes` from one read(2). Returns their number; 0 at the end of the file,
  * which adds nothing; -ENOBUFS if there is no room; or the error of read(2). */
-int exec_queue_put_read(ExecQueue *queue, ExecFrameType type, int fd, size_t max_bytes);
+[[nodiscard]] int exec_queue_put_read(ExecQueue *queue, ExecFrameType type, int fd,
+                                      size_t max_bytes);
 
 /* Take the first frame. Returns 1, 0 if it is not complete, or -EBADMSG if it is too long. */
-int exec_queue_take(ExecQueue *queue, ExecFrame *ret_frame);
+[[nodiscard]] int exec_queue_take(ExecQueue *queue, ExecFrame *ret_frame);

@@ -29,5 +29,5 @@ void journal_entry_done(JournalEntry *entry);
 
 /* Read an entry from the journal of `units`. JournalEntry.unit is borrowed from that list. Returns 0,
  * -ENOMEM, or -EBADMSG with a message. */
-int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
-                         JournalEntry *ret_entry, Diag *diag);
+[[nodiscard]] int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
+                                       JournalEntry *ret_entry, Diag *diag);

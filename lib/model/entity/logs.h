@@ -44,7 +44,7 @@ typedef struct LogsRequest {
 } LogsRequest;
 
 /* Append the command line. No value can become a flag. Returns 0 or -ENOMEM. */
-int logs_words(const LogsRequest *logs, StrList *words);
+[[nodiscard]] int logs_words(const LogsRequest *logs, StrList *words);
 
 /* Do the entries come newest first? They do for the last lines of a time range, or of the matches:
  * without --reverse, systemd 252 would print the first lines, or search only the last ones. */

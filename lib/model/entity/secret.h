@@ -34,7 +34,8 @@ SecretEntry *secret_list_find(const SecretList *list, const char *name);
 /* Append to `names` the secrets of which a copy holds a newer version than `list` has, because that
  * version was set after the restored backup. Secrets that were set again after the restore are left
  * out. Returns 0 or -ENOMEM. */
-int secret_list_find_outdated(const SecretList *list, const HeldSecrets *held, StrList *names);
+[[nodiscard]] int secret_list_find_outdated(const SecretList *list, const HeldSecrets *held,
+                                            StrList *names);
 
 /* The body of PATCH secrets/NAME: make another stored version the current one. */
 typedef struct SecretRevert {

@@ -72,7 +72,7 @@ int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uin
 Diag start_way_out(const char *unit, const char *former) {
         Diag advice = { 0 };
 
-        (void)diag_set(
+        diag_set(
                 &advice, 0,
                 "remove that cause, then wait for the next retry, or run: fleetctl data move %s --to=%.8s; or choose a third machine: fleetctl data move %s --to=MACHINE",
                 unit, former, unit);

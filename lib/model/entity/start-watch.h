@@ -27,15 +27,15 @@ typedef struct StartWatch {
 
 /* Returns 0 if the unit is as it should be; or with a message -EAGAIN, or -EIO if it has failed.
  * `state` has its facts. `unit` and `state` may be NULL. */
-int start_check(const Unit *unit, const UnitState *state, Diag *diag);
+[[nodiscard]] int start_check(const Unit *unit, const UnitState *state, Diag *diag);
 
 /* Has the service ended cleanly? `state` may be NULL. */
 bool start_has_ended(const UnitState *state);
 
 /* Returns as start_check(), but -EAGAIN until that has lasted. A start that takes longer than the
  * unit's UpdateTimeout= has failed. `now_ms` is monotonic, and not 0. */
-int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state, uint64_t now_ms,
-                Diag *diag);
+[[nodiscard]] int start_watch(StartWatch *watch, const Unit *unit, const UnitState *state,
+                              uint64_t now_ms, Diag *diag);
 
 /* What to do if the unit has failed after a move from the machine `former`, and could not return. */
 Diag start_way_out(const char *unit, const char *former);

@@ -38,8 +38,8 @@ typedef struct Stays {
 void stays_done(Stays *stays);
 
 /* Note an event of the unit, or a gap, in any order. `machine` is an ID. Returns 0 or -ENOMEM. */
-int stays_note(Stays *stays, const Event *event, const char *machine);
+[[nodiscard]] int stays_note(Stays *stays, const Event *event, const char *machine);
 
 /* Compute `items` from the noted events; call it once. A unit that was on the machine before the
  * history began is taken to be there from `first_ms`. Returns 0 or -ENOMEM. */
-int stays_find(Stays *stays, uint64_t first_ms);
+[[nodiscard]] int stays_find(Stays *stays, uint64_t first_ms);

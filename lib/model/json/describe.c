@@ -55,8 +55,8 @@ static json_t *describe_field(const Field *field, const FieldLink *link, const N
         for (size_t i = 0; i < ELEMENTSOF(customs); i++)
                 if (streq(customs[i].key, field->key))
                         return json_loads(customs[i].members, 0, NULL);
-        (void)diag_set(diag, 0, "the member \"%s\" has code of its own: give it a row in %s",
-                       field->key, __FILE__);
+        diag_set(diag, 0, "the member \"%s\" has code of its own: give it a row in %s", field->key,
+                 __FILE__);
         return NULL;
 }
 
@@ -64,7 +64,7 @@ json_t *schema_describe(const Schema *schema, const NamedSchema *named, Diag *di
         json_auto_t *properties = json_object(), *required = json_array();
         const FieldLink *links = schema->links;
 
-        (void)diag_set(diag, 0, "out of memory");
+        diag_set(diag, 0, "out of memory");
         for (const Field *field = schema->fields; field < schema->fields + schema->n_fields;
              field++) {
                 if (json_object_update_new(

@@ -141,18 +141,19 @@ struct Schema {
 void schema_write(const Schema *schema, const void *value, JsonOut *out);
 
 /* Read the fields of a zeroed value. After an error, the caller still frees it with schema_done(). */
-int schema_read(const Schema *schema, const json_t *object, void *value, Diag *diag);
+[[nodiscard]] int schema_read(const Schema *schema, const json_t *object, void *value, Diag *diag);
 
 /* Append a copy to the array (array.h) that `slot` points to. Returns 0 or -ENOMEM. */
-int schema_add_copy(const Schema *schema, const void *value, void *slot, size_t *n_items);
+[[nodiscard]] int schema_add_copy(const Schema *schema, const void *value, void *slot,
+                                  size_t *n_items);
 
 /* Return the field's link, or NULL if it has none. Call it for each field of a schema in order:
  * `*links` starts as Schema.links, and is advanced past each link returned. */
 const FieldLink *field_link(const Field *field, const FieldLink **links);
 
 /* Read, write or free one field of the struct `value`. */
-int field_read(const Field *field, const FieldLink *link, const json_t *object, void *value,
-               Diag *diag);
+[[nodiscard]] int field_read(const Field *field, const FieldLink *link, const json_t *object,
+                             void *value, Diag *diag);
 void field_write(const Field *field, const FieldLink *link, const void *value, JsonOut *out);
 void field_done(const Field *field, const FieldLink *link, void *value);
 
@@ -172,7 +173,7 @@ extern const FieldWords role_words, holder_kind_words, data_use_words, stop_caus
         wait_cause_words;
 
 /* For Schema.finish: check the names of units in the member `key`. */
-int field_check_units(const char *key, const StrList *names, Diag *diag);
+[[nodiscard]] int field_check_units(const char *key, const StrList *names, Diag *diag);
 
 /* Schema.finish of a TokenRecord. */
-int token_record_finish(void *value, Diag *diag);
+[[nodiscard]] int token_record_finish(void *value, Diag *diag);

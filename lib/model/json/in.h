@@ -20,15 +20,16 @@
 /* Parse a text whose outermost value has the type `type` (JSON_OBJECT or JSON_ARRAY). The caller
  * releases the reference before it returns to the loop: all trees share one arena, so a single live
  * tree keeps the memory of all later ones. */
-int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root, Diag *diag);
+[[nodiscard]] int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root,
+                                Diag *diag);
 
 /* Like json_in_parse() for the body of a request, in little memory whatever its shape. The tree borrows
  * the text, and no other tree may exist meanwhile. In a large body, the arrays are stubs that only the
  * functions below can read. Also returns -E2BIG, with a message, beyond the budget in
  * docs/reference/limits.md.
  */
-int json_in_parse_body(const char *json, size_t n_bytes, json_type type, json_t **ret_root,
-                       Diag *diag);
+[[nodiscard]] int json_in_parse_body(const char *json, size_t n_bytes, json_type type,
+                                     json_t **ret_root, Diag *diag);
 
 /* Does the latest tree have stubs in place of arrays? See json_in_parse_body(). */
 bool json_in_has_stubs(void);
@@ -37,7 +38,7 @@ bool json_in_has_stubs(void);
 size_t json_in_count(const json_t *array);
 
 /* Get element `i`, borrowed until the next call. Ask for each element once, in order. */
-int json_in_get_item(json_t *array, size_t i, json_t **ret_item);
+[[nodiscard]] int json_in_get_item(json_t *array, size_t i, json_t **ret_item);
 
 /* A fast parser that bypasses jansson's lexer, for the JSON that fleet mostly writes
  * (docs/internals/design-notes.md). A text is plain if it is an object without blanks, escapes or bytes
@@ -50,30 +51,36 @@ json_t *json_plain_parse(const char *json, size_t n_bytes);
 json_t *json_in_get(const json_t *object, const char *key);
 
 /* Get the member's array, borrowed; NULL if absent or null. */
-int json_in_get_array(const json_t *object, const char *key, json_t **ret_array, Diag *diag);
+[[nodiscard]] int json_in_get_array(const json_t *object, const char *key, json_t **ret_array,
+                                    Diag *diag);
 
 /* Get the member's string, borrowed; empty if absent or null, and after an error. */
-int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag);
+[[nodiscard]] int json_in_get_string(const json_t *object, const char *key, const char **ret_string,
+                                     Diag *diag);
 
 /* Like json_in_get_string(), but the string must be present and not empty. */
-int json_in_require_string(const json_t *object, const char *key, const char **ret_string,
-                           Diag *diag);
+[[nodiscard]] int json_in_require_string(const json_t *object, const char *key,
+                                         const char **ret_string, Diag *diag);
 
 /* Get the member's boolean; false if absent or null. */
-int json_in_get_bool(const json_t *object, const char *key, bool *ret_value, Diag *diag);
+[[nodiscard]] int json_in_get_bool(const json_t *object, const char *key, bool *ret_value,
+                                   Diag *diag);
 
 /* Get the member's number, a non-negative integer; 0 if absent or null. */
-int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_number, Diag *diag);
+[[nodiscard]] int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_number,
+                                     Diag *diag);
 
 /* Get the member's hash (40 lower-case hex digits); empty if absent, null or empty. */
-int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],
-                     Diag *diag);
+[[nodiscard]] int json_in_get_hash(const json_t *object, const char *key,
+                                   char ret_hash[UNIT_HASH_BYTES], Diag *diag);
 
 /* Get the member's job state, which must be present. */
-int json_in_require_state(const json_t *object, const char *key, JobState *ret_state, Diag *diag);
+[[nodiscard]] int json_in_require_state(const json_t *object, const char *key, JobState *ret_state,
+                                        Diag *diag);
 
 /* Read an object of strings as metadata. */
-int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *diag);
+[[nodiscard]] int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *diag);
 
 /* Get the member's metadata; empty if absent or null. */
-int json_in_get_metadata(const json_t *object, const char *key, Metadata *ret_metadata, Diag *diag);
+[[nodiscard]] int json_in_get_metadata(const json_t *object, const char *key,
+                                       Metadata *ret_metadata, Diag *diag);

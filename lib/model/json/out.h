@@ -23,7 +23,7 @@ JsonOut json_out_begin(Buf *buf);
 
 /* Finish the value. Returns 0 or the first error: that of buf_append(), or -ERANGE for a number. On
  * error, `buf` is as it was at json_out_begin(). */
-int json_out_end(JsonOut *out);
+[[nodiscard]] int json_out_end(JsonOut *out);
 
 /* Open and close an object ('{', '}') or an array ('[', ']'). */
 void json_out_open(JsonOut *out, char bracket);

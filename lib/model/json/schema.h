@@ -26,25 +26,25 @@ enum { RECORD_MAX_BYTES = 1536 * 1024 /* longest record: fits into one request t
 void schema_done(const Schema *schema, void *value);
 
 /* Make a deep copy. Returns 0 or -ENOMEM. */
-int schema_copy(const Schema *schema, const void *value, void *ret_copy);
+[[nodiscard]] int schema_copy(const Schema *schema, const void *value, void *ret_copy);
 
 /* Compare two values field by field. */
 bool schema_equals(const Schema *schema, const void *a, const void *b);
 
 /* Append a value's JSON. On error, `out` is unchanged. */
-int schema_append(const Schema *schema, const void *value, Buf *out);
+[[nodiscard]] int schema_append(const Schema *schema, const void *value, Buf *out);
 
 /* Return a value's JSON, of at most RECORD_MAX_BYTES. The caller frees it. */
-int schema_encode(const Schema *schema, const void *value, char **ret_json);
+[[nodiscard]] int schema_encode(const Schema *schema, const void *value, char **ret_json);
 
 /* Read a value from JSON. */
-int schema_decode(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
-                  Diag *diag);
+[[nodiscard]] int schema_decode(const Schema *schema, const char *json, size_t n_bytes,
+                                void *ret_value, Diag *diag);
 
 /* Like schema_decode() for a request's body. Also -E2BIG beyond the budget in
  * docs/reference/limits.md. */
-int schema_decode_body(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
-                       Diag *diag);
+[[nodiscard]] int schema_decode_body(const Schema *schema, const char *json, size_t n_bytes,
+                                     void *ret_value, Diag *diag);
 
 /* Declare NAME_schema, and the typed functions NAME_done() and NAME_decode(). A search for such a
  * function finds no definition: these macros generate it. */

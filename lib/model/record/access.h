@@ -47,7 +47,7 @@ Role role_with_sets(Role role);
 Role role_without_sets(Role role);
 
 /* May a person get this role with these sets, and with `exec`? Returns 0, or -EBADMSG. */
-int role_check_limits(Role role, const StrList *sets, bool may_exec, Diag *diag);
+[[nodiscard]] int role_check_limits(Role role, const StrList *sets, bool may_exec, Diag *diag);
 
 /* Whom a token or a key is for. */
 typedef enum HolderKind {

@@ -117,8 +117,7 @@ static int unknown_read(const json_t *object, const char *key, void *value, Diag
         return r < 0 || text.n_bytes == 0 ? r : text_copy(text.data, value);
 }
 
-static void unknown_write(JsonOut *out, const char *key, const void *value) {
-        (void)key;
+static void unknown_write(JsonOut *out, const char *, const void *value) {
         json_out_members(out, *(const char *const *)value);
 }
 

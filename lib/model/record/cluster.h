@@ -66,21 +66,21 @@ const ClusterMember *cluster_record_member(const ClusterRecord *record, const ch
 
 /* Add a copy of the member, or replace the one on its machine, which no longer counts as removed.
  * Returns 0, -ENOMEM, or -ENOBUFS beyond CLUSTER_MEMBERS_MAX. */
-int cluster_record_add_member(ClusterRecord *record, const ClusterMember *member);
+[[nodiscard]] int cluster_record_add_member(ClusterRecord *record, const ClusterMember *member);
 
 /* Delete the member on this machine, if there is one. */
 void cluster_record_delete_member(ClusterRecord *record, const char *machine);
 
 /* Add the machine to `removed`, which asks for its removal from etcd. Returns 0 or -ENOMEM. */
-int cluster_record_mark_removed(ClusterRecord *record, const char *machine);
+[[nodiscard]] int cluster_record_mark_removed(ClusterRecord *record, const char *machine);
 
 /* Append the URLs of the members that are not being removed, without duplicates. Returns 0 or -ENOMEM.
  */
-int cluster_record_urls(const ClusterRecord *record, StrList *urls);
+[[nodiscard]] int cluster_record_urls(const ClusterRecord *record, StrList *urls);
 
 /* Add the members that are not being removed to a list of authorities (HOST:PORT). If the list names
  * none of them, it is emptied first. Does nothing without members. Returns 0 or -ENOMEM. */
-int cluster_record_authorities(const ClusterRecord *record, StrList *authorities);
+[[nodiscard]] int cluster_record_authorities(const ClusterRecord *record, StrList *authorities);
 
 /* Split a member's URL; IPv6 loses its brackets. `ret_port` may be NULL. Returns false if invalid. */
 bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES],
@@ -88,4 +88,4 @@ bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES]
 
 /* Read the record's copy in the state directory; zeroed if there is none. Returns 0, or a negative
  * errno with a message. */
-int cluster_record_load(ClusterRecord *ret_record, Diag *diag);
+[[nodiscard]] int cluster_record_load(ClusterRecord *ret_record, Diag *diag);

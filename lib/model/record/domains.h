@@ -17,4 +17,4 @@ typedef struct DomainsRecord {
 DECLARE_RECORD(DomainsRecord, domains_record)
 
 /* Append a copy of the claim. Returns 0 or -ENOMEM. */
-int domain_claims_add(DomainClaims *claims, const DomainClaim *claim);
+[[nodiscard]] int domain_claims_add(DomainClaims *claims, const DomainClaim *claim);

@@ -75,8 +75,8 @@ typedef int (*HistoryEventFn)(struct Event *event, void *userdata);
 /* Decode a batch. With `needle`, only gaps and the lines that contain this text are decoded, which
  * is far cheaper; a needle that JSON would escape is ignored. Lines that do not parse and unknown
  * kinds are skipped. Returns 0, -ENOMEM, or the result of `fn`. */
-int history_batch_read(const char *text, size_t n_bytes, const char *needle, HistoryEventFn fn,
-                       void *userdata);
+[[nodiscard]] int history_batch_read(const char *text, size_t n_bytes, const char *needle,
+                                     HistoryEventFn fn, void *userdata);
 
 /* Order two events by time, then by revision. For qsort(). */
-int history_event_compare(const void *a, const void *b);
+[[nodiscard]] int history_event_compare(const void *a, const void *b);

@@ -34,10 +34,11 @@ void refusals_done(Refusals *refusals);
 
 /* Add a refusal, replacing an earlier one for the unit. Returns 0, -ENOMEM, or -ENOSPC if the list is
  * full. */
-int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why);
+[[nodiscard]] int refusals_set(Refusals *refusals, const char *unit, uint64_t generation,
+                               const char *why);
 
 /* The same, for a copy of a whole entry. */
-int refusals_put(Refusals *refusals, const Refusal *refusal);
+[[nodiscard]] int refusals_put(Refusals *refusals, const Refusal *refusal);
 
 /* Returns the unit's entry, or NULL. Borrowed. */
 Refusal *refusals_find(const Refusals *refusals, const char *unit);
@@ -46,7 +47,7 @@ Refusal *refusals_find(const Refusals *refusals, const char *unit);
 const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation);
 
 /* Copy. Returns 0 or -ENOMEM. */
-int refusals_copy(const Refusals *refusals, Refusals *ret_copy);
+[[nodiscard]] int refusals_copy(const Refusals *refusals, Refusals *ret_copy);
 
 /* The record. */
 typedef struct MachineRecord {
@@ -82,4 +83,4 @@ DECLARE_RECORD(MachineRecord, machine_record)
 
 /* The metadata that a machine has without configuration: its facts and its host name. Returns 0 or
  * -ENOMEM. */
-int machine_record_facts(const MachineRecord *record, Metadata *ret_facts);
+[[nodiscard]] int machine_record_facts(const MachineRecord *record, Metadata *ret_facts);

@@ -76,10 +76,10 @@ typedef struct ProgressList {
 } ProgressList;
 
 /* Append a copy, or count it if the list is full. Returns 0 or -ENOMEM. */
-int progress_list_add(ProgressList *list, ProgressUnit unit);
+[[nodiscard]] int progress_list_add(ProgressList *list, ProgressUnit unit);
 
 /* Do progress_list_add() for each entry of `more`, and add its `n_more`. */
-int progress_list_add_all(ProgressList *list, const ProgressList *more);
+[[nodiscard]] int progress_list_add_all(ProgressList *list, const ProgressList *more);
 
 /* The entry of this unit, or NULL. Borrowed. */
 const ProgressUnit *progress_list_find(const ProgressList *list, const char *unit);

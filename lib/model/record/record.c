@@ -39,13 +39,11 @@ static int check_machine_ids(const char *key, const StrList *ids, Diag *diag) {
 
 /* metadata/ has no fixed members: its one field stands for all of them. */
 
-static int entries_read(const json_t *object, const char *key, void *metadata, Diag *diag) {
-        (void)key;
+static int entries_read(const json_t *object, const char *, void *metadata, Diag *diag) {
         return json_in_read_metadata(object, metadata, diag);
 }
 
-static void entries_write(JsonOut *out, const char *key, const void *metadata) {
-        (void)key;
+static void entries_write(JsonOut *out, const char *, const void *metadata) {
         json_out_entries(out, metadata);
 }
 
@@ -146,10 +144,9 @@ int placement_record_assign(const PlacementRecord *record, PlacementRecord *to) 
 
 /* state/ */
 
-static int state_finish(void *value, Diag *diag) {
+static int state_finish(void *value, Diag *) {
         StateRecord *record = value;
 
-        (void)diag;
         record->is_differing |= health_reason_is_differs(record->waits);
         /* A state that 2.4.0 has stored says this only by its words. */
         record->is_observed |= record->why && (begins_with(record->why, HEALTH_CHECK_REASON) ||

@@ -114,7 +114,7 @@ typedef struct PlacementRecord {
 DECLARE_RECORD(PlacementRecord, placement_record)
 
 /* Replace the content of `to` with a copy. Returns 0, or -ENOMEM with `to` unchanged. */
-int placement_record_assign(const PlacementRecord *record, PlacementRecord *to);
+[[nodiscard]] int placement_record_assign(const PlacementRecord *record, PlacementRecord *to);
 
 /* state/<machine>/<unit>: the state of a unit according to that machine's systemd. On the machine's
  * lease; written by that machine's agent. */
@@ -289,7 +289,7 @@ enum { PAUSE_RECORD_MAX_BYTES = 1024 * 1024 /* leaves room in a request to etcd 
 
 /* Make the JSON fit into PAUSE_RECORD_MAX_BYTES: drop the machines' metadata and facts, then the last
  * machines. Nothing is freed, so the record must only borrow them. Returns like an encoder. */
-int pause_record_shorten(PauseRecord *record);
+[[nodiscard]] int pause_record_shorten(PauseRecord *record);
 
 /* evict/<machine>: an operator has given up a missing machine, so its units move. Written by the
  * API; deleted by the leading engine when the machine returns or has no assignments left. */

@@ -48,7 +48,7 @@ typedef struct Release {
 
 /* Append the release's git commit in short form: "3f2a1c9", "3f2a1c9-dirty", or nothing if it has none.
  * Errors as buf_append(). */
-int release_append_commit(const Release *release, Buf *out);
+[[nodiscard]] int release_append_commit(const Release *release, Buf *out);
 
 /* The units of a release that share the same content. The content has no secret versions in it. */
 typedef struct ReleaseContent {
@@ -150,13 +150,13 @@ bool releases_is_latest(const ReleasesRecord *record, uint64_t number, bool is_r
 
 /* Record the news. If a later update has taken the set over, only the release's own outcome changes.
  * Returns 1 if the record must be written, 0 or -ENOMEM. */
-int releases_note(ReleasesRecord *record, const ReleaseNews *news);
+[[nodiscard]] int releases_note(ReleasesRecord *record, const ReleaseNews *news);
 
 /* Record that the units match this release. Later ones count as rolled back, so rollbacks skip them. */
 void releases_arrive(ReleasesRecord *record, uint64_t number);
 
 /* Insert a copy of `release` as the newest, with the next number. Returns 0 or -ENOMEM. */
-int releases_add(ReleasesRecord *record, const Release *release);
+[[nodiscard]] int releases_add(ReleasesRecord *record, const Release *release);
 
 /* Remove and free `release`, which must point into `record->releases`. */
 void releases_remove(ReleasesRecord *record, Release *release);
@@ -169,7 +169,7 @@ const char *releases_home(const ReleasesRecord *record, const char *unit);
 
 /* Record that the unit's local data is on `machine`. If the list already has RELEASES_HOMES_MAX other
  * units, its oldest entry is dropped. Returns 0 or -ENOMEM. */
-int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine);
+[[nodiscard]] int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine);
 
 /* Two messages about an unfinished update. They may contain text that users supplied. */
 typedef struct UpdateAdvice {

@@ -67,13 +67,13 @@ void restarts_done(Restarts *restarts);
 
 /* Record a restart with this generation on the machine. If the list is full, the entry with the
  * smallest generation is dropped, which may be this one. Returns 0 or -ENOMEM. */
-int restarts_set(Restarts *restarts, const char *machine, uint64_t generation);
+[[nodiscard]] int restarts_set(Restarts *restarts, const char *machine, uint64_t generation);
 
 /* Returns the generation of the last restart on the machine; 0 = none. */
 uint64_t restarts_get(const Restarts *restarts, const char *machine);
 
 /* Make a deep copy of the list. Returns 0 or -ENOMEM. */
-int restarts_copy(const Restarts *restarts, Restarts *ret_copy);
+[[nodiscard]] int restarts_copy(const Restarts *restarts, Restarts *ret_copy);
 
 enum { LEFT_DOWN_MAX = 16 }; /* most machines in UnitRecord.left_down */
 
@@ -139,7 +139,7 @@ bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b);
 
 /* Copy the record without `by`, which is only for display. This saves memory in the leader, which keeps
  * a copy of every record. Returns 0 or -ENOMEM. */
-int unit_record_copy_request(const UnitRecord *record, UnitRecord *ret_copy);
+[[nodiscard]] int unit_record_copy_request(const UnitRecord *record, UnitRecord *ret_copy);
 
 /* removed/<slot>: the last removal of a unit whose name hashes to this slot. Written in the transaction
  * that removes the unit. */

@@ -297,8 +297,8 @@ bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later) {
 int update_blame(UpdateRecord *record, const UpdateRecord *later) {
         Diag why;
 
-        (void)diag_set(&why, 0, "another command has taken over: %.300s, by %s",
-                       later->command ?: kinds[later->kind], later->by ?: "an unknown user");
+        diag_set(&why, 0, "another command has taken over: %.300s, by %s",
+                 later->command ?: kinds[later->kind], later->by ?: "an unknown user");
         return update_set_error(record, why.message);
 }
 

@@ -197,11 +197,12 @@ static inline bool update_has_work(const UpdateRecord *record) {
 bool update_blames(const UpdateRecord *record, const char *service);
 
 /* Add the copies that `other` has restarted or stopped, and not brought back. Returns 0 or -ENOMEM. */
-int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other);
+[[nodiscard]] int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other);
 
 /* Give a new deployment the way back that `last`, the set's previous one, has not finished. Returns 0
  * or -ENOMEM. */
-int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases);
+[[nodiscard]] int update_inherit(UpdateRecord *record, const UpdateRecord *last,
+                                 const ReleasesRecord *releases);
 
 /* Does the update `later` have the same set as `record`, or cover one of its services? */
 bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later);
@@ -216,25 +217,25 @@ ReleaseOutcome update_event_outcome(UpdateEvent event);
 
 /* Bring the releases of the update's set in line with the update and its `event`. Returns as
  * releases_note(). */
-int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases);
+[[nodiscard]] int update_note_in_releases(const UpdateRecord *update, ReleasesRecord *releases);
 
 /* Stop `record`, which has work, in favour of `later`, and remove its owner. It becomes superseded, or
  * pausing if `later` covers only some of its services. A deployment never pauses: it continues after a
  * secret's rollout, and else takes back what `later` leaves to it. Only a deployment ends the retries
  * of another. Returns 0 or -ENOMEM. */
-int update_overrule(UpdateRecord *record, const UpdateRecord *later);
+[[nodiscard]] int update_overrule(UpdateRecord *record, const UpdateRecord *later);
 
 /* Set the owner to a copy of `owner`, which may be NULL, and increment `term`. Returns 0 or -ENOMEM. */
-int update_set_owner(UpdateRecord *record, const char *owner);
+[[nodiscard]] int update_set_owner(UpdateRecord *record, const char *owner);
 
 /* Set the update's error to a copy of `error`, which may be NULL. Returns 0 or -ENOMEM. */
-int update_set_error(UpdateRecord *record, const char *error);
+[[nodiscard]] int update_set_error(UpdateRecord *record, const char *error);
 
 /* Set the error to say that `later` has stopped the update. Returns 0 or -ENOMEM. */
-int update_blame(UpdateRecord *record, const UpdateRecord *later);
+[[nodiscard]] int update_blame(UpdateRecord *record, const UpdateRecord *later);
 
 /* Pause an active update that was restored from a backup. Returns 0 or -ENOMEM. */
-int update_pause_restored(UpdateRecord *record);
+[[nodiscard]] int update_pause_restored(UpdateRecord *record);
 
 /* Has the update work, or did it fail or get abandoned after a takeover, and is not outdated? */
 bool update_is_notable(const UpdateRecord *record);
@@ -244,4 +245,4 @@ bool update_has_restarted(const UpdateRecord *record, const char *unit);
 
 /* Append a sentence that says who runs the update or how it ended, and its last error. The sentence may
  * contain text that users supplied. Errors as buf_append(). */
-int update_append_status(const UpdateRecord *record, Buf *out);
+[[nodiscard]] int update_append_status(const UpdateRecord *record, Buf *out);

@@ -24,4 +24,4 @@ char **variables_find(const StrList *entries, const char *text);
 
 /* Check that "NAME=VALUE" has an image tag as its value, optionally with a digest. No such value can
  * end a word, or be an option or a path. Returns 0, or -EINVAL with a message. */
-int variable_check_deployable(const char *assignment, Diag *diag);
+[[nodiscard]] int variable_check_deployable(const char *assignment, Diag *diag);

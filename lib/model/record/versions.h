@@ -45,11 +45,11 @@ DECLARE_RECORD(VersionsRecord, versions_record)
 
 /* Put a copy of the version in front, and drop the oldest if there are too many. An earlier entry with
  * the same content is removed. Returns 0 or -ENOMEM, with the record as it was. */
-int versions_record_add(VersionsRecord *record, const Version *version);
+[[nodiscard]] int versions_record_add(VersionsRecord *record, const Version *version);
 
 /* Make `file`, the content that the record unit/ names, the newest version. The two differ if the unit
  * was written by a daemon that records no versions. Returns 0 or -ENOMEM. */
-int versions_record_correct(VersionsRecord *record, const char *file);
+[[nodiscard]] int versions_record_correct(VersionsRecord *record, const char *file);
 
 /* Is this a valid set name? At most UNIT_SET_MAX_BYTES letters, digits and "-_.", not beginning with a
  * dot. */

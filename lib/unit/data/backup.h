@@ -14,7 +14,7 @@ const char *backup_command(const UnitFile *file);
 
 /* Append the flags of `restic forget` for BackupKeep= or its default; none for "all". Returns 0,
  * -ENOMEM, or -EINVAL with a message. */
-int backup_keep_flags(const UnitFile *file, StrList *flags, Diag *diag);
+[[nodiscard]] int backup_keep_flags(const UnitFile *file, StrList *flags, Diag *diag);
 
 /* Check the three options. Returns as backup_keep_flags(). */
-int backup_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int backup_check(const UnitFile *file, Diag *diag);

@@ -22,24 +22,25 @@ typedef enum DataKind {
  * writable and that survive a reboot, its StateDirectory= and its DataPath=. Data= makes no difference.
  * Specifiers are expanded as by specifier_expand(), so `unit` may be NULL, and a name may still have
  * one that only systemd knows. Returns 0 or -ENOMEM; the caller frees the list in either case. */
-int unit_data_list(const UnitFile *file, const char *unit, StrList *ret_names);
+[[nodiscard]] int unit_data_list(const UnitFile *file, const char *unit, StrList *ret_names);
 
 /* Like unit_data_list(), from the names that it has returned without a unit. */
-int unit_data_expand(const StrList *names, const char *unit, StrList *ret_names);
+[[nodiscard]] int unit_data_expand(const StrList *names, const char *unit, StrList *ret_names);
 
 /* Append the names of the lasting folders in ReadWritePaths=, and of a WorkingDirectory= below
  * /var/lib, that are not among the unit's data. Returns 0 or -ENOMEM. */
-int unit_data_list_writable(const UnitFile *file, StrList *ret_names);
+[[nodiscard]] int unit_data_list_writable(const UnitFile *file, StrList *ret_names);
 
 /* The kind of a name. `ret_rest` points into the name, after "volume:" or "state:". */
 DataKind unit_data_kind(const char *name, const char **ret_rest);
 
 /* Get podman's name of the volume that the Quadlet file `unit`, such as db.volume, describes. The
  * caller frees it. Returns 0 or -ENOMEM. */
-int unit_data_resolve_volume(const UnitFile *file, const char *unit, char **ret_volume);
+[[nodiscard]] int unit_data_resolve_volume(const UnitFile *file, const char *unit,
+                                           char **ret_volume);
 
 /* The same from the file's VolumeName=, which may be NULL. */
-int unit_data_expand_volume(const char *given, const char *unit, char **ret_volume);
+[[nodiscard]] int unit_data_expand_volume(const char *given, const char *unit, char **ret_volume);
 
 /* Does the list have this data? "state:db" and "/var/lib/db" are the same. */
 bool unit_data_has(const StrList *names, const char *name);
@@ -90,5 +91,5 @@ bool unit_source_holds_data(const char *source);
 bool unit_mount_is_read_only(const char *flags);
 
 /* Check the value of Data=, or those of DataPath=. Return 0, or -EINVAL with a message. */
-int unit_data_check(const UnitFile *file, Diag *diag);
-int unit_data_check_paths(const UnitFile *file, Diag *diag);
+[[nodiscard]] int unit_data_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int unit_data_check_paths(const UnitFile *file, Diag *diag);

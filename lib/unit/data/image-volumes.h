@@ -15,7 +15,7 @@
 const char *image_volumes_prefix(const UnitFile *file);
 
 /* Check the option. Returns 0, or -EINVAL with a message. */
-int image_volumes_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int image_volumes_check(const UnitFile *file, Diag *diag);
 
 /* Write to `room` where a VOLUME of an image is mounted, and return that: "./a//b/" gives "/a/b", since
  * a relative one starts at the root. Returns NULL if `volume` is empty, or too long for a path. */
@@ -33,7 +33,7 @@ char *image_volume_name_in(const UnitFile *file, const char *unit, const char *p
 const char *image_volume_target(const char *volume);
 
 /* Add the volumes, each "NAME:PATH", to a list from unit_data_list(). Returns 0 or -ENOMEM. */
-int image_volumes_add_names(const StrList *volumes, StrList *names);
+[[nodiscard]] int image_volumes_add_names(const StrList *volumes, StrList *names);
 
 /* If this Volume= or Mount= is a volume without a source, write its path to `room` and return that;
  * else return NULL. */

@@ -33,11 +33,11 @@ bool attached_is_option(const UnitOption *option);
 
 /* Read a File= option in its stored form, "NAME HASH". Returns 0, -EINVAL with the reason, or -ENOENT
  * for any other option. */
-int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag);
+[[nodiscard]] int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag);
 
 /* Check all File= options of a unit: each has the form "NAME HASH", no name occurs twice, and there are
  * not too many. Returns 0, or -EINVAL with the reason. */
-int attached_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int attached_check(const UnitFile *file, Diag *diag);
 
 /* Can this be the name of an attached file? Slashes separate parts of letters, digits and "-_.+@". No
  * part may be ".", "..", or ".HASH", the name under which a machine stores a file's content. */
@@ -63,11 +63,11 @@ const char *attached_cut_path(const char *key, char **io_rest);
 
 /* Append the files and directories of ReloadOn=, named as on the machine. The caller frees the list in
  * any case. Returns 0, -ENOMEM, or -EINVAL with the reason. */
-int reload_on_read(const UnitFile *file, StrList *ret_names, Diag *diag);
+[[nodiscard]] int reload_on_read(const UnitFile *file, StrList *ret_names, Diag *diag);
 
 /* Is this option a File= whose file is one of `names`, or is in one of these directories? */
 bool reload_on_covers(const StrList *names, const UnitOption *option);
 
 /* Check that a reload makes the service see changes to the files of ReloadOn=. Returns 0, -ENOMEM, or
  * -EINVAL with the reason. */
-int reload_on_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int reload_on_check(const UnitFile *file, Diag *diag);

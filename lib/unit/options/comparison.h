@@ -21,7 +21,7 @@ typedef struct MetadataComparison {
 
 /* Read a comparison. Blanks around "!=", ">=" and "<=" are ignored; those around "=" belong to key and
  * value, as in fleet 1.0. Returns 0, -ENOMEM, or -EINVAL if the text is not a comparison. */
-int comparison_parse(const char *text, MetadataComparison *ret_comparison);
+[[nodiscard]] int comparison_parse(const char *text, MetadataComparison *ret_comparison);
 
 /* Free the strings. */
 void comparison_done(MetadataComparison *comparison);

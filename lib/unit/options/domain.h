@@ -38,10 +38,11 @@ bool domain_is_of_instance(const UnitFile *file);
 
 /* Check Domain= of the unit `name`, and append its claims; a template has none. Returns 0, -ENOMEM, or
  * -EINVAL with the reason in `diag`, which may be NULL. */
-int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag);
+[[nodiscard]] int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims,
+                                     Diag *diag);
 
 /* Like domain_claims_read(), but only checks. With a NULL `name`, skips values with specifiers. */
-int domain_check(const UnitFile *file, const char *name, Diag *diag);
+[[nodiscard]] int domain_check(const UnitFile *file, const char *name, Diag *diag);
 
 /* The first of `claims` in which another service asks for the domain of `claim`; or NULL. */
 const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainClaim *claim);
@@ -51,5 +52,6 @@ enum { DOMAIN_HOST_BYTES = 264 /* a host name, with "www" for its wildcard */ };
 /* Find a host name under which clients reach `port`, one of the unit's `ports`: the first without a
  * wildcard, or else a wildcard with "www" in its place. It is empty if no domain leads to that port.
  * Returns as domain_claims_read(). */
-int domain_find_host(const UnitFile *file, const char *name, const EndpointPorts *ports,
-                     const EndpointPort *port, char ret_host[DOMAIN_HOST_BYTES]);
+[[nodiscard]] int domain_find_host(const UnitFile *file, const char *name,
+                                   const EndpointPorts *ports, const EndpointPort *port,
+                                   char ret_host[DOMAIN_HOST_BYTES]);

@@ -67,11 +67,11 @@ typedef struct EndpointPorts {
 /* Read and check Port= of the unit `name`. For a template, or if `name` is NULL, values with
  * specifiers are left out. Returns 0, -ENOMEM, or -EINVAL with the reason in `diag` (may be NULL);
  * after an error there are no ports. */
-int endpoint_ports_read(const UnitFile *file, const char *name, EndpointPorts *ret_ports,
-                        Diag *diag);
+[[nodiscard]] int endpoint_ports_read(const UnitFile *file, const char *name,
+                                      EndpointPorts *ret_ports, Diag *diag);
 
 /* Check Port=, and that a unit of this name can have it. Returns as endpoint_ports_read(). */
-int endpoint_check(const UnitFile *file, const char *name, Diag *diag);
+[[nodiscard]] int endpoint_check(const UnitFile *file, const char *name, Diag *diag);
 
 /* Do the two have the same port numbers, in the same order? */
 bool endpoint_ports_are_same(const EndpointPorts *a, const EndpointPorts *b);
@@ -80,7 +80,7 @@ bool endpoint_ports_are_same(const EndpointPorts *a, const EndpointPorts *b);
 bool endpoint_checks_ports(const UnitFile *file);
 
 /* Check PortCheck=. Returns 0, or -EINVAL with the reason. */
-int endpoint_check_option(const UnitFile *file, Diag *diag);
+[[nodiscard]] int endpoint_check_option(const UnitFile *file, Diag *diag);
 
 /* Does the file have Port=, valid or not? */
 bool endpoint_has_ports(const UnitFile *file);

@@ -26,4 +26,4 @@ enum {
  * processes left after the signals that follow. A SIGABRT in between (TimeoutStopFailureMode=,
  * WatchdogSec=) has TimeoutAbortSec=. Sockets likewise (systemd.socket(5)). Returns 0, or -EINVAL
  * with the reason why the file gives no such time, or none that is accepted. */
-int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag);
+[[nodiscard]] int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag);

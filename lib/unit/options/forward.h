@@ -33,14 +33,15 @@ typedef struct Forwards {
 void forwards_format(const Forwards *forwards, char ret_text[FORWARDS_TEXT_BYTES]);
 
 /* The reverse of forwards_format(). Returns 0 or -EBADMSG. */
-int forwards_parse(const char *text, Forwards *ret_forwards);
+[[nodiscard]] int forwards_parse(const char *text, Forwards *ret_forwards);
 
 /* The machine's port that leads to the container's TCP port `inner`; 0 if there is none. */
 uint16_t forwards_find(const Forwards *forwards, uint16_t inner);
 
 /* List the ports that are forwarded if the unit turns out to be on a bridge, with `outer` still 0.
  * Returns 0 or -ENOMEM. */
-int forwards_list_wanted(const UnitFile *file, const char *name, Forwards *ret_forwards);
+[[nodiscard]] int forwards_list_wanted(const UnitFile *file, const char *name,
+                                       Forwards *ret_forwards);
 
 /* May the new content need a forwarded port that the old one lacks? Only a start sets that up. */
 bool forwards_need_restart(const UnitFile *old_file, const UnitFile *new_file);

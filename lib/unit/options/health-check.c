@@ -348,22 +348,21 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
                 if (!unit_file_has_section(file, "Container") && *command != '%')
                         rule = sandbox_forbids(file, program, true);
                 if (rule)
-                        (void)diag_set(
-                                ret_hint, 0,
-                                "HealthCheck= needs %.200s, which %s= forbids: %s %s=", program,
-                                rule->setting, rule->exception ? "add it to" : "take it out of",
-                                rule->exception ?: rule->setting);
+                        diag_set(ret_hint, 0,
+                                 "HealthCheck= needs %.200s, which %s= forbids: %s %s=", program,
+                                 rule->setting, rule->exception ? "add it to" : "take it out of",
+                                 rule->exception ?: rule->setting);
                 return rule;
         }
         if (check->kind == HEALTH_CHECK_NONE)
                 return false;
         if (own_network)
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "%s= keeps HealthCheck= from connecting, unless a socket unit listens for the service: use HealthCheck=exec",
                         own_network);
         else if (sandbox_denies_network(file))
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "IPAddressDeny= keeps HealthCheck= from connecting at the machine's address: add that to IPAddressAllow=, or use HealthCheck=exec");
         return own_network || sandbox_denies_network(file);

@@ -58,14 +58,15 @@ bool health_check_restarts(const UnitFile *file);
 /* Read and validate the check of the unit `name`; its kind is HEALTH_CHECK_NONE if there is none.
  * For a template, or if `name` is NULL, what depends on specifiers is left out. Returns 0, -ENOMEM,
  * or -EINVAL with the reason in `diag` (may be NULL). Call health_check_done() in any case. */
-int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_check, Diag *diag);
+[[nodiscard]] int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_check,
+                                    Diag *diag);
 
 /* Read the check that a container has from podman's options. Returns false if it has none, or has
  * HealthCheck=, which takes its place. `ret_check` owns no memory. */
 bool health_check_read_podman(const UnitFile *file, const char *name, HealthCheck *ret_check);
 
 /* Like health_check_read(), but only validates. */
-int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
+[[nodiscard]] int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
 
 /* Does the unit's sandbox seem to keep the check from working? If so, `ret_hint` names the setting, and
  * what to do. */

@@ -15,7 +15,7 @@ enum {
 /* Read a size as systemd.resource-control(5) writes it: a number, perhaps with a fraction, of bytes
  * or of K, M, G or T to the base 1024. Rounds up. Returns 0, or -EINVAL for anything else, including
  * percentages and more than MEMORY_MAX_MIB. */
-int memory_parse(const char *text, uint32_t *ret_mib);
+[[nodiscard]] int memory_parse(const char *text, uint32_t *ret_mib);
 
 /* Write an amount exactly: "8G", "1536M". Returns `text`. */
 const char *memory_format(uint64_t mib, char text[MEMORY_TEXT_BYTES]);
@@ -27,4 +27,4 @@ bool memory_is_hint(const UnitOption *option);
 uint32_t memory_hint_mib(const UnitFile *file);
 
 /* Check Memory= in [X-Fleet]. Returns 0, or -EINVAL with a message. */
-int memory_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int memory_check(const UnitFile *file, Diag *diag);

@@ -112,15 +112,15 @@ bool names_are_missed(const UnitFile *file, Diag *ret_hint) {
         if (!option || wish == NAMES_DECLINED || wish == NAMES_REQUIRED || names_are_given(file))
                 return false;
         if (find_obstacle(file))
-                (void)diag_set(ret_hint, 0, "%s", find_obstacle(file));
+                diag_set(ret_hint, 0, "%s", find_obstacle(file));
         else
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "add Names=true to [X-Fleet]%s, or Names=false if its machines have host_names=true",
                         is_in_pod(file) ? " here and in its pod" : "");
-        (void)diag_wrap(ret_hint, 0,
-                        "%.100s= has a name in " ENDPOINT_DOMAIN ", which the unit cannot resolve",
-                        option->name);
+        diag_wrap(ret_hint, 0,
+                  "%.100s= has a name in " ENDPOINT_DOMAIN ", which the unit cannot resolve",
+                  option->name);
         return true;
 }
 
@@ -134,7 +134,7 @@ bool names_hide_credentials(const UnitFile *file, Diag *ret_hint) {
                 if (!mentions(file, "Service", commands[i], "%d/") &&
                     !mentions(file, "Service", commands[i], "CREDENTIALS_DIRECTORY"))
                         continue;
-                (void)diag_set(
+                diag_set(
                         ret_hint, 0,
                         "%s= reads a credential, which systemd may hide from that command because the names give the unit a mount namespace; use Secret=NAME,type=env,target=VARIABLE, or Names=false",
                         commands[i]);

@@ -31,7 +31,7 @@ bool names_are_given(const UnitFile *file);
 bool names_need_address(const UnitFile *file);
 
 /* Check Names=. Returns 0, or -EINVAL with the reason. */
-int names_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int names_check(const UnitFile *file, Diag *diag);
 
 /* Does the unit mention a name in fleet.internal that it will not be able to resolve? If so, `ret_hint`
  * says what to do. */

@@ -30,13 +30,13 @@ typedef struct Ports {
 
 /* Add the ports of the unit `name`, with specifiers expanded unless `name` is NULL. Leaves out ports
  * that cannot clash or cannot be known, such as random ports and variables. Returns 0 or -ENOMEM. */
-int ports_read(Ports *ports, const UnitFile *file, const char *name);
+[[nodiscard]] int ports_read(Ports *ports, const UnitFile *file, const char *name);
 
 /* Does the container or pod `name` publish this port for other machines? `port->number` may be the
  * container's or the host's side. If so, sets `number` and `inner`, and `ret_address` if PublishPort=
  * names an address. Returns 1, 0 or -ENOMEM. */
-int ports_find_published(const UnitFile *file, const char *name, EndpointPort *port,
-                         char ret_address[INET6_ADDRSTRLEN]);
+[[nodiscard]] int ports_find_published(const UnitFile *file, const char *name, EndpointPort *port,
+                                       char ret_address[INET6_ADDRSTRLEN]);
 
 /* Does the file show that other machines cannot reach a Port=? Then `ret_hint` names the line to
  * change. */

@@ -92,11 +92,10 @@ static int read_machine_id(Reader *reader, const Key *key, const char *value) {
         return reader->requirements->machine_id ? 0 : -ENOMEM;
 }
 
-static int read_metadata(Reader *reader, const Key *key, const char *value) {
+static int read_metadata(Reader *reader, const Key *, const char *value) {
         Requirements *requirements = reader->requirements;
         int r;
 
-        (void)key;
         if (requirements->n_metadata > MAX_VALUES)
                 return 0;
         r = ARRAY_RESERVE(requirements->metadata, requirements->n_metadata + 1);

@@ -41,7 +41,8 @@ struct Requirements {
  * name is that of a Quadlet file, the unit also requires podman, and the machine of its pod. Returns 0
  * or -ENOMEM. Unknown keys and malformed values are ignored, as in fleet 1.0; requirements_check() and
  * requirements_unknown_keys() report them. */
-int requirements_new(Requirements **ret_requirements, const UnitFile *file, const char *unit_name);
+[[nodiscard]] int requirements_new(Requirements **ret_requirements, const UnitFile *file,
+                                   const char *unit_name);
 
 /* Free the requirements, which may be NULL. Returns NULL. */
 Requirements *requirements_free(Requirements *requirements);
@@ -52,18 +53,19 @@ DEFINE_CLEANUP(Requirements, requirements_free)
  * options, such as Port=; the limits (256 values per key, 256 bytes per unit or glob); the rules of
  * section 4.6 of tests/compatibility.md, from the second on; and what Exclusive demands of the rest of
  * the file. fleet 1.0 checks neither the booleans nor Exclusive. */
-int requirements_check(const Requirements *requirements, const UnitFile *file, Diag *diag);
+[[nodiscard]] int requirements_check(const Requirements *requirements, const UnitFile *file,
+                                     Diag *diag);
 
 /* Replace the value "y" by "true" in Global= and Exclusive=. Stored contents have it so, and it is
  * part of their hash. Call it for files that come from a user. Returns 0 or -ENOMEM. */
-int requirements_spell_out(UnitFile *file);
+[[nodiscard]] int requirements_spell_out(UnitFile *file);
 
 /* The value that requirements_spell_out() gives an option: its own, or a static string. */
 const char *requirements_spelling(const UnitOption *option);
 
 /* Append to `ret_keys` the names of the options in [X-Fleet] that fleet does not know, for
  * warnings. Returns 0 or -ENOMEM. */
-int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys);
+[[nodiscard]] int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys);
 
 /* Does this option of [X-Fleet] have one value, rather than a list? */
 bool requirements_key_is_single(const char *name);

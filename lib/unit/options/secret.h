@@ -89,7 +89,7 @@ typedef uint64_t (*SecretLookup)(const char *name, void *userdata);
 
 /* Replace the file's pins by those that `lookup` gives for the names in its Secret=. A file that gets
  * no pin keeps its hash. Returns 0 or -ENOMEM. */
-int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata);
+[[nodiscard]] int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata);
 
 /* Remove the pins. */
 void secret_unpin(UnitFile *file);
@@ -102,21 +102,21 @@ bool secret_pins_differ(const UnitFile *a, const UnitFile *b);
 
 /* Append the valid names in the file's Secret=, pinned or not, unless the list has them. Returns 0 or
  * -ENOMEM. */
-int secret_names(const UnitFile *file, StrList *ret_names);
+[[nodiscard]] int secret_names(const UnitFile *file, StrList *ret_names);
 
 /* Read the uses of [X-Fleet], and those of [Container] that are pinned. Returns 0, -ENOMEM, or -EINVAL
  * with the reason. Call secret_uses_done() in any case. */
-int secret_uses_read(const UnitFile *file, SecretUses *ret_uses, Diag *diag);
+[[nodiscard]] int secret_uses_read(const UnitFile *file, SecretUses *ret_uses, Diag *diag);
 
 /* Free and zero. */
 void secret_uses_done(SecretUses *uses);
 
 /* Check the options, whether they are pinned or not. Returns as secret_uses_read(). */
-int secret_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int secret_check(const UnitFile *file, Diag *diag);
 
 /* Like secret_check(), for a file to be stored or run: each Secret= of [X-Fleet] must be pinned. */
-int secret_check_pinned(const UnitFile *file, Diag *diag);
+[[nodiscard]] int secret_check_pinned(const UnitFile *file, Diag *diag);
 
 /* Take the pinned secrets out of the Secret= of [Container], so that podman's own remain. Returns 0 or
  * -ENOMEM. */
-int secret_leave_podmans(UnitFile *file);
+[[nodiscard]] int secret_leave_podmans(UnitFile *file);

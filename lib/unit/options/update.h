@@ -32,7 +32,7 @@ typedef struct UpdateOptions {
 /* Read the options. The default timeout grows with the unit's own timeouts, and with the time that an
  * image may take to be pulled. Returns 0, or -EINVAL with a message about the first invalid value, in
  * place of which `ret_options` has the default. */
-int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag);
+[[nodiscard]] int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag);
 
 /* How many of a service's `n_copies` an update may replace, or a drain may move, at a time:
  * `n_parallel`, or a quarter if that is 0. At least 1. */
@@ -52,4 +52,4 @@ typedef struct StopDelay {
 StopDelay stop_delay_read(const UnitFile *file);
 
 /* Check StopDelay=. Returns 0, or -EINVAL with the reason. */
-int stop_delay_check(const UnitFile *file, Diag *diag);
+[[nodiscard]] int stop_delay_check(const UnitFile *file, Diag *diag);

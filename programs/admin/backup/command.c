@@ -90,21 +90,19 @@ static int ask_machines(BackupMachines *machines, Diag *diag) {
         return r ?: walk.error;
 }
 
-static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
+static int get_page(const char *query, Buf *page, void *, Diag *diag) {
         char path[2 * PATH_MAX];
         int r;
 
-        (void)userdata;
         (void)snprintf(path, sizeof(path), "backup%s", query);
         r = local_send("GET", path, NULL, 0, page, diag);
         return r ?: backup_folder_check_room(page->n_bytes, diag);
 }
 
 /* Without a secrets key, a backup of the records alone is still useful; its head shows that. */
-static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
+static int add_authority(BackupWriter *writer, void *, Diag *diag) {
         int r = authority_is_here() ? backup_authority_write(writer, diag) : 0;
 
-        (void)userdata;
         return r == -ENOKEY ? 0 : r;
 }
 
@@ -255,14 +253,13 @@ static uint64_t newest_time(const Run *run) {
         return backup_folder_newest(path, &head, NULL) == 0 ? head.at_s : run->head.at_s;
 }
 
-static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
+static int put_backup(ClusterRecord *cluster, void *userdata, Diag *) {
         const Announcement *announcement = userdata;
         const Run *run = announcement->run;
         _cleanup_(strlist_done) StrList copies = { 0 };
         ClusterBackup *backup = &cluster->backup;
         int r = backup_choose_copies(cluster, run->machine, announcement->machines, &copies);
 
-        (void)diag;
         /* Create the record only once another machine has joined: old daemons may not know it. */
         if (r < 0 || (copies.n_items == 0 && cluster->revision == 0))
                 return r;

@@ -9,9 +9,9 @@
 
 /* Answer a request with the field "backup" from `machine`, whose certificate and key are valid. Returns
  * -EKEYREJECTED unless it keeps copies; -EAGAIN if this machine, `own`, does not make the backups. */
-int backup_copies_serve(const char *own, const char *machine, const PkiMessage *request,
-                        PkiMessage *reply, Diag *diag);
+[[nodiscard]] int backup_copies_serve(const char *own, const char *machine,
+                                      const PkiMessage *request, PkiMessage *reply, Diag *diag);
 
 /* Fetch the backups that this machine lacks. Then keep as many as the machine that makes them has, and
  * at least `n_kept`. The caller holds the folder's lock. */
-int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag);
+[[nodiscard]] int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag);

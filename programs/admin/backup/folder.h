@@ -27,34 +27,35 @@ void backup_name_next(const StrList *names, uint64_t now_s,
                       char ret_name[static BACKUP_FILE_NAME_BYTES]);
 
 /* Fill an empty list with the names of the generations, the oldest first. A missing folder has none. */
-int backup_folder_list(StrList *names, Diag *diag);
+[[nodiscard]] int backup_folder_list(StrList *names, Diag *diag);
 
 /* Find the newest generation that is not damaged. -ENOENT if there is none. `ret_head` may be NULL. */
-int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, Diag *diag);
+[[nodiscard]] int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head,
+                                       Diag *diag);
 
 /* The time of the newest undamaged generation that is not interim; 0 if there is none. */
 uint64_t backup_folder_daily_s(void);
 
 /* Create the folder, wait for its lock, and remove what an interrupted process has left there.
  * Closing the descriptor releases the lock. */
-int backup_folder_lock(int *ret_fd, Diag *diag);
+[[nodiscard]] int backup_folder_lock(int *ret_fd, Diag *diag);
 
 /* Returns -ENOSPC unless 8 MiB stay free after `n_bytes` more: the store may be on the same disk. */
-int backup_folder_check_room(size_t n_bytes, Diag *diag);
+[[nodiscard]] int backup_folder_check_room(size_t n_bytes, Diag *diag);
 
 /* Keep the newest `n_kept` undamaged generations that are not interim, and the newest
  * BACKUP_INTERIMS_KEPT interim ones among or after them. Remove the rest; with 0, all. */
-int backup_folder_prune(size_t n_kept, Diag *diag);
+[[nodiscard]] int backup_folder_prune(size_t n_kept, Diag *diag);
 
 /* The files of the folder "authority" in a generation (authority.c): the authorities' keys, and the
  * cluster's settings. Each is encrypted like a secret, with this machine's secrets key. */
 
 /* Write an entry for each file. -ENOKEY without a usable secrets key; then nothing was written. */
-int backup_authority_write(BackupWriter *writer, Diag *diag);
+[[nodiscard]] int backup_authority_write(BackupWriter *writer, Diag *diag);
 
 /* Decrypt an entry of the type BACKUP_ENCRYPTED, with the keys in the file `keyring`, or with this
  * machine's if that is NULL. The name is checked to be "authority/FILE". The caller frees both
  * strings, the text with pki_secret_freep(). -ENOKEY if the secrets key is missing; -EKEYREJECTED
  * if it is wrong or the entry was changed. */
-int backup_authority_decrypt(const BackupEntry *entry, const char *keyring, char **ret_name,
-                             char **ret_text, Diag *diag);
+[[nodiscard]] int backup_authority_decrypt(const BackupEntry *entry, const char *keyring,
+                                           char **ret_name, char **ret_text, Diag *diag);

@@ -29,8 +29,8 @@ const char *backup_choose_maker(const ClusterRecord *cluster, const BackupMachin
 /* Fill an empty list with the machines that are to keep copies of the backups of `maker`. Machines that
  * already keep copies come first. Then come the store's members, which have the authorities' keys
  * anyway. A missing machine stays in the list only if no other can replace it. Returns 0 or -ENOMEM. */
-int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
-                         const BackupMachines *machines, StrList *copies);
+[[nodiscard]] int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
+                                       const BackupMachines *machines, StrList *copies);
 
 /* May this machine delete its backups, the newest of which was made at `at_s`? Only if the record
  * names enough other machines for copies, and is not older than that backup. The record in a

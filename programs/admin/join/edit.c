@@ -19,10 +19,9 @@ static void found_done(Found *found) {
         free(found->value);
 }
 
-static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *diag) {
+static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *) {
         Found *found = userdata;
 
-        (void)diag;
         if (!streq(assignment->key, found->key))
                 return 0;
         if (streq(found->key, "metadata"))

@@ -29,24 +29,24 @@ EtcdUrl etcd_url(const char *host, uint16_t port);
 bool etcd_has_data(void);
 
 /* Refuse if etcd is missing or too old, or its ports are taken. */
-int etcd_check_machine(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
+[[nodiscard]] int etcd_check_machine(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
 
 /* Write the member's name and URLs to its environment file. Afterwards peer_is_here() is true. */
-int etcd_configure(const Setup *setup, const char *address, Diag *diag);
+[[nodiscard]] int etcd_configure(const Setup *setup, const char *address, Diag *diag);
 
 /* Stop the member, and rename its data directory, if there is one. */
-int etcd_set_aside(Setup *setup, Diag *diag);
+[[nodiscard]] int etcd_set_aside(Setup *setup, Diag *diag);
 
 /* Start the member, which has no data yet, and wait until it has some. `members` lists all members as
  * NAME=PEER_URL,... With `is_first` they form a new store; otherwise the member joins the existing
  * store that has added it. */
-int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag);
+[[nodiscard]] int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag);
 
 /* Stop and disable the member, rename its data, and remove its files. Does nothing if there is none. */
-int etcd_retire(Setup *setup, Diag *diag);
+[[nodiscard]] int etcd_retire(Setup *setup, Diag *diag);
 
 /* Add the member to the record `cluster`; with `is_first`, only if the record has no members. */
-int etcd_record(Setup *setup, bool is_first, Diag *diag);
+[[nodiscard]] int etcd_record(Setup *setup, bool is_first, Diag *diag);
 
 /* ---- the first member (replicate.c) */
 
@@ -54,7 +54,7 @@ int etcd_record(Setup *setup, bool is_first, Diag *diag);
 bool replicate_is_done(const Setup *setup);
 
 /* Refuse if the store that this machine uses cannot be moved. */
-int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag);
+[[nodiscard]] int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag);
 
 /* Choose an `address` for the new store that the other machines can reach. It is left alone if
  * `is_given`, or if another machine already uses it; otherwise it is replaced by an address that
@@ -62,43 +62,43 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag);
 void replicate_suit_others(const Setup *setup, bool is_given, char address[static ADDRESS_BYTES]);
 
 /* Begin a new store at this address, before the machine's certificate is signed. */
-int replicate_begin(Setup *setup, const char *address, Diag *diag);
+[[nodiscard]] int replicate_begin(Setup *setup, const char *address, Diag *diag);
 
 /* Start the member, move the records of the present store to it if `moves`, and switch fleetd to it. */
-int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag);
+[[nodiscard]] int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag);
 
 /* Make sure that the member runs, and that fleetd uses it. For when replicate_is_done() is true. */
-int replicate_resume(Setup *setup, const char *address, Diag *diag);
+[[nodiscard]] int replicate_resume(Setup *setup, const char *address, Diag *diag);
 
 /* ---- a new address (renumber.c) */
 
 /* Put `address` into store_listen and api_listen where they name an address that the machine has lost.
  * Set `must_certify` if the printed join command would name another address. Returns -EAGAIN if
  * `address` comes from fleet.conf and the machine does not have it. */
-int renumber_prepare(Setup *setup, const char *address, Diag *diag);
+[[nodiscard]] int renumber_prepare(Setup *setup, const char *address, Diag *diag);
 
 /* Like replicate_resume(), but first move the member to `address` if that was given by --address,
  * or if the machine no longer has the member's address; and rename it if the machine has a new ID.
  * Returns -EAGAIN without a quorum. */
-int renumber_member(Setup *setup, const char *address, Diag *diag);
+[[nodiscard]] int renumber_member(Setup *setup, const char *address, Diag *diag);
 
 /* ---- further members (learner.c) */
 
 /* Refuse if the record shows a member with this machine's ID or addresses that must be removed
  * first. */
-int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrList *addresses,
-                  Diag *diag);
+[[nodiscard]] int learner_check(const Setup *setup, const ClusterRecord *cluster,
+                                const StrList *addresses, Diag *diag);
 
 /* Refuse if this machine is a former member that stays out of the cluster, and runs units that the
  * store at `host` does not assign to it. Joining restarts fleetd, which would accept that store and
  * stop those units. */
-int learner_check_units(const Setup *setup, const char *host, Diag *diag);
+[[nodiscard]] int learner_check_units(const Setup *setup, const char *host, Diag *diag);
 
 /* Does an etcd run on this machine that knows of a leader? */
 bool learner_has_quorum_here(void);
 
 /* Make this machine, which has joined the cluster, a voting member of the replicated store. */
-int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
+[[nodiscard]] int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
 
 /* The URL at which this machine reaches its own built-in store, or else its own etcd member. */
-int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag);
+[[nodiscard]] int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag);

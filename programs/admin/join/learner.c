@@ -27,10 +27,12 @@
 
 enum {
         POLL_MS = 250,
-        QUIET_US = 10 * US_PER_S,     /* after this time, say what the command is waiting for */
-        ABANDONED_US = 30 * US_PER_S, /* another machine's silent learner is removed after this */
         MEMBERS_MAX_BYTES = 16 * 1024,
 };
+constexpr uint64_t QUIET_US = 10 *
+                              US_PER_S; /* after this time, say what the command is waiting for */
+constexpr uint64_t ABANDONED_US =
+        30 * US_PER_S; /* another machine's silent learner is removed after this */
 
 typedef struct Learner {
         Setup *setup;

@@ -39,7 +39,7 @@ typedef struct SetupOptions {
 /* Parse the command line; argv[0] is the subcommand, such as "init" or "join". Hides tokens from
  * the process list, and asks for a token if join has none. Call setup_options_done() in any case.
  * Returns 0, -ENOMEM, or -EINVAL with a message that quotes no token. */
-int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag);
+[[nodiscard]] int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag);
 
 /* Free the members. */
 void setup_options_done(SetupOptions *options);

@@ -14,7 +14,11 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 
-enum { PORTS_MAX = 3, WAIT_US = 2 * US_PER_S, POLL_MS = 20 };
+enum {
+        PORTS_MAX = 3,
+        POLL_MS = 20,
+};
+constexpr uint64_t WAIT_US = 2 * US_PER_S;
 
 static const char remedy[] =
         "if that machine is up and runs fleet, let the other one through its firewall; firewalld and ufw know the ports as fleet-store";
@@ -146,8 +150,7 @@ bool ports_has_dead_connection(void) {
 }
 
 /* Accepts any inbound connection. The source address proves nothing, since NAT may have changed it. */
-static bool is_from_other(const char *local, bool is_inbound) {
-        (void)local;
+static bool is_from_other(const char *, bool is_inbound) {
         return is_inbound;
 }
 

@@ -9,11 +9,11 @@
 
 /* Can this machine reach the port of this URL, https://HOST:PORT? Returns 0, or -EAGAIN with a
  * message. */
-int ports_check(const Setup *setup, const char *url, Diag *diag);
+[[nodiscard]] int ports_check(const Setup *setup, const char *url, Diag *diag);
 
 /* Wait up to two seconds for another member of the replicated store to connect to this machine's
  * member. Returns 0, or -EAGAIN with a message that names `other` as the member that should connect. */
-int ports_check_inbound(const Setup *setup, const char *other, Diag *diag);
+[[nodiscard]] int ports_check_inbound(const Setup *setup, const char *other, Diag *diag);
 
 /* Is this machine's member connected to another member from an IPv6 address that the machine no
  * longer has? Does not block. */

@@ -134,10 +134,9 @@ static bool is_outdated(const ClusterRecord *record, const Renumbering *change) 
                 !streq(listed->machine, change->own.machine));
 }
 
-static int replace_entry(ClusterRecord *record, void *userdata, Diag *diag) {
+static int replace_entry(ClusterRecord *record, void *userdata, Diag *) {
         const Renumbering *change = userdata;
 
-        (void)diag;
         if (!is_outdated(record, change))
                 return 0;
         if (!cluster_record_member(record, change->own.machine))

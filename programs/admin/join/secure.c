@@ -22,8 +22,8 @@ enum {
         SHOWN_MAX = 8,
         ID_MAX_BYTES = 32,
         LOOK_MS = 1000,
-        WATCHER_TIMEOUT_US = 120 * US_PER_S,
 };
+constexpr uint64_t WATCHER_TIMEOUT_US = 120 * US_PER_S;
 
 static const char watcher[] = "fleet-secure.service";
 
@@ -242,7 +242,7 @@ static void look(Diag *news) {
                         r = finish(&setup, news);
         }
         if (r == 0)
-                (void)diag_set(
+                diag_set(
                         news, 0,
                         *missing
                                 ? "The store stays open until these members have run 'fleetd join': %s"
@@ -251,10 +251,9 @@ static void look(Diag *news) {
         setup_close(&setup);
 }
 
-int command_secure(int argc, char **argv, Diag *diag) {
+int command_secure(int argc, char **, Diag *diag) {
         Diag former = { 0 };
 
-        (void)argv;
         if (argc > 1)
                 return diag_set(diag, -EINVAL, "Usage: fleet-admin secure");
         (void)setvbuf(stdout, NULL, _IOLBF, 0);

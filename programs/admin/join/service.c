@@ -11,12 +11,13 @@
 #include "programs/admin/join/ports.h"
 
 enum {
-        CALL_US = 10 * US_PER_S,
         POLL_MS = 100,
-        QUIET_US = 10 * US_PER_S, /* after this time, say what the command is waiting for */
-        SYSTEMCTL_MAX_S = 600,    /* long, since a stop of fleetd first moves its units away */
+        SYSTEMCTL_MAX_S = 600, /* long, since a stop of fleetd first moves its units away */
         PROPERTY_MAX_BYTES = 64 * 1024,
 };
+constexpr uint64_t CALL_US = 10 * US_PER_S;
+constexpr uint64_t QUIET_US = 10 *
+                              US_PER_S; /* after this time, say what the command is waiting for */
 
 static const char fleet[] = "fleet.service";
 

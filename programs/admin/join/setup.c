@@ -16,11 +16,9 @@
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 
-enum {
-        CONFIG_MAX_BYTES = 1024 * 1024,
-        /* Extra time to wait, even with a short --timeout: fleet-secure.service may hold the lock. */
-        LOCK_GRACE_US = 60 * US_PER_S,
-};
+enum { CONFIG_MAX_BYTES = 1024 * 1024 };
+/* Extra time to wait, even with a short --timeout: fleet-secure.service may hold the lock. */
+constexpr uint64_t LOCK_GRACE_US = 60 * US_PER_S;
 
 static int take_lock(Setup *setup, Diag *diag) {
         const Retry retry = retry_for(setup->options.timeout_us + LOCK_GRACE_US, 50);

@@ -44,18 +44,18 @@ typedef struct Setup {
 
 /* Parse the command line, call `run` with the lock held, and report its error. Returns the exit
  * status. */
-int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
+[[nodiscard]] int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
 
 /* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
-int setup_open(Setup *setup, Diag *diag);
+[[nodiscard]] int setup_open(Setup *setup, Diag *diag);
 
 /* On a clone with a new ID, remove the original's note of its hardware. That lets a store start here,
  * so the original's must be out of use. */
-int setup_forget_original(const Setup *setup, Diag *diag);
+[[nodiscard]] int setup_forget_original(const Setup *setup, Diag *diag);
 
 /* For a command that starts a store: fails with -ENOTUNIQ if this disk has brought one from other
  * hardware. */
-int setup_check_copied_store(const Setup *setup, Diag *diag);
+[[nodiscard]] int setup_check_copied_store(const Setup *setup, Diag *diag);
 
 /* Release the lock, and free what setup_open() has read. The options are kept. */
 void setup_close(Setup *setup);
@@ -78,38 +78,39 @@ Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificat
 
 /* For `fleetd restore`: do what `fleetd init` does, but print only the changes. `ret_token` gets a join
  * token and must have room for PKI_TOKEN_BYTES; pass NULL to create none. */
-int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
-                  Diag *diag);
+[[nodiscard]] int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES],
+                                char *ret_token, Diag *diag);
 
 /* For `fleetd replace-authorities`. init_record_key() records this machine's key. init_create_token()
  * creates a join token, which the authority accepts even while it refuses all other tokens. */
-int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag);
-int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
-                      char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
+[[nodiscard]] int init_record_key(const Setup *setup, const PkiCertificate *certificate,
+                                  Diag *diag);
+[[nodiscard]] int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
+                                    char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
 
 /* Choose the address at which other machines reach this one: the first that exists of `given`,
  * public_ip, Setup.joined_by, the address of the default route, and any other address. If the machine
  * has no address, the result is "". */
-int setup_own_address(const Setup *setup, const char *given, char ret_address[static ADDRESS_BYTES],
-                      Diag *diag);
+[[nodiscard]] int setup_own_address(const Setup *setup, const char *given,
+                                    char ret_address[static ADDRESS_BYTES], Diag *diag);
 
 /* If the file or folder exists, move it aside and report that. The report calls it `what`. */
-int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
+[[nodiscard]] int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
 
 /* On a machine with the authorities, repair damaged state files, or refuse (state/repair.c). */
-int repair_files(Setup *setup, Diag *diag);
+[[nodiscard]] int repair_files(Setup *setup, Diag *diag);
 
 /* Set aside the store and the backups, so that `fleetd init` begins a new cluster. */
-int repair_begin_afresh(Setup *setup, Diag *diag);
+[[nodiscard]] int repair_begin_afresh(Setup *setup, Diag *diag);
 
 /* Stop this machine's authority, and rename its folder. */
-int join_retire_authorities(Setup *setup, Diag *diag);
+[[nodiscard]] int join_retire_authorities(Setup *setup, Diag *diag);
 
 /* ---- the configuration (configure.c) */
 
 /* Refuse, unless --force is given, if `value` of `key` names a certificate installed by hand. */
-int configure_check_certificate(const Setup *setup, const char *key, const char *value,
-                                const char *effect, Diag *diag);
+[[nodiscard]] int configure_check_certificate(const Setup *setup, const char *key,
+                                              const char *value, const char *effect, Diag *diag);
 
 /* In the edited configuration, set PREFIX_certfile and PREFIX_keyfile to this machine's files, and
  * PREFIX_cafile to the file `authority`. If `authority` is _STATE_FILE_MAX, unset all three. */
@@ -143,10 +144,10 @@ bool configure_uses_builtin(const Setup *setup);
 bool configure_has_no_store(const Setup *setup);
 
 /* Would fleetd start with the edited text, and find its new ports free? */
-int configure_check(const Setup *setup, Diag *diag);
+[[nodiscard]] int configure_check(const Setup *setup, Diag *diag);
 
 /* Check and write the edited text, if it differs, and note that fleetd must be restarted. */
-int configure_write(Setup *setup, Diag *diag);
+[[nodiscard]] int configure_write(Setup *setup, Diag *diag);
 
 /* Does anything listen at this value of api_listen or store_listen? */
 bool configure_port_is_taken(const char *listen);
@@ -154,42 +155,42 @@ bool configure_port_is_taken(const char *listen);
 /* ---- systemd and fleetd (service.c) */
 
 /* Run `systemctl --quiet VERB UNIT`. */
-int service_do(const char *verb, const char *unit, Diag *diag);
+[[nodiscard]] int service_do(const char *verb, const char *unit, Diag *diag);
 
 /* Does the unit run? */
 bool service_is_active(const char *unit);
 
 /* Refuse if fleet.service has variables that would override what is written to fleet.conf. */
-int service_check_environment(Diag *diag);
+[[nodiscard]] int service_check_environment(Diag *diag);
 
 /* Return the number that Environment= assigns to a variable, in the unit or its drop-ins; 0 if it is
  * not set. `assignment` is the variable's name followed by "=". */
 int64_t service_number(const char *unit, const char *assignment);
 
 /* Stop and disable the authority. */
-int service_stop_authority(Diag *diag);
+[[nodiscard]] int service_stop_authority(Diag *diag);
 
 /* Enable and start a unit, unless it is already enabled and running. */
-int service_enable(Setup *setup, const char *unit, Diag *diag);
+[[nodiscard]] int service_enable(Setup *setup, const char *unit, Diag *diag);
 
 /* Make the next service_start_fleet() restart fleetd, even if only a later run calls it. */
-int service_note_restart(Diag *diag);
+[[nodiscard]] int service_note_restart(Diag *diag);
 
 /* Enable fleet, and start or restart it if needed. */
-int service_restart_fleet(Setup *setup, Diag *diag);
+[[nodiscard]] int service_restart_fleet(Setup *setup, Diag *diag);
 
 /* Call service_restart_fleet(), then wait as service_await_member() does. */
-int service_start_fleet(Setup *setup, Diag *diag);
+[[nodiscard]] int service_start_fleet(Setup *setup, Diag *diag);
 
 /* Wait until the API answers, which shows that this machine has become a member. Returns -ENOTUNIQ
  * if another machine has our ID; -ENODATA if the built-in store has lost its records. */
-int service_await_member(const Setup *setup, Diag *diag);
+[[nodiscard]] int service_await_member(const Setup *setup, Diag *diag);
 
 /* Does fleetd say that its built-in store has lost its records? */
 bool service_has_lost_store(void);
 
 /* Like local_get() and a MachineWalk, but with only one attempt, and without starting fleetd. */
-int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
+[[nodiscard]] int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
 MachineWalk service_walk_machines(Diag *diag);
 
 /* ---- securing an open store (secure.c) */
@@ -202,21 +203,21 @@ bool secure_is_replacing(void);
 
 /* Create the file STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority
  * accepts only the tokens that it lists. */
-int secure_begin(Diag *diag);
+[[nodiscard]] int secure_begin(Diag *diag);
 
 /* If STATE_AUTHORITY_ONLY_TOKENS exists, discard the tokens and roles that others have written.
  * Then either close the plain port, or say which machines are missing and have fleet-secure.service
  * close it later. */
-int secure_continue(Setup *setup, Diag *diag);
+[[nodiscard]] int secure_continue(Setup *setup, Diag *diag);
 
 /* Is the token listed in STATE_AUTHORITY_ONLY_TOKENS? Also true if that file does not exist. */
 bool secure_admits(const char *id, const char *hash);
 
 /* Add the token to STATE_AUTHORITY_ONLY_TOKENS, if that file exists. */
-int secure_admit(const char *id, const char *hash, Diag *diag);
+[[nodiscard]] int secure_admit(const char *id, const char *hash, Diag *diag);
 
 /* Release the setup lock, and wait until the store's port without TLS is closed. */
-int secure_await(Setup *setup, Diag *diag);
+[[nodiscard]] int secure_await(Setup *setup, Diag *diag);
 
 /* The list of the members of an open cluster that have yet to switch to TLS. A member that disappears
  * stays in the list, since it may be rebooting. Anybody can forge the records that the list is based
@@ -225,7 +226,7 @@ enum { AWAITED_MAX = 400 }; /* more than the built-in store accepts */
 
 /* Add the member to the list, as "ID NAME (ADDRESS)", or remove it if it has switched, which means
  * that it has a key and serves the API over TLS. Returns 0 or -ENOMEM. */
-int awaited_note(StrList *awaited, const Machine *machine, const KeyList *keys);
+[[nodiscard]] int awaited_note(StrList *awaited, const Machine *machine, const KeyList *keys);
 
 /* Format the start of the list for a message: "m2 (10.0.0.2), m3 (10.0.0.3) and 7 more". */
 void awaited_format(const StrList *awaited, char *ret_text, size_t n_bytes);

@@ -15,12 +15,10 @@
 #define CLUSTER     "/etcdserverpb.Cluster/"
 #define MAINTENANCE "/etcdserverpb.Maintenance/"
 
-enum {
-        CONNECT_US = 3 * US_PER_S,
-        READ_US = 5 * US_PER_S,
-        CHANGE_US = 10 * US_PER_S,
-        DEFRAGMENT_US = 90 * US_PER_S,
-};
+constexpr uint64_t CONNECT_US = 3 * US_PER_S;
+constexpr uint64_t READ_US = 5 * US_PER_S;
+constexpr uint64_t CHANGE_US = 10 * US_PER_S;
+constexpr uint64_t DEFRAGMENT_US = 90 * US_PER_S;
 enum { ALARM_DEACTIVATE = 2, ALARM_NOSPACE = 1 };
 
 /* One gRPC call, with its own connection and event loop. */
@@ -47,7 +45,7 @@ static void on_found(const LookupResult *result, void *userdata) {
 
         exchange->addresses = result->addresses;
         if (result->error < 0)
-                (void)diag_set(exchange->diag, -EAGAIN, "%s: %s", exchange->url, result->words);
+                diag_set(exchange->diag, -EAGAIN, "%s: %s", exchange->url, result->words);
         loop_exit(exchange->loop, result->error < 0 ? -EAGAIN : 0);
 }
 

@@ -39,41 +39,42 @@ typedef struct AdminStatus {
 } AdminStatus;
 
 /* List the members that the member at `url` knows. This needs no quorum. A learner refuses. */
-int admin_list(const char *url, AdminMembers *ret_members, Diag *diag);
+[[nodiscard]] int admin_list(const char *url, AdminMembers *ret_members, Diag *diag);
 
 /* Find a member by `name`, or else by `peer_url`; either may be NULL. Returns it borrowed, or NULL. */
 const AdminMember *admin_find(const AdminMembers *members, const char *name, const char *peer_url);
 
 /* Add a learner, unless a member already has this peer URL, and then list the members. Returns -EAGAIN
  * until all members have been connected for 5 s, which etcd requires. */
-int admin_add_learner(const char *url, const char *peer_url, AdminMembers *ret_members, Diag *diag);
+[[nodiscard]] int admin_add_learner(const char *url, const char *peer_url,
+                                    AdminMembers *ret_members, Diag *diag);
 
 /* Promote a learner to a voting member, unless it is one. Returns -EAGAIN until it has caught up. */
-int admin_promote(const char *url, uint64_t id, Diag *diag);
+[[nodiscard]] int admin_promote(const char *url, uint64_t id, Diag *diag);
 
 /* Set a member's peer URL. Returns -EREMOTEIO if another member has that URL. */
-int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag);
+[[nodiscard]] int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag);
 
 /* Remove a member, unless it is gone. -EAGAIN if the rest would have no quorum. */
-int admin_remove(const char *url, uint64_t id, Diag *diag);
+[[nodiscard]] int admin_remove(const char *url, uint64_t id, Diag *diag);
 
 /* Ask etcd's leader, which must be at `url`, to transfer the leadership to the member `id`. */
-int admin_move_leader(const char *url, uint64_t id, Diag *diag);
+[[nodiscard]] int admin_move_leader(const char *url, uint64_t id, Diag *diag);
 
 /* Get the member's status. This also works for a learner, and without a quorum. */
-int admin_status(const char *url, AdminStatus *ret_status, Diag *diag);
+[[nodiscard]] int admin_status(const char *url, AdminStatus *ret_status, Diag *diag);
 
 /* Append the value of a key to `value`, which may be NULL. -ENOENT, without a message, if there is
  * none. */
-int admin_get(const char *url, const char *key, Buf *value, Diag *diag);
+[[nodiscard]] int admin_get(const char *url, const char *key, Buf *value, Diag *diag);
 
 /* Defragment the member's database file. The member serves no requests meanwhile. */
-int admin_defragment(const char *url, Diag *diag);
+[[nodiscard]] int admin_defragment(const char *url, Diag *diag);
 
 /* Disarm the alarm NOSPACE for every member that has raised it. */
-int admin_disarm(const char *url, Diag *diag);
+[[nodiscard]] int admin_disarm(const char *url, Diag *diag);
 
 /* Decode etcd's answers. `ret_full` gets only the IDs of members with NOSPACE. Return 0 or -EBADMSG. */
-int admin_decode_members(const GrpcMessage *message, AdminMembers *ret_members);
-int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status);
-int admin_decode_alarms(const GrpcMessage *message, AdminMembers *ret_full);
+[[nodiscard]] int admin_decode_members(const GrpcMessage *message, AdminMembers *ret_members);
+[[nodiscard]] int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status);
+[[nodiscard]] int admin_decode_alarms(const GrpcMessage *message, AdminMembers *ret_full);

@@ -34,7 +34,7 @@ typedef struct Keeper {
 } Keeper;
 
 /* Take removed members out of etcd, restart etcd and defragment it, wherever that is due. */
-int tasks_run(Keeper *keeper, Diag *diag);
+[[nodiscard]] int tasks_run(Keeper *keeper, Diag *diag);
 
 /* Does this machine's member report the alarm NOSPACE? */
 bool tasks_has_alarm(const Keeper *keeper, AdminStatus *ret_status);
@@ -45,14 +45,14 @@ void tasks_make_room(Keeper *keeper);
 
 /* Retire this member if it has been taken out and drained, or if its key is revoked. `has_store` is
  * true if keeper->cluster was read from the store, and false if from the disk. */
-int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);
+[[nodiscard]] int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);
 
 /* Write the certificate revocation list (CRL) of this member's etcd from fleetd's copy of the revoked
  * keys, if `always` is set or keys were revoked since the last call.
  *
  * etcd reads the CRL at every handshake, but only a restart closes open connections. So if etcd runs
  * and a newly revoked key may be a machine's, this also notes that a restart is due. */
-int revoked_install(bool always, Diag *diag);
+[[nodiscard]] int revoked_install(bool always, Diag *diag);
 
 /* Is etcd due for a restart, because a machine's key may have been revoked since it started? */
 bool revoked_restart_is_due(void);
@@ -70,7 +70,8 @@ typedef enum MemberTask {
 /* May the task be done to the member on `machine` now? Returns 0, or -EAGAIN with the reason. With
  * fewer than three members, a restart or defragmentation pauses the store. That is accepted, except for
  * a TASK_RESTART with two members, which waits for a third. */
-int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task, Diag *diag);
+[[nodiscard]] int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task,
+                                   Diag *diag);
 
 /* The first removed member, other than `self`, that is yet to be taken out; or NULL. Borrowed. */
 const ClusterMember *rules_next_to_take_out(const ClusterRecord *cluster, const char *self);

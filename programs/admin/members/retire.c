@@ -12,7 +12,9 @@
 #include "programs/admin/members/private.h"
 #include "programs/admin/pki/machine.h"
 
-enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };
+constexpr uint64_t FIRST_ASK_US = 3 * US_PER_S;
+constexpr uint64_t ASK_INTERVAL_US = 30 * US_PER_S;
+constexpr uint64_t ASK_US = 3 * US_PER_S;
 enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
 
 /* Is this machine missing from etcd's own list of members? A machine that joins again appears there

@@ -11,16 +11,16 @@
 #include "programs/admin/members/private.h"
 
 enum {
-        /* Longer than any task takes. Each member measures this time with its own clock. */
-        LOCK_EXPIRY_US = 180 * US_PER_S,
-        RETURN_US = 60 * US_PER_S,
-        TAKE_OUT_US = 15 * US_PER_S,
         POLL_MS = 250,
         /* If a restart has paused the store, let machines renew their leases before the next one. */
         SETTLE_MS = 5000,
         MIB = 1024 * 1024,
         QUOTA_MAX_BYTES = 64,
 };
+/* Longer than any task takes. Each member measures this time with its own clock. */
+constexpr uint64_t LOCK_EXPIRY_US = 180 * US_PER_S;
+constexpr uint64_t RETURN_US = 60 * US_PER_S;
+constexpr uint64_t TAKE_OUT_US = 15 * US_PER_S;
 
 /* etcd's quota in bytes. fleet-etcd.service writes this file at each start. */
 #define QUOTA_PATH "/run/fleet-etcd/quota"
@@ -54,10 +54,9 @@ static bool lock_has_expired(const Keeper *keeper, const ClusterRecord *record) 
                 env_system_us() - keeper->lock_since_us >= LOCK_EXPIRY_US);
 }
 
-static int lock_release(ClusterRecord *record, void *userdata, Diag *diag) {
+static int lock_release(ClusterRecord *record, void *userdata, Diag *) {
         const Keeper *keeper = userdata;
 
-        (void)diag;
         if (record->busy &&
             (streq(record->busy, keeper->machine) || lock_has_expired(keeper, record)))
                 free_text(TAKE(record->busy));
@@ -100,8 +99,7 @@ static int run_locked(Keeper *keeper, const char *machine, MemberTask task, Task
 
 /* ---- taking a member out */
 
-static int forget(ClusterRecord *record, void *userdata, Diag *diag) {
-        (void)diag;
+static int forget(ClusterRecord *record, void *userdata, Diag *) {
         if (strlist_has(&record->removed, userdata))
                 cluster_record_delete_member(record, userdata);
         return 0;
@@ -184,10 +182,9 @@ static int await_return(const Keeper *keeper, Diag *diag) {
                         "this member has not caught up again; see: journalctl -u " ETCD_UNIT);
 }
 
-static int restart(Keeper *keeper, const char *machine, Diag *diag) {
+static int restart(Keeper *keeper, const char *, Diag *diag) {
         int r;
 
-        (void)machine;
         if (!revoked_restart_is_due())
                 return 0;
         (void)fputs("Restarting " ETCD_UNIT ", to close the connections of removed machines\n",
@@ -216,11 +213,10 @@ static int restart_if_due(Keeper *keeper, Diag *diag) {
 
 /* ---- defragmenting */
 
-static int defragment(Keeper *keeper, const char *machine, Diag *diag) {
+static int defragment(Keeper *keeper, const char *, Diag *diag) {
         AdminStatus after;
         int r = admin_defragment(own_url(keeper), diag);
 
-        (void)machine;
         r = r ?: admin_status(own_url(keeper), &after, diag);
         if (r == 0)
                 (void)fprintf(stderr,

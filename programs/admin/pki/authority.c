@@ -10,7 +10,8 @@
 #include "lib/pki/key.h"
 #include "programs/admin/pki/machine.h"
 
-enum { BOOT_US = 300 * US_PER_S, HOSTS_MAX = 3 * MACHINE_ADDRESSES_MAX };
+enum { HOSTS_MAX = 3 * MACHINE_ADDRESSES_MAX };
+constexpr uint64_t BOOT_US = 300 * US_PER_S;
 
 static const StateFile key_files[] = {
         [PKI_MACHINE] = STATE_AUTHORITY_MACHINES, [PKI_PERSON] = STATE_AUTHORITY_PEOPLE

@@ -30,16 +30,16 @@ bool authority_is_here(void);
 
 /* Make the authorities unless they exist, and change their settings. -EINVAL for a bad host or
  * lifetime. */
-int authority_create(const AuthoritySettings *changes, Diag *diag);
+[[nodiscard]] int authority_create(const AuthoritySettings *changes, Diag *diag);
 
 /* Make a new authority for the peer port of the replicated store. */
-int authority_create_peers(Diag *diag);
+[[nodiscard]] int authority_create_peers(Diag *diag);
 
 /* Change the settings of the authorities, and leave their keys alone. */
-int authority_configure(const AuthoritySettings *changes, Diag *diag);
+[[nodiscard]] int authority_configure(const AuthoritySettings *changes, Diag *diag);
 
 /* Read the keys, certificates and settings of the authorities. */
-int authority_load(Authority *ret_authority, Diag *diag);
+[[nodiscard]] int authority_load(Authority *ret_authority, Diag *diag);
 
 /* Free the members; zeroed afterwards. */
 void authority_done(Authority *authority);
@@ -48,15 +48,15 @@ void authority_done(Authority *authority);
  * It names the hosts in the settings, `address` (may be NULL), the interfaces' addresses and the
  * loopback. It expires no earlier than the current one, since the clock may be behind. A member of the
  * replicated store also gets a certificate for the peer port. `ret_certificate` may be NULL. */
-int authority_certify_self(const char *machine_id, const char *address,
-                           PkiCertificate *ret_certificate, Diag *diag);
+[[nodiscard]] int authority_certify_self(const char *machine_id, const char *address,
+                                         PkiCertificate *ret_certificate, Diag *diag);
 
 /* Like authority_certify_self(), after the lifetime was changed: the expiry may move earlier. */
-int authority_apply_lifetime(const char *machine_id, const char *address,
-                             PkiCertificate *ret_certificate, Diag *diag);
+[[nodiscard]] int authority_apply_lifetime(const char *machine_id, const char *address,
+                                           PkiCertificate *ret_certificate, Diag *diag);
 
 /* Like authority_certify_self(), but with a new key. The machine must have a certificate. */
-int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag);
+[[nodiscard]] int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag);
 
 /* ---- a member of the replicated store (peers.c; docs/guides/replicated.md) */
 
@@ -73,20 +73,20 @@ bool peer_is_behind_nat(void);
 #define PEER_NAT_LINE "FLEET_BEHIND_NAT=true\n" /* marks a member behind NAT in etcd.env */
 
 /* Sign and install the certificate for the peer port, if this machine has that authority. */
-int peer_certify(const PkiSubject *subject, Diag *diag);
+[[nodiscard]] int peer_certify(const PkiSubject *subject, Diag *diag);
 
 /* Add the keys of all authorities to a reply. */
-int peer_send_keys(const Authority *authority, PkiMessage *reply, Diag *diag);
+[[nodiscard]] int peer_send_keys(const Authority *authority, PkiMessage *reply, Diag *diag);
 
 /* Install the authorities' keys from a reply. Nothing is written unless the reply has all of them. */
-int peer_receive_keys(const PkiMessage *reply, Diag *diag);
+[[nodiscard]] int peer_receive_keys(const PkiMessage *reply, Diag *diag);
 
 /* Take MAJOR.MINOR from the start of a version. Returns whether it has that form. */
 bool peer_version_parse(const char *text, char ret_version[static PEER_VERSION_BYTES]);
 
 /* The version of the installed etcd. -ENOENT if there is none. */
-int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
+[[nodiscard]] int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
 
 /* Check that a member that answers runs the same MAJOR.MINOR of etcd as `joining`; during an upgrade
  * etcd admits both versions in use. Returns -EKEYREJECTED if none does, -EAGAIN if none answers. */
-int peer_version_check(const char *joining, const Quorum *quorum, Diag *diag);
+[[nodiscard]] int peer_version_check(const char *joining, const Quorum *quorum, Diag *diag);

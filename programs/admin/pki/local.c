@@ -12,7 +12,11 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/unix-socket.h"
 
-enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250, ATTEMPTS_MAX = 16 };
+enum {
+        RETRY_MS = 250,
+        ATTEMPTS_MAX = 16,
+};
+constexpr uint64_t CALL_US = 60 * US_PER_S;
 
 /* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
 static int converse(const char *socket_path, const char *method, const char *path, const char *json,

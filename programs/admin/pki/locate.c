@@ -10,7 +10,7 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/pki/machine.h"
 
-enum { ATTEMPT_US = 3 * US_PER_S };
+constexpr uint64_t ATTEMPT_US = 3 * US_PER_S;
 
 int command_locate(int argc, char **argv, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, told = { 0 };

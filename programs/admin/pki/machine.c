@@ -15,7 +15,7 @@
 #include "programs/admin/pki/authority.h"
 
 /* Short enough for several attempts between renewal and expiry, even with the shortest lifetime. */
-enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
+constexpr uint64_t RENEW_ATTEMPT_US = 10 * US_PER_S;
 
 /* Is this a temporary IPv6 address, which is replaced every day for privacy? getifaddrs(3) does not
  * say, so look in /proc (proc(5)). */

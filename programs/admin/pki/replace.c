@@ -16,7 +16,7 @@
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 
-enum { STORE_US = 30 * US_PER_S };
+constexpr uint64_t STORE_US = 30 * US_PER_S;
 
 static const char usage[] =
         "Usage: fleetd replace-authorities [--finish [--force]]\n"

@@ -23,11 +23,12 @@ enum {
         LISTEN_FD = 3, /* sd_listen_fds(3) */
         CLIENTS_MAX = 256,
         ACCEPTS_MAX = 16, /* per poll(), so that a flood leaves time for the other clients */
-        CLIENT_US = 15 * US_PER_S,
-        IDLE_US = (GUESSES_PERIOD_S + 1) * US_PER_S, /* exiting sooner would reset the counts */
         TURN_MS = 1000,
         ACCEPT_PAUSE_MS = 100,
 };
+constexpr uint64_t CLIENT_US = 15 * US_PER_S;
+constexpr uint64_t IDLE_US = (GUESSES_PERIOD_S + 1) *
+                             US_PER_S; /* exiting sooner would reset the counts */
 
 typedef struct Client {
         PkiChannel *channel; /* owned; NULL once it is to be removed */
@@ -186,17 +187,15 @@ static void turn(Server *server) {
 }
 
 /* journald reads the priority from the start of a line (sd-daemon(3)). */
-static void log_with_prefix(int priority, const LogSubject *subject, const char *text) {
-        (void)subject;
+static void log_with_prefix(int priority, const LogSubject *, const char *text) {
         (void)fprintf(stderr, "<%d>%s\n", priority, text);
 }
 
-int command_serve(int argc, char **argv, Diag *diag) {
+int command_serve(int argc, char **, Diag *diag) {
         _cleanup_(freep) Server *server = calloc(1, sizeof(*server));
         socklen_t size = sizeof(int);
         int is_listening = 0;
 
-        (void)argv;
         if (!server)
                 return -ENOMEM;
         (void)getsockopt(LISTEN_FD, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &size);

@@ -15,11 +15,11 @@
 #include "programs/admin/pki/machine.h"
 
 enum {
-        DAEMON_TIMEOUT_US = 8 * US_PER_S, /* shorter than a client's own timeout */
         JSON_MAX_BYTES = 16 * 1024,
         CONFIG_TEXT_MAX_BYTES = 1024 * 1024,
         REFUSALS_LOGGED_MAX = 20, /* per minute */
 };
+constexpr uint64_t DAEMON_TIMEOUT_US = 8 * US_PER_S; /* shorter than a client's own timeout */
 
 /* What is known about the machine on which this authority runs. */
 typedef struct Own {
@@ -305,7 +305,7 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         if (r == 0)
                 return;
         if (r == -ENOMEM)
-                (void)diag_set(&diag, r, "out of memory");
+                diag_set(&diag, r, "out of memory");
         pki_message_done(reply);
         if (r == -EKEYREVOKED)
                 code = PKI_CODE_REVOKED;

@@ -37,8 +37,8 @@ typedef struct Issuer {
 
 /* Read a request from a client that has proved that it holds the key of the certificate `peer`. Returns
  * 0, -ENOMEM, or -EKEYREJECTED with a message for the client. Always call applicant_done(). */
-int applicant_read(Applicant *ret_applicant, const PkiMessage *request, const char *peer,
-                   const Issuer *issuer, Diag *diag);
+[[nodiscard]] int applicant_read(Applicant *ret_applicant, const PkiMessage *request,
+                                 const char *peer, const Issuer *issuer, Diag *diag);
 
 /* Free the members. */
 void applicant_done(Applicant *applicant);

@@ -114,7 +114,7 @@ static int take_key(Contents *contents, const char *fingerprint, const KeyRecord
 }
 
 /* Notes what a record says about the cluster. An unreadable one is skipped here, but still restored. */
-static int take_record(const BackupEntry *entry, void *userdata, Diag *diag) {
+static int take_record(const BackupEntry *entry, void *userdata, Diag *) {
         _cleanup_(machine_record_done) MachineRecord machine = { 0 };
         _cleanup_(key_record_done) KeyRecord key = { 0 };
         _cleanup_(lock_record_done) LockRecord lock = { 0 };
@@ -125,7 +125,6 @@ static int take_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         Contents *contents = userdata;
         int r = 0;
 
-        (void)diag;
         contents->has_secrets |= kind == RECORD_SECRET;
         if (kind == RECORD_MACHINE)
                 r = machine_record_decode(value, n, &machine, NULL)

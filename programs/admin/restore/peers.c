@@ -15,12 +15,12 @@
 #include "lib/pki/sign.h"
 
 enum {
-        CONNECT_US = 2500 * US_PER_MS, /* long enough for TCP to resend a lost SYN */
-        ANSWER_US = 10 * US_PER_S,     /* systemd may have to start the authority */
         POLL_MS = 100,
         ROUND_MAX = 512, /* each call takes a descriptor */
         REPLY_MAX_BYTES = 4096,
 };
+constexpr uint64_t CONNECT_US = 2500 * US_PER_MS; /* long enough for TCP to resend a lost SYN */
+constexpr uint64_t ANSWER_US = 10 * US_PER_S;     /* systemd may have to start the authority */
 
 typedef enum CallState {
         CALL_OVER,

@@ -41,7 +41,7 @@ void peers_add(Peers *peers, const char *host, uint16_t port);
 /* Ask all peers, for a few seconds per 512 at most, and warn of those that were left out. `pin` is the
  * fingerprint of the machines' authority; if it is NULL, only connect, without asking for the epoch.
  * Returns 0 or -ENOMEM. */
-int peers_ask(Peers *peers, const char *pin);
+[[nodiscard]] int peers_ask(Peers *peers, const char *pin);
 
 /* The peer with the highest epoch, or NULL if none has reported one. */
 const Peer *peers_latest(const Peers *peers);

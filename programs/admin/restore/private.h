@@ -54,17 +54,18 @@ typedef struct Contents {
 void contents_done(Contents *contents);
 
 /* Read the head and the records of a backup. */
-int contents_read(Contents *contents, const char *path, Diag *diag);
+[[nodiscard]] int contents_read(Contents *contents, const char *path, Diag *diag);
 
 /* Decrypt the authorities' files in the backup at `path`, which need not be the one being restored. */
-int contents_read_files(Contents *contents, const char *path, Diag *diag);
+[[nodiscard]] int contents_read_files(Contents *contents, const char *path, Diag *diag);
 
 /* Add a machine to contents->machines, from its record machine/ID. Returns 0 or -ENOMEM. */
-int contents_add_member(Contents *contents, const char *id, const MachineRecord *record);
+[[nodiscard]] int contents_add_member(Contents *contents, const char *id,
+                                      const MachineRecord *record);
 
 /* Note a machine that is known to have belonged to the cluster after the backup. Returns 0 or
  * -ENOMEM. */
-int contents_add_later(Contents *contents, const char *id, const char *hostname);
+[[nodiscard]] int contents_add_later(Contents *contents, const char *id, const char *hostname);
 
 /* After a restore on the machine `self`, must `machine` run `fleetd follow`, or else be removed? */
 bool contents_awaits(const FormerMachine *machine, const char *self);
@@ -78,7 +79,7 @@ typedef struct Staging {
 } Staging;
 
 /* Make the file of a built-in store from the backup that was read. */
-int contents_stage(Contents *contents, const Staging *staging, Diag *diag);
+[[nodiscard]] int contents_stage(Contents *contents, const Staging *staging, Diag *diag);
 
 /* ---- former.c: looks for a store of the cluster that still answers, before a restore */
 
@@ -92,8 +93,8 @@ typedef struct Former {
 /* Look for the old store, and refuse unless forced if it answers or was restored elsewhere. Its members
  * are added to `contents`. `pin` is the fingerprint of the cluster's authority, or ""; `own_pin` is
  * that of the authority that this machine trusts. */
-int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
-                const char *own_pin, Diag *diag);
+[[nodiscard]] int former_find(Former *former, const Setup *setup, Contents *contents,
+                              const char *pin, const char *own_pin, Diag *diag);
 
 /* Does this machine's fleetd use a store that has records? */
 bool former_answers_here(const Setup *setup);
@@ -103,13 +104,13 @@ bool former_answers_here(const Setup *setup);
 const char *former_find_original(const Setup *setup, const Contents *contents);
 
 /* If former_find() has reached a store on another machine, close it, naming this machine instead. */
-int former_close(Former *former, Setup *setup, Diag *diag);
+[[nodiscard]] int former_close(Former *former, Setup *setup, Diag *diag);
 
 /* Free the members. */
 void former_done(Former *former);
 
 /* Read the epoch of a store, and whether it is closed. `*ret_epoch` is 0 if it has none. */
-int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag);
+[[nodiscard]] int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag);
 
 /* After former_read(), close the store permanently, because the store at `host` has replaced it. */
-int former_replace(BlockingStore *store, const char *host, Diag *diag);
+[[nodiscard]] int former_replace(BlockingStore *store, const char *host, Diag *diag);

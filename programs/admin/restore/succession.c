@@ -15,10 +15,9 @@
 #include "programs/admin/restore/peers.h"
 #include "programs/admin/restore/private.h"
 
-enum {
-        NETWORK_US = 5 * US_PER_S, /* how long to retry while no machine answers, as after a boot */
-        PAUSE_MS = 500,
-};
+enum { PAUSE_MS = 500 };
+constexpr uint64_t NETWORK_US =
+        5 * US_PER_S; /* how long to retry while no machine answers, as after a boot */
 
 typedef struct Search {
         StrList own; /* addresses of this machine */
@@ -142,12 +141,11 @@ static int conclude(const Search *search, const ClusterRecord *cluster, Diag *di
         return r > 0 ? SUCCESSION_EXIT_CLOSED : SUCCESSION_EXIT_UNSURE;
 }
 
-int command_succession(int argc, char **argv, Diag *diag) {
+int command_succession(int argc, char **, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         Search search = { 0 };
         int r;
 
-        (void)argv;
         if (argc > 1)
                 return diag_set(diag, -EINVAL, "Usage: fleet-admin succession");
 

@@ -21,7 +21,7 @@
 #include "programs/admin/restore/peers.h"
 #include "programs/admin/state/facts.h"
 
-enum { STORE_WAIT_US = 5 * US_PER_S };
+constexpr uint64_t STORE_WAIT_US = 5 * US_PER_S;
 
 bool state_original_answers(void) {
         _cleanup_(strlist_done) StrList hosts = { 0 };

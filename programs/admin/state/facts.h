@@ -39,11 +39,11 @@ void state_look_for_original(void);
 
 /* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. The caller
  * must then sign nothing, and make no backup. */
-int state_check_authority(const char *machine, Diag *diag);
+[[nodiscard]] int state_check_authority(const char *machine, Diag *diag);
 
 /* Returns 0, or -ENOTUNIQ with cause and remedy if the facts, which are only those about clones, keep
  * this machine out. */
-int state_check_clone(const StateFacts *facts, Diag *diag);
+[[nodiscard]] int state_check_clone(const StateFacts *facts, Diag *diag);
 
 /* Renew this machine's certificate: here if it has the authorities, or else as machine_renew() does. */
-int state_renew(const char *machine, const char *address, Diag *diag);
+[[nodiscard]] int state_renew(const char *machine, const char *address, Diag *diag);

@@ -19,28 +19,28 @@ typedef struct Restic {
 /* restic.c */
 
 /* Get the secret. Call restic_close() in any case. */
-int restic_begin(Restic *restic, Job *job, Diag *diag);
+[[nodiscard]] int restic_begin(Restic *restic, Job *job, Diag *diag);
 void restic_close(Restic *restic);
 
 /* restic_begin(), check that the repository answers, and add it to the job's news. With `creates`,
  * make it if there is none, unless it is a folder in which the cluster has had one. */
-int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
+[[nodiscard]] int restic_open(Restic *restic, Job *job, bool creates, Diag *diag);
 
 /* Is the job the oldest of the running backups? Returns 1, 0 or a negative errno. */
-int restic_is_oldest(const Job *job, Diag *diag);
+[[nodiscard]] int restic_is_oldest(const Job *job, Diag *diag);
 
 /* A run of this command of restic, without a cache, to which the caller adds words. */
 Run restic_command(const Restic *restic, const char *command);
 
 /* Pass on the result of a run. If restic has failed, the message is its own, without the secret, and
  * the run's `status` is a ResticCause. */
-int restic_explain(const Restic *restic, Run *run, int result, Diag *diag);
+[[nodiscard]] int restic_explain(const Restic *restic, Run *run, int result, Diag *diag);
 
 /* Do a run that takes no time unless something is wrong, and explain its result. */
-int restic_ask(const Restic *restic, Run *run, Diag *diag);
+[[nodiscard]] int restic_ask(const Restic *restic, Run *run, Diag *diag);
 
 /* Append the IDs of the repository's "locks", "snapshots" or "index" files. */
-int restic_list(const Restic *restic, const char *kind, StrList *ids, Diag *diag);
+[[nodiscard]] int restic_list(const Restic *restic, const char *kind, StrList *ids, Diag *diag);
 
 /* locks.c */
 
@@ -49,7 +49,8 @@ typedef int (*ResticAttempt)(Job *job, Run *run, Diag *diag);
 
 /* Do a run that takes a lock, with the cache. Returns -EBUSY if the locks of others are still in its
  * way after `wait_s`, and -ENOLCK if it may have lost its own. `attempt` may be NULL. */
-int locks_run(const Restic *restic, Run *run, ResticAttempt attempt, uint64_t wait_s, Diag *diag);
+[[nodiscard]] int locks_run(const Restic *restic, Run *run, ResticAttempt attempt, uint64_t wait_s,
+                            Diag *diag);
 
 /* Remove the locks that this job has left when it was killed, if the repository answers. */
 void locks_tidy(Job *job);
@@ -63,7 +64,8 @@ void proof_fail(const Job *job, const char *snapshot, const char *why);
 /* records.c */
 
 /* Replace what this record says of its backups. Fails if a backup of it has ended since it was read. */
-int records_store_backup(const DataRecord *data, const DataBackup *backup, Diag *diag);
+[[nodiscard]] int records_store_backup(const DataRecord *data, const DataBackup *backup,
+                                       Diag *diag);
 
 /* Have no record show a backup or a check that belongs to another repository than this open one. */
 void records_drop_foreign(const Restic *restic);
@@ -74,7 +76,7 @@ void records_drop_foreign(const Restic *restic);
 extern const char cache_flag[];
 
 /* Begin to use it. Returns a descriptor for cache_close(), or -1 if its disk has no room. */
-int cache_open(void);
+[[nodiscard]] int cache_open(void);
 
 /* Has its disk still room? */
 bool cache_has_room(void);
@@ -84,7 +86,7 @@ void cache_close(int fd, bool is_suspect);
 
 /* dump.c: a ResticAttempt that feeds restic with what the unit's BackupCommand= prints. If the command
  * fails or prints nothing, there is no snapshot. */
-int dump_run(Job *job, Run *backup, Diag *diag);
+[[nodiscard]] int dump_run(Job *job, Run *backup, Diag *diag);
 
 /* End the command of a job that was killed, if it has one. */
 void dump_tidy(const char *id);

@@ -37,20 +37,15 @@ typedef struct Crowd {
 
 static Crowd crowd;
 
-static int on_accept(Wire *wire, int fd) {
-        (void)wire;
+static int on_accept(Wire *, int fd) {
         crowd.n_attempts++;
         return server_accept(&crowd.server, fd);
 }
 
-static void on_fault(Wire *wire, const char *what, unsigned connection) {
-        (void)wire;
-        (void)what;
-        (void)connection;
+static void on_fault(Wire *, const char *, unsigned) {
 }
 
-static void on_report(StoreWatch *watch, const StoreWatchReport *report) {
-        (void)watch;
+static void on_report(StoreWatch *, const StoreWatchReport *report) {
         ck_abort_msg("a watch reports something of kind %d", report->kind);
 }
 
@@ -118,8 +113,7 @@ static void set_up(size_t n_endpoints) {
         crowd.n_attempts = 0;
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)userdata;
+static void on_closed(Store *store, void *) {
         store_free(store);
 }
 

@@ -22,9 +22,7 @@ static void on_crash(int signal_number) {
 }
 
 /* What the parts log belongs to the trace. */
-static void on_log(int priority, const LogSubject *subject, const char *text) {
-        (void)priority;
-        (void)subject;
+static void on_log(int, const LogSubject *, const char *text) {
         story_say(&story, "        %s", text);
 }
 

@@ -122,10 +122,9 @@ static void client_configure(Client *client) {
                 abort();
 }
 
-static void client_on_closed(Store *store, void *userdata) {
+static void client_on_closed(Store *, void *userdata) {
         Client *client = userdata;
 
-        (void)store;
         if (client->is_closed)
                 story_break(client->story, "client %u was closed twice", client->number);
         client->is_closed = true;

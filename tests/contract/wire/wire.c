@@ -451,9 +451,8 @@ int __wrap_stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList
                               uint64_t timeout_us, StreamFn fn, void *userdata);
 
 int __wrap_stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList *addresses,
-                              uint64_t timeout_us, StreamFn fn, void *userdata) {
+                              uint64_t, StreamFn fn, void *userdata) {
         (void)addresses; /* they all lead to the same server */
-        (void)timeout_us;
         return stream_from_fd(ret_stream, loop, wire_connect(the_wire), fn, userdata);
 }
 

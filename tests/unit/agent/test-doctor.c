@@ -24,8 +24,7 @@ static int64_t fill(ReportRecord *ret_report, void *userdata) {
         return f->lease;
 }
 
-static int measure(Usages *ret_usages, void *userdata) {
-        (void)ret_usages;
+static int measure(Usages *, void *userdata) {
         ((Fixture *)userdata)->n_measures++;
         return 0;
 }

@@ -117,9 +117,7 @@ START_TEST(test_needed_unit_never_gets_its_file) {
 }
 END_TEST
 
-static void on_moved(RegistryWrite *write, int status, int64_t revision) {
-        (void)write;
-        (void)revision;
+static void on_moved(RegistryWrite *, int status, int64_t) {
         ck_assert_int_eq(status, 0);
 }
 

@@ -27,9 +27,7 @@ static void on_granted(StoreRequest *request, int status, const StoreReply *repl
         container_of(request, Fixture, grant)->run.lease = reply->lease;
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        (void)write;
-        (void)revision;
+static void on_written(RegistryWrite *, int status, int64_t) {
         ck_assert_int_eq(status, 0);
 }
 

@@ -22,9 +22,7 @@ static bool says_wiped;
 static unsigned n_troubles; /* log lines about failing to get a lease */
 static unsigned n_relieved; /* log lines about getting one again */
 
-static void sink(int priority, const LogSubject *subject, const char *text) {
-        (void)priority;
-        (void)subject;
+static void sink(int, const LogSubject *, const char *text) {
         says_wiped |= strstr(text, "etcd was emptied or restored") != NULL;
         n_troubles += strstr(text, "Cannot get or renew a lease") != NULL;
         n_relieved += strstr(text, "The lease is held and renewed again") != NULL;
@@ -502,10 +500,9 @@ END_TEST
 static int answered;     /* status of the last request... */
 static bool says_closed; /* ...and whether its body says that the store is closed */
 
-static void on_answer(int status, const Buf *body, void *userdata) {
+static void on_answer(int status, const Buf *body, void *) {
         static const char words[] = "the store is closed: its records are being moved";
 
-        (void)userdata;
         answered = status;
         says_closed = body && body->n_bytes > 0 &&
                       memmem(body->data, body->n_bytes, words, strlen(words));

@@ -22,8 +22,7 @@ typedef struct Case {
 
 static unsigned n_reboots;
 
-static int count_reboot(Host *host) {
-        (void)host;
+static int count_reboot(Host *) {
         n_reboots++;
         return 0;
 }

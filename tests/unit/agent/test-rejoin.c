@@ -124,10 +124,9 @@ END_TEST
 
 static char log_text[8192];
 
-static void keep_log(int priority, const LogSubject *subject, const char *text) {
+static void keep_log(int priority, const LogSubject *, const char *text) {
         size_t n = strlen(log_text);
 
-        (void)subject;
         if (priority <= LOG_ERR)
                 (void)snprintf(log_text + n, sizeof(log_text) - n, "%s\n", text);
 }

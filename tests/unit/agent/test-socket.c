@@ -15,10 +15,9 @@ static const char old_socket[] = "[Socket]\nListenStream=1\n",
 static char changes[64];
 
 /* Notes what comes up (upper case) or goes down: s for the socket, v for its service. */
-static void on_change(const char *unit, bool is_up, void *userdata) {
+static void on_change(const char *unit, bool is_up, void *) {
         const char *letters = streq(unit, name) ? "vV" : "sS";
 
-        (void)userdata;
         ck_assert_uint_lt(strlen(changes), sizeof(changes) - 1);
         changes[strlen(changes)] = letters[is_up];
 }

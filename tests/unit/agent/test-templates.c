@@ -28,9 +28,7 @@ static void unschedule(Sim *sim, const char *name) {
         rig_run_ms(&sim->rig, STEP_MS);
 }
 
-static void expect_alert(const char *name, bool is_up, void *userdata) {
-        (void)name;
-        (void)is_up;
+static void expect_alert(const char *, bool, void *userdata) {
         ck_assert_str_eq(text_of(userdata, alert), old_text);
 }
 

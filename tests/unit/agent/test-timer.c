@@ -290,8 +290,7 @@ END_TEST
 
 #define PINNED "MachineID=00000000000000000000000000000000\n"
 
-static void stay(bool is_away) {
-        (void)is_away;
+static void stay(bool) {
 }
 
 static void cut(bool is_away) {

@@ -14,9 +14,7 @@ static const char name[] = "a.service";
 static Sim sim;
 static unsigned n_runs;
 
-static void on_run(const char *unit, bool has_ended, void *userdata) {
-        (void)unit;
-        (void)userdata;
+static void on_run(const char *, bool has_ended, void *) {
         n_runs += !has_ended;
 }
 

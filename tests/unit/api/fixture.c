@@ -62,8 +62,7 @@ static void on_api_closed(void *userdata) {
         ((Fixture *)userdata)->is_api_closed = true;
 }
 
-static void on_store_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_store_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 

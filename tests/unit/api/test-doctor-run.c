@@ -166,9 +166,7 @@ START_TEST(test_store_falls_silent) {
 }
 END_TEST
 
-static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_granted(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 

@@ -12,9 +12,7 @@ static const char ask[] = "GET /fleet/v1/memory HTTP/1.1\r\nHost: x\r\n\r\n";
 
 enum { LEASE = 0xa0 }; /* of machine 0; those of the others follow */
 
-static void on_stored(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_stored(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 

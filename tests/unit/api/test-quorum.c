@@ -36,8 +36,7 @@ static void on_members_due(LoopDeferred *deferred) {
                              &(StoreReply){ .members = etcd.members, .n_members = etcd.n_members });
 }
 
-static int ask_members(Store *store, StoreRequest *request, uint64_t timeout_us) {
-        (void)timeout_us;
+static int ask_members(Store *store, StoreRequest *request, uint64_t) {
         request->completion.fn = on_members_due;
         loop_defer(store->loop, &request->completion);
         return 0;
@@ -245,9 +244,7 @@ START_TEST(test_a_write_that_fills_the_store_may_have_been_made) {
 }
 END_TEST
 
-static void on_stored(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_stored(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 

@@ -18,10 +18,9 @@
 
 static const char *first_key; /* NULL = the machine has none */
 
-static int run_cipher(const CipherJob *job, const char *keyring, CipherResult *result) {
+static int run_cipher(const CipherJob *job, const char *, CipherResult *result) {
         uint8_t value[64];
 
-        (void)keyring;
         if (!first_key)
                 return diag_set(&result->why, -ENOKEY, "no key");
         (void)snprintf(result->key, sizeof(result->key), "%s", first_key);

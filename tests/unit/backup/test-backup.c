@@ -30,10 +30,7 @@ static void begin(void) {
         (void)snprintf(path, sizeof(path), "%s/file", directory);
 }
 
-static int remove_one(const char *name, const struct stat *st, int kind, struct FTW *where) {
-        (void)st;
-        (void)kind;
-        (void)where;
+static int remove_one(const char *name, const struct stat *, int, struct FTW *) {
         return remove(name);
 }
 
@@ -42,11 +39,10 @@ static void end(void) {
 }
 
 /* `userdata` points to the next of some pages; "gone" is the status 410. */
-static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
+static int get_page(const char *query, Buf *page, void *userdata, Diag *) {
         const char *const **next = userdata;
         const char *text = *(*next)++;
 
-        (void)diag;
         ck_assert(!*query || streq(query, "?nextPageToken=9-ab"));
         buf_clear(page);
         return streq(text, "gone") ? -ESTALE : buf_append_string(page, text);
@@ -63,8 +59,7 @@ static void make_plain(const char *to) {
         ck_assert_int_eq(make(to, (const char *[]){ HEAD UNIT NEXT, REST }, true, &head), 0);
 }
 
-static int collect(const BackupEntry *entry, void *userdata, Diag *diag) {
-        (void)diag;
+static int collect(const BackupEntry *entry, void *userdata, Diag *) {
         return backup_entry_encode(entry, userdata);
 }
 
@@ -224,8 +219,7 @@ START_TEST(test_generations_of_backups) {
 }
 END_TEST
 
-static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
-        (void)userdata;
+static int add_authority(BackupWriter *writer, void *, Diag *diag) {
         return backup_authority_write(writer, diag);
 }
 

@@ -7,11 +7,10 @@
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
-static int fill(void *context) {
+static int fill(void *) {
         _cleanup_(freep) uint64_t *items = NULL;
         size_t n_items = 0;
 
-        (void)context;
         for (uint64_t i = 1; i <= 1000; i++) {
                 uint64_t *item = ARRAY_INSERT(items, n_items, n_items / 2);
 

@@ -100,11 +100,10 @@ START_TEST(test_append_fd) {
 }
 END_TEST
 
-static int run_all(void *context) {
+static int run_all(void *) {
         _cleanup_(buf_done) Buf buf = buf_make(10000);
         int r;
 
-        (void)context;
         r = buf_append_string(&buf, "abc");
         for (int i = 0; r == 0 && i < 100; i++) {
                 r = buf_printf(&buf, "%08d", i);

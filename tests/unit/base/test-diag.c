@@ -22,7 +22,7 @@ END_TEST
 START_TEST(test_wrap) {
         Diag diag = { 0 };
 
-        (void)diag_set(&diag, -EINVAL, "no such key");
+        diag_set(&diag, -EINVAL, "no such key");
         ck_assert_int_eq(diag_wrap(&diag, -EINVAL, "line %d", 3), -EINVAL);
         ck_assert_int_eq(diag_wrap(&diag, -EBADMSG, "file"), -EBADMSG);
         ck_assert_str_eq(diag.message, "file: line 3: no such key");
@@ -44,12 +44,12 @@ START_TEST(test_long_text_is_cut) {
         memset(text, 'x', sizeof(text) - 1);
         text[sizeof(text) - 1] = '\0';
 
-        (void)diag_set(&diag, -EINVAL, "%s", text);
+        diag_set(&diag, -EINVAL, "%s", text);
         ck_assert_uint_eq(strlen(diag.message), sizeof(diag.message) - 1);
-        (void)diag_wrap(&diag, -EINVAL, "front");
+        diag_wrap(&diag, -EINVAL, "front");
         ck_assert_uint_eq(strlen(diag.message), sizeof(diag.message) - 1);
         ck_assert_int_eq(strncmp(diag.message, "front: xxx", 10), 0);
-        (void)diag_wrap(&diag, -EINVAL, "%s", text);
+        diag_wrap(&diag, -EINVAL, "%s", text);
         ck_assert_uint_eq(strlen(diag.message), sizeof(diag.message) - 1);
 }
 END_TEST

@@ -53,11 +53,10 @@ START_TEST(test_strlist_remove) {
 }
 END_TEST
 
-static int run_add(void *context) {
+static int run_add(void *) {
         _cleanup_(strlist_done) StrList list = { 0 };
         int r = 0;
 
-        (void)context;
         for (size_t i = 0; r == 0 && i < 3; i++) {
                 r = strlist_add(&list, "abc");
                 fault_assert(list.n_items == (r == 0 ? i + 1 : i));

@@ -186,8 +186,7 @@ static void on_listed(StoreRequest *request, int status, const StoreReply *reply
         }
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 

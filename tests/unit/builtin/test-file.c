@@ -62,8 +62,7 @@ static void opened_begin(Opened *opened) {
         opened_begin_with(opened, &options);
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         *(bool *)userdata = true;
 }
 
@@ -377,11 +376,10 @@ static char *path_with(const char *suffix) {
         return path;
 }
 
-static bool has_clock_passed_log(const Opened *opened) {
+static bool has_clock_passed_log(const Opened *) {
         struct timespec now;
         struct stat st;
 
-        (void)opened;
         ck_assert_int_eq(stat(path_with("-wal"), &st), 0);
         ck_assert_int_eq(clock_gettime(CLOCK_REALTIME_COARSE, &now), 0);
         return now.tv_sec > st.st_mtim.tv_sec ||

@@ -118,27 +118,24 @@ START_TEST(test_commands) {
 }
 END_TEST
 
-static void on_finding(const char *what, void *userdata) {
-        (void)userdata;
+static void on_finding(const char *what, void *) {
         ck_abort_msg("%s", what);
 }
 
 /* Opening, checking, copying and restoring end with -ENOMEM and leave the file unchanged. */
-static int open_and_close(const char *copy) {
+static int open_and_close(const char *) {
         SqliteFile *opened;
         int r = engine->open(&opened, file.path, NULL);
 
-        (void)copy;
         if (r == 0)
                 engine->close(opened);
         return r;
 }
 
-static int check_file(const char *copy) {
+static int check_file(const char *) {
         SqliteSummary summary;
         int r = engine->check(file.path, on_finding, NULL, &summary, NULL);
 
-        (void)copy;
         return r == 1 ? 0 : r;
 }
 
@@ -183,10 +180,9 @@ typedef struct Asked {
         bool is_done;
 } Asked;
 
-static void on_done(SqliteRequest *request, int status, SqliteReply *reply) {
+static void on_done(SqliteRequest *request, int status, SqliteReply *) {
         Asked *asked = container_of(request, Asked, request);
 
-        (void)reply;
         asked->status = status;
         asked->is_done = true;
 }

@@ -18,8 +18,7 @@ typedef struct Reader {
         bool is_synced;
 } Reader;
 
-static void on_record(RegistryFollow *follow, const Record *record) {
-        (void)record;
+static void on_record(RegistryFollow *follow, const Record *) {
         ((Reader *)long_list_owner(follow))->n_records++;
 }
 

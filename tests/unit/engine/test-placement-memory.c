@@ -16,7 +16,7 @@
 static const JobState L = JOB_STATE_LAUNCHED;
 
 /* One record of each kind, and units with every rule. */
-static int apply_all(void *context) {
+static int apply_all(void *) {
         static const char text[] = "[X-Fleet]\nMachineOf=b.service\nReplaces=c.service\n";
         static const char other[] = "[X-Fleet]\nConflicts=d*\nMachineMetadata=k=v\n";
         static const char global[] = "[X-Fleet]\nGlobal=true\n";
@@ -52,7 +52,6 @@ static int apply_all(void *context) {
         Cluster cluster;
         int r = 0;
 
-        (void)context;
         records[0].machine.metadata = (Metadata){ entries, 1 };
         records[2].metadata = (Metadata){ entries, ELEMENTSOF(entries) };
         cluster_init(&cluster, 1);

@@ -153,9 +153,7 @@ START_TEST(test_five_thousand_missing_machines) {
 }
 END_TEST
 
-static void on_stored(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_stored(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 

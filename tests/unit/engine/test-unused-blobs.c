@@ -136,13 +136,10 @@ START_TEST(test_a_release_keeps_its_contents) {
 }
 END_TEST
 
-static void on_record(RegistryFollow *follow, const Record *record) {
-        (void)follow;
-        (void)record;
+static void on_record(RegistryFollow *, const Record *) {
 }
 
-static void on_synced(RegistryFollow *follow) {
-        (void)follow;
+static void on_synced(RegistryFollow *) {
 }
 
 /* A scan that waits when the term ends leaves nothing behind for the next one. */

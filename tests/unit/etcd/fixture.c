@@ -125,8 +125,7 @@ void set_up(Fixture *f, const char *username) {
         strlist_done(&endpoints);
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         ((Fixture *)userdata)->is_closed = true;
 }
 

@@ -63,13 +63,11 @@ static void say(Take *take, const char *word) {
         (void)buf_printf(take->out, " %s", word);
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)detail;
+static void on_connection(StoreListener *listener, bool is_connected, const char *) {
         say(container_of(listener, Take, listener), is_connected ? "up" : "down");
 }
 
-static void on_trouble(StoreListener *listener, const char *why) {
-        (void)why;
+static void on_trouble(StoreListener *listener, const char *) {
         say(container_of(listener, Take, listener), "trouble");
 }
 

@@ -144,9 +144,7 @@ static void count_trouble(StoreListener *listener, const char *why) {
         container_of(listener, Log, listener)->n_troubles++;
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)listener;
-        (void)is_connected;
+static void on_connection(StoreListener *, bool, const char *detail) {
         ck_assert_ptr_nonnull(strstr(detail, "http://127.0.0.1:"));
 }
 

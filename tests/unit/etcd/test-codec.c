@@ -328,12 +328,11 @@ static int decode_one_status(void *context) {
         return r;
 }
 
-static int encode_nested(void *context) {
+static int encode_nested(void *) {
         GrpcCall call = { 0 };
         StoreOp ops[300];
         int r;
 
-        (void)context;
         for (size_t i = 0; i < ELEMENTSOF(ops); i++)
                 ops[i] = (StoreOp){ .kind = STORE_OP_PUT, .key = store_bytes("k") };
         r = etcd_encode_txn(&call, &(StoreTxn){ .ops = ops, .n_ops = ELEMENTSOF(ops) });

@@ -5,14 +5,11 @@
 
 /* A wrong user name or password. */
 
-static void on_trouble(StoreListener *listener, const char *why) {
-        (void)listener;
+static void on_trouble(StoreListener *, const char *why) {
         ck_assert_ptr_nonnull(strstr(why, "refuses the user name \"u\" or the password"));
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)listener;
-        (void)detail;
+static void on_connection(StoreListener *, bool is_connected, const char *) {
         ck_assert_msg(is_connected, "it was never connected before");
 }
 

@@ -87,13 +87,11 @@ START_TEST(test_learner_refuses_a_login) {
 }
 END_TEST
 
-static void on_trouble(StoreListener *listener, const char *why) {
-        (void)listener;
+static void on_trouble(StoreListener *, const char *why) {
         ck_abort_msg("%s", why);
 }
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)listener;
+static void on_connection(StoreListener *, bool is_connected, const char *detail) {
         ck_assert_msg(is_connected, "%s", detail);
 }
 

@@ -25,7 +25,7 @@ typedef struct Survey {
 } Survey;
 
 static void on_peer_request(FakeServer *server, int32_t stream, const char *path,
-                            const GrpcMessage *message, void *userdata) {
+                            const GrpcMessage *, void *userdata) {
         Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
         Etcd__Header header = ETCD__HEADER__INIT;
         const Peer *peer = userdata;
@@ -33,7 +33,6 @@ static void on_peer_request(FakeServer *server, int32_t stream, const char *path
         char version[] = "3.5.16";
         uint8_t bytes[64];
 
-        (void)message;
         if (peer->manner == SILENT || (peer->manner == BEHIND && is_read))
                 return;
         header.member_id = peer->manner == SUCCESSOR ? 99 : (uint64_t)peer->manner + 1;

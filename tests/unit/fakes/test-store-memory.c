@@ -22,10 +22,9 @@ typedef struct Round {
         bool is_done;
 } Round;
 
-static void on_done(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_done(StoreRequest *request, int status, const StoreReply *) {
         Round *round = container_of(request, Round, request);
 
-        (void)reply;
         round->status = status;
         round->is_done = true;
 }
@@ -112,10 +111,9 @@ static int use_range(Round *round) {
                             store_range(round->store, &round->request, &range, US_PER_S, on_done));
 }
 
-static void check_unchanged(Round *round, bool failed) {
+static void check_unchanged(Round *round, bool) {
         StoreBytes value;
 
-        (void)failed;
         ck_assert(memory_store_read(round->memory, "old", &value));
         ck_assert_int_eq(memory_store_revision(round->memory), 2);
 }

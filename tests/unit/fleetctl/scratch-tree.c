@@ -50,10 +50,7 @@ void scratch_enter(const ScratchEntry *entries) {
                 make_entry(entries);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *ftw) {
-        (void)status;
-        (void)type;
-        (void)ftw;
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 

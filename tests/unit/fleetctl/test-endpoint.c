@@ -83,9 +83,7 @@ END_TEST
 
 static char logged[256];
 
-static void keep_line(int priority, const LogSubject *subject, const char *text) {
-        (void)priority;
-        (void)subject;
+static void keep_line(int, const LogSubject *, const char *text) {
         (void)snprintf(logged, sizeof(logged), "%s", text);
 }
 

@@ -205,10 +205,7 @@ static const Reply resumed[] = {
 static const Reply *replies;
 static size_t n_replies;
 
-static int read_events(Client *client, const EventsQuery *query, ClientListener *listener,
-                       Diag *diag) {
-        (void)client;
-        (void)diag;
+static int read_events(Client *, const EventsQuery *query, ClientListener *listener, Diag *) {
         ck_assert_int_eq(query->after, replies[n_replies].after);
         ck_assert(query->lists == (query->after == 0));
         for (size_t i = 0; i < ELEMENTSOF(replies->events) && replies[n_replies].events[i].kind;
@@ -245,14 +242,12 @@ END_TEST
 
 static unsigned n_shown;
 
-static int show(Feed *feed, Event *event) {
-        (void)feed;
+static int show(Feed *, Event *event) {
         n_shown += !event->is_listed;
         return 0;
 }
 
-static int go_on(Feed *feed) {
-        (void)feed;
+static int go_on(Feed *) {
         return 0;
 }
 

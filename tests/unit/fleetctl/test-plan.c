@@ -35,10 +35,9 @@ static int fill_unit(const Row *row, Unit *unit) {
         return unit_file_add(unit->options, "Service", "ExecStart", row->exec);
 }
 
-static int fake_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+static int fake_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *) {
         FakeClient *fake = container_of(client, FakeClient, client);
 
-        (void)diag;
         fake->n_gets++;
         for (size_t i = 0; i < names->n_items; i++)
                 for (const Row *row = fake->rows; row->name; row++)

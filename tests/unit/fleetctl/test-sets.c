@@ -19,10 +19,9 @@ typedef struct Server {
         char request[256]; /* the last one */
 } Server;
 
-static int answer(Client *client, HttpRequest *request, Diag *diag) {
+static int answer(Client *client, HttpRequest *request, Diag *) {
         Server *server = container_of(client, Server, client);
 
-        (void)diag;
         (void)snprintf(server->request, sizeof(server->request), "%s %s %.*s", request->method,
                        request->path, (int)request->n_body_bytes, request->body ?: "");
         request->status = server->status;

@@ -9,8 +9,7 @@
 #include "tests/unit/fault.h"
 
 /* A row is an array of two texts. */
-static void append_context(Cell *cell, const void *row) {
-        (void)row;
+static void append_context(Cell *cell, const void *) {
         cell_append(cell, cell->context);
 }
 

@@ -99,9 +99,7 @@ static const char *draw(void) {
 #define assert_shown(text)  ck_assert_msg(strstr(draw(), text), "no %s in:\n%s", text, screen)
 #define assert_hidden(text) ck_assert_msg(!strstr(draw(), text), "%s in:\n%s", text, screen)
 
-static int answer(Client *client, HttpRequest *http, Diag *diag) {
-        (void)client;
-        (void)diag;
+static int answer(Client *, HttpRequest *http, Diag *) {
         http->reply = buf_make(1024);
         http->status = streq(http->method, "GET") ? 200 : 204;
         if (http->status == 200)
@@ -325,17 +323,16 @@ END_TEST
 static const char *failing_route, *updates, *data;
 static unsigned n_requests;
 
-static int give_container(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+static int give_container(Client *, const StrList *names, Unit *ret_units, Diag *diag) {
         static const char text[] = "[Container]\nImage=r.test/shop:1.4\nVolume=data.volume:/d\n";
 
-        (void)client;
         return streq(names->items[0], "web@.container")
                        ? unit_file_parse(text, strlen(text), &ret_units->options, diag)
                        : 0;
 }
 
 /* The set shop has web, and a release that was interrupted. */
-static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
+static int answer_about_shop(Client *, HttpRequest *http, Diag *) {
         const char *const bodies[][2] = {
                 { "data", data ?: "{}" },
                 { "services", "{'services':[{'name':'a.service'},{'name':'b.service'},"
@@ -353,8 +350,6 @@ static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
                   "{'event':'gone','revision':1,'atMs':4102444800000,'machineID':'8','hostname':'fir','change':'left'}]}" },
         };
 
-        (void)client;
-        (void)diag;
         n_requests++;
         http->reply = buf_make(1024);
         http->status = failing_route && strstr(http->path, failing_route) ? 503 : 200;

@@ -38,24 +38,18 @@ static void settle(void) {
                 run_ms(MOMENT_MS / 10);
 }
 
-static void on_answer(Table *table, TableName *name) {
-        (void)table;
-        (void)name;
+static void on_answer(Table *, TableName *) {
 }
 
-static void on_unneeded(void *userdata) {
-        (void)userdata;
+static void on_unneeded(void *) {
         f.answers = answers_free(f.answers);
 }
 
-static bool is_down(const char *machine, const char *unit, void *userdata) {
-        (void)unit;
-        (void)userdata;
+static bool is_down(const char *machine, const char *, void *) {
         return streq_optional(machine, f.down_machine);
 }
 
-static void on_saved(void *userdata) {
-        (void)userdata;
+static void on_saved(void *) {
         f.n_saves++;
 }
 
@@ -73,10 +67,7 @@ static void start_resolver(void) {
                 answers_resume(f.answers);
 }
 
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *walk) {
-        (void)status;
-        (void)type;
-        (void)walk;
+static int remove_one(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 
@@ -126,9 +117,7 @@ static void tear_down(void) {
         ck_assert_int_eq(nftw(f.root, remove_one, 4, FTW_DEPTH), 0);
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        (void)write;
-        (void)revision;
+static void on_written(RegistryWrite *, int status, int64_t) {
         ck_assert_int_eq(status, 0);
 }
 
@@ -143,8 +132,7 @@ static void put(const Record *record) {
         registry_write_clear(&write);
 }
 
-static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
+static void on_granted(StoreRequest *, int status, const StoreReply *reply) {
         ck_assert_int_eq(status, 0);
         f.granted = reply->lease;
 }
@@ -464,7 +452,7 @@ static int boot(bool is_resolver_first) {
                 start_resolver();
         r = saved_unpack(f.answered, copy.data ?: "");
         start_daemon(false);
-        run_ms(2 * (uint64_t)ANSWERS_LINGER_US / US_PER_MS);
+        run_ms(2 * ANSWERS_LINGER_US / US_PER_MS);
         if (!is_resolver_first)
                 start_resolver();
         return r;

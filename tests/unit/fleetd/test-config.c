@@ -624,13 +624,12 @@ START_TEST(test_sample_is_the_defaults) {
 }
 END_TEST
 
-static int load_all(void *context) {
+static int load_all(void *) {
         static char ttl[] = "FLEET_AGENT_TTL=3s", watches[] = "FLEET_DISABLE_WATCHES=1";
         char *const environment[] = { ttl, watches, NULL };
         _cleanup_(config_done) Config config = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
 
-        (void)context;
         return config_load(&config, path, environment, &notices, NULL);
 }
 

@@ -76,10 +76,9 @@ START_TEST(test_bad_machine_ids) {
 }
 END_TEST
 
-static int read_once(void *context) {
+static int read_once(void *) {
         _cleanup_(identity_done) Identity identity = { 0 };
 
-        (void)context;
         return identity_read(&identity, "", NULL);
 }
 

@@ -19,13 +19,10 @@ typedef struct Target {
         char last[128]; /* line */
 } Target;
 
-static bool take(int priority, const LogSubject *subject, const char *text, uint64_t until_us,
-                 void *userdata) {
+static bool take(int, const LogSubject *, const char *text, uint64_t until_us, void *userdata) {
         Target *target = userdata;
         const uint64_t taken_us = target->env.now_us + target->line_us;
 
-        (void)priority;
-        (void)subject;
         if (taken_us > until_us && target->line_us > 0) {
                 if (until_us > target->env.now_us)
                         target->env.now_us = until_us;

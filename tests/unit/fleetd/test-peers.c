@@ -9,10 +9,7 @@
 
 /* The test sends nothing: the linker routes connect(2) here. */
 int __wrap_connect(int fd, const struct sockaddr *address, socklen_t size);
-int __wrap_connect(int fd, const struct sockaddr *address, socklen_t size) {
-        (void)fd;
-        (void)address;
-        (void)size;
+int __wrap_connect(int, const struct sockaddr *, socklen_t) {
         errno = ECONNREFUSED;
         return -1;
 }

@@ -62,10 +62,9 @@ START_TEST(test_unwritable) {
 }
 END_TEST
 
-static int open_once(void *context) {
+static int open_once(void *) {
         _cleanup_(runtime_done) Runtime runtime = { .lock_fd = -1 };
 
-        (void)context;
         return runtime_open(&runtime, root, NULL);
 }
 

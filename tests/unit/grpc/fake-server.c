@@ -102,13 +102,12 @@ static int fake_on_begin(nghttp2_session *session, const nghttp2_frame *frame, v
 }
 
 static int fake_on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-                          size_t n_name, const uint8_t *value, size_t n_value, uint8_t flags,
+                          size_t n_name, const uint8_t *value, size_t n_value, uint8_t,
                           void *userdata) {
         FakeServer *server = userdata;
         FakeStream *stream = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
         size_t i = server->n_headers++;
 
-        (void)flags;
         ck_assert_uint_lt(i, FAKE_HEADERS_MAX);
         (void)snprintf(server->names[i], sizeof server->names[i], "%.*s", (int)n_name, name);
         (void)snprintf(server->values[i], sizeof server->values[i], "%.*s", (int)n_value, value);
@@ -117,21 +116,18 @@ static int fake_on_header(nghttp2_session *session, const nghttp2_frame *frame, 
         return 0;
 }
 
-static int fake_on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *bytes,
-                        size_t n_bytes, void *userdata) {
+static int fake_on_data(nghttp2_session *session, uint8_t, int32_t id, const uint8_t *bytes,
+                        size_t n_bytes, void *) {
         FakeStream *stream = nghttp2_session_get_stream_user_data(session, id);
 
-        (void)flags;
-        (void)userdata;
         if (stream)
                 ck_assert_int_eq(grpc_frame_reader_feed(&stream->reader, bytes, n_bytes), 0);
         return 0;
 }
 
-static int fake_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *userdata) {
+static int fake_on_frame(nghttp2_session *, const nghttp2_frame *frame, void *userdata) {
         FakeServer *server = userdata;
 
-        (void)session;
         server->n_pings += frame->hd.type == NGHTTP2_PING;
         server->n_resets += frame->hd.type == NGHTTP2_RST_STREAM;
         return 0;
@@ -144,12 +140,9 @@ static void fake_stream_free(FakeStream *stream) {
         free(stream);
 }
 
-static int fake_on_close(nghttp2_session *session, int32_t id, uint32_t error_code,
-                         void *userdata) {
+static int fake_on_close(nghttp2_session *session, int32_t id, uint32_t, void *) {
         FakeStream *stream = nghttp2_session_get_stream_user_data(session, id);
 
-        (void)error_code;
-        (void)userdata;
         if (stream)
                 fake_stream_free(stream);
         return 0;
@@ -165,13 +158,11 @@ static nghttp2_nv fake_header(const char *name, const char *value) {
 }
 
 static ssize_t fake_on_read(nghttp2_session *session, int32_t id, uint8_t *target, size_t n_room,
-                            uint32_t *flags, nghttp2_data_source *source, void *userdata) {
+                            uint32_t *flags, nghttp2_data_source *, void *) {
         FakeStream *stream = nghttp2_session_get_stream_user_data(session, id);
         size_t n_left = stream->output.n_bytes - stream->n_sent_bytes;
         size_t n = n_left < n_room ? n_left : n_room;
 
-        (void)source;
-        (void)userdata;
         if (n > 0)
                 memcpy(target, stream->output.data + stream->n_sent_bytes, n);
         stream->n_sent_bytes += n;

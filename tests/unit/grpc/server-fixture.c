@@ -53,10 +53,9 @@ static void on_finished(GrpcServerCall *call, void *service) {
         f->n_finished++;
 }
 
-static void on_drained(GrpcServerCall *call, void *service) {
+static void on_drained(GrpcServerCall *, void *service) {
         ServerFixture *f = service;
 
-        (void)call;
         f->is_drained = true;
         f->n_drained++;
 }

@@ -40,12 +40,10 @@ typedef struct Fixture {
         int32_t streams[8]; /* of the requests */
 } Fixture;
 
-static void on_request(FakeServer *server, int32_t stream, const char *path,
-                       const GrpcMessage *message, void *userdata) {
+static void on_request(FakeServer *, int32_t stream, const char *path, const GrpcMessage *,
+                       void *userdata) {
         Fixture *f = userdata;
 
-        (void)server;
-        (void)message;
         ck_assert_str_eq(path, "/test.Test/Call");
         f->streams[f->n_requests++] = stream;
         f->has_request = true;

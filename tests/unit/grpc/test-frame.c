@@ -71,11 +71,10 @@ START_TEST(test_frame_refused) {
 }
 END_TEST
 
-static int feed_one(void *context) {
+static int feed_one(void *) {
         GrpcFrameReader reader = { 0 };
         int r = grpc_frame_reader_feed(&reader, (const uint8_t *)"\0\0\0\0\1x", 6);
 
-        (void)context;
         grpc_frame_reader_done(&reader);
         return r;
 }

@@ -62,10 +62,9 @@ static void without_folder(char text[static 512], const char *from) {
         text[n] = '\0';
 }
 
-static void on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
+static void on_lost(GrpcChannel *, const char *reason, void *userdata) {
         Pair *p = userdata;
 
-        (void)channel;
         p->is_lost = true;
         without_folder(p->reason, reason);
 }
@@ -245,8 +244,7 @@ END_TEST
 static char warning[512];
 static unsigned n_warnings;
 
-static void on_log(int priority, const LogSubject *subject, const char *text) {
-        (void)subject;
+static void on_log(int priority, const LogSubject *, const char *text) {
         if (priority != LOG_WARNING)
                 return;
         without_folder(warning, text);

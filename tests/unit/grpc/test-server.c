@@ -53,9 +53,7 @@ static void on_ended(GrpcCall *grpc, const GrpcStatus *status) {
 
 static const GrpcCallVtable call_vtable = { .message = on_message, .ended = on_ended };
 
-static void on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
-        (void)channel;
-        (void)reason;
+static void on_lost(GrpcChannel *, const char *, void *userdata) {
         ((Client *)userdata)->is_lost = true;
 }
 

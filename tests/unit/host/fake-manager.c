@@ -35,10 +35,9 @@ static FakeUnit *read_unit(FakeSystemd *systemd, sd_bus_message *call) {
 
 /* Unit files */
 
-static int link_check(FakeSystemd *systemd, const char *path) {
+static int link_check(FakeSystemd *, const char *path) {
         _cleanup_(freep) char *text = fake_file_read(path);
 
-        (void)systemd;
         return !text || fake_text_says(text, "RefuseLink=yes") ? -EINVAL : 0;
 }
 
@@ -445,10 +444,9 @@ static void do_start_barrier(FakeSystemd *systemd, sd_bus_message *call) {
                                      name, "done"));
 }
 
-static void do_kill_barrier(FakeSystemd *systemd, sd_bus_message *call) {
+static void do_kill_barrier(FakeSystemd *, sd_bus_message *call) {
         const char *name;
 
-        (void)systemd;
         ck_assert_int_gt(sd_bus_message_read(call, "s", &name), 0);
         ck_assert(begins_with(name, "fleet-barrier-"));
 }

@@ -33,10 +33,9 @@ static void write_down(FakeSystemd *systemd, sd_bus_message *call) {
         ck_assert_int_ge(sd_bus_message_rewind(call, true), 0);
 }
 
-static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret_error) {
+static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *) {
         FakeSystemd *systemd = userdata;
 
-        (void)ret_error;
         if (!sd_bus_message_is_method_call(message, NULL, NULL))
                 return 0;
 
@@ -59,8 +58,7 @@ static void drop_connection(FakeSystemd *systemd) {
         systemd->bus = sd_bus_close_unref(systemd->bus);
 }
 
-static void on_lost(BusGlue *glue, int error) {
-        (void)error;
+static void on_lost(BusGlue *glue, int) {
         drop_connection(container_of(glue, FakeSystemd, glue));
 }
 

@@ -205,10 +205,7 @@ void harness_stop(Harness *harness) {
         harness->host = host_free(harness->host);
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where) {
-        (void)st;
-        (void)kind;
-        (void)where;
+static int remove_one(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 

@@ -26,20 +26,18 @@ typedef struct Pair {
         bool detaches_on_reply;
 } Pair;
 
-static int on_call(sd_bus_message *message, void *userdata, sd_bus_error *ret_error) {
+static int on_call(sd_bus_message *message, void *userdata, sd_bus_error *) {
         Pair *pair = userdata;
 
-        (void)ret_error;
         if (!sd_bus_message_is_method_call(message, NULL, NULL))
                 return 0;
         pair->n_calls++;
         return pair->answers ? sd_bus_reply_method_return(message, "") : 1;
 }
 
-static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *) {
         Pair *pair = userdata;
 
-        (void)ret_error;
         if (sd_bus_message_is_method_error(reply, NULL))
                 pair->n_errors++;
         else
@@ -60,10 +58,9 @@ static void on_client_lost(BusGlue *glue, int error) {
         pair->client = sd_bus_close_unref(pair->client);
 }
 
-static void on_server_lost(BusGlue *glue, int error) {
+static void on_server_lost(BusGlue *glue, int) {
         Pair *pair = container_of(glue, Pair, server_glue);
 
-        (void)error;
         pair->server = sd_bus_close_unref(pair->server);
 }
 

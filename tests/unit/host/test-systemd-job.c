@@ -26,8 +26,7 @@ START_TEST(test_job_ends_before_reply) {
 }
 END_TEST
 
-static void on_conflict(HostRequest *request, const StrList *stopped) {
-        (void)request;
+static void on_conflict(HostRequest *, const StrList *stopped) {
         ck_abort_msg("%zu units are said to stop", stopped->n_items);
 }
 

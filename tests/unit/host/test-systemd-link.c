@@ -286,8 +286,7 @@ END_TEST
 
 static unsigned n_warnings;
 
-static void count_warnings(int priority, const LogSubject *subject, const char *text) {
-        (void)subject;
+static void count_warnings(int priority, const LogSubject *, const char *text) {
         n_warnings += priority == LOG_WARNING && strstr(text, "too early");
 }
 

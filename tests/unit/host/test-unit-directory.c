@@ -27,10 +27,7 @@ static void place_open(Place *place) {
         ck_assert_int_eq(unit_directory_init(&place->directory, place->path), 0);
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where) {
-        (void)st;
-        (void)kind;
-        (void)where;
+static int remove_one(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 

@@ -40,10 +40,7 @@ const char *test_certificates_make(const TestCertificate *certificates, size_t n
         return folder;
 }
 
-static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *ftw) {
-        (void)st;
-        (void)kind;
-        (void)ftw;
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *) {
         return remove(path);
 }
 

@@ -89,15 +89,12 @@ static void run_to_end(Fixture *f, void (*run)(int fd, void *userdata)) {
         ck_assert_uint_eq(f->n_ended, 1);
 }
 
-static void hang(int fd, void *userdata) {
-        (void)fd;
-        (void)userdata;
+static void hang(int, void *) {
         for (;;)
                 (void)pause();
 }
 
-static void answer_in_parts(int fd, void *userdata) {
-        (void)userdata;
+static void answer_in_parts(int fd, void *) {
         for (int i = 0; i < 3; i++) {
                 (void)!write(fd, "part", 4);
                 (void)poll(NULL, 0, 5);
@@ -114,10 +111,9 @@ START_TEST(test_answer_in_parts) {
 END_TEST
 
 /* Far more than the answer, or the pipe, has room for. */
-static void answer_too_much(int fd, void *userdata) {
+static void answer_too_much(int fd, void *) {
         char text[1000];
 
-        (void)userdata;
         memset(text, 'a', sizeof(text));
         for (int i = 0; i < 1000; i++)
                 (void)!write(fd, text, sizeof(text));
@@ -131,9 +127,7 @@ START_TEST(test_long_answer) {
 }
 END_TEST
 
-static void crash(int fd, void *userdata) {
-        (void)fd;
-        (void)userdata;
+static void crash(int, void *) {
         (void)raise(SIGKILL);
 }
 
@@ -146,12 +140,11 @@ START_TEST(test_crash) {
 END_TEST
 
 /* Writes the first thing that it has of its parent and should not have. */
-static void look_around(int fd, void *userdata) {
+static void look_around(int fd, void *) {
         struct sigaction action;
         sigset_t blocked;
         int death_signal = 0;
 
-        (void)userdata;
         (void)sigprocmask(SIG_SETMASK, NULL, &blocked);
         for (int i = 1; i < NSIG; i++)
                 if (sigaction(i, NULL, &action) == 0 &&
@@ -164,8 +157,7 @@ static void look_around(int fd, void *userdata) {
         (void)dprintf(fd, "death %d", death_signal);
 }
 
-static void on_signal(void *userdata) {
-        (void)userdata;
+static void on_signal(void *) {
 }
 
 START_TEST(test_has_nothing) {

@@ -18,8 +18,7 @@ static size_t n_value_bytes;
 static int status;
 static Cipher cipher = { .directory = directory, .module = CIPHER_MODULE };
 
-static void on_done(const CipherResult *result, void *userdata) {
-        (void)userdata;
+static void on_done(const CipherResult *result, void *) {
         status = result->status;
         ck_assert(status == 0 || *result->why.message);
         if (status == 0 && *result->data) {
@@ -28,8 +27,7 @@ static void on_done(const CipherResult *result, void *userdata) {
         }
 }
 
-static int compare(const void *bytes, size_t n_bytes, void *userdata, Diag *diag) {
-        (void)userdata;
+static int compare(const void *bytes, size_t n_bytes, void *, Diag *diag) {
         return n_bytes == n_value_bytes && memcmp(bytes, value, n_bytes) == 0
                        ? 0
                        : diag_set(diag, -EDOM, "another value");

@@ -691,11 +691,10 @@ START_TEST(test_signal) {
 }
 END_TEST
 
-static int make_and_free(void *context) {
+static int make_and_free(void *) {
         _cleanup_(loop_freep) Loop *loop = NULL;
         int r;
 
-        (void)context;
         r = loop_new(&loop, env_system());
         if (r < 0)
                 fault_assert(!loop);

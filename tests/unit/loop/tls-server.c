@@ -17,13 +17,11 @@
 
 enum { SAW_END = 0, SAW_NO_END = 3, CANNOT_SERVE = 4 };
 
-static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *n_out,
-                   const unsigned char *in, unsigned n_in, void *userdata) {
+static int on_alpn(SSL *, const unsigned char **out, unsigned char *n_out, const unsigned char *in,
+                   unsigned n_in, void *) {
         static const unsigned char h2[] = { 2, 'h', '2' };
         unsigned char *selected;
 
-        (void)ssl;
-        (void)userdata;
         if (SSL_select_next_proto(&selected, n_out, h2, sizeof(h2), in, n_in) !=
             OPENSSL_NPN_NEGOTIATED)
                 return SSL_TLSEXT_ERR_ALERT_FATAL;

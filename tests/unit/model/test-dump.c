@@ -89,10 +89,9 @@ START_TEST(test_too_long) {
 }
 END_TEST
 
-static int encode(void *context) {
+static int encode(void *) {
         _cleanup_(buf_done) Buf text = buf_make(MAX_BYTES);
 
-        (void)context;
         return dump_encode(&dump, &text);
 }
 

@@ -60,11 +60,10 @@ static int recode_verdict(const char *json, size_t n_bytes, Buf *out, Diag *diag
         return r < 0 ? r : version_verdict_encode(&verdict, out);
 }
 
-static int recode_error(const char *json, size_t n_bytes, Buf *out, Diag *diag) {
+static int recode_error(const char *json, size_t n_bytes, Buf *out, Diag *) {
         _cleanup_(freep) const char *message = NULL;
         int code, r = error_decode(json, n_bytes, &code, &message);
 
-        (void)diag;
         return r < 0 ? r : error_encode(code, message, out);
 }
 

@@ -168,13 +168,12 @@ START_TEST(test_satisfies) {
 }
 END_TEST
 
-static int run_all(void *context) {
+static int run_all(void *) {
         _cleanup_(metadata_done) Metadata a = { 0 };
         _cleanup_(metadata_done) Metadata merged = { 0 };
         _cleanup_(metadata_done) Metadata copy = { 0 };
         int r;
 
-        (void)context;
         r = metadata_parse("c=1,a=2,b=3,a=4", &a, NULL);
         if (r == 0)
                 r = metadata_merge(&a, &a, &merged);

@@ -46,11 +46,10 @@ START_TEST(test_restarts_limit) {
 }
 END_TEST
 
-static int run_copy(void *context) {
+static int run_copy(void *) {
         _cleanup_(restarts_done) Restarts restarts = { 0 }, copy = { 0 };
         int r;
 
-        (void)context;
         r = restarts_set(&restarts, "a", 1);
         if (r == 0)
                 r = restarts_set(&restarts, "b", 2);

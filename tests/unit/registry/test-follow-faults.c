@@ -102,9 +102,7 @@ static bool has_given_up(void *userdata) {
         return !has_asked(userdata);
 }
 
-static void on_other(RegistryRead *read, int status, const RegistryPage *page) {
-        (void)read;
-        (void)page;
+static void on_other(RegistryRead *, int status, const RegistryPage *) {
         ck_assert_int_eq(status, 0);
 }
 
@@ -318,9 +316,7 @@ START_TEST(test_long_list_far_behind_lists_its_short_keys) {
 }
 END_TEST
 
-static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_granted(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 
@@ -346,9 +342,7 @@ START_TEST(test_long_lease_lists_once_for_each_connection) {
 }
 END_TEST
 
-static void on_refused(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_refused(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_ne(status, 0);
 }
 
@@ -407,9 +401,7 @@ START_TEST(test_short_list_that_was_held_up_is_repeated_once) {
 }
 END_TEST
 
-static void on_other_answer(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
+static void on_other_answer(StoreRequest *, int status, const StoreReply *) {
         ck_assert_int_eq(status, 0);
 }
 

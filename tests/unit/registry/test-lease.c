@@ -63,10 +63,9 @@ typedef struct Asked {
         bool is_done;
 } Asked;
 
-static void on_asked(StoreRequest *request, int status, const StoreReply *reply) {
+static void on_asked(StoreRequest *request, int status, const StoreReply *) {
         Asked *asked = container_of(request, Asked, request);
 
-        (void)reply;
         asked->status = status;
         asked->is_done = true;
 }

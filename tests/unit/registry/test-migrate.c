@@ -32,8 +32,7 @@ static void set_up(Fixture *f) {
         }
 }
 
-static void on_closed(Store *store, void *userdata) {
-        (void)store;
+static void on_closed(Store *, void *userdata) {
         loop_exit(userdata, 0);
 }
 
@@ -272,9 +271,7 @@ START_TEST(test_breaking_off) {
 }
 END_TEST
 
-static void on_closing(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
-        (void)from;
-        (void)kv;
+static void on_closing(unsigned, const StoreKv *, bool is_deletion, void *userdata) {
         if (!is_deletion)
                 memory_store_set_full(userdata, true);
 }
@@ -314,11 +311,10 @@ typedef struct Meanwhile {
 } Meanwhile;
 
 /* Changes the source as soon as the first record has arrived in the target. */
-static void on_change(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_change(unsigned, const StoreKv *kv, bool is_deletion, void *userdata) {
         static const char first[] = "/fleet/file/aa";
         const Meanwhile *meanwhile = userdata;
 
-        (void)from;
         if (is_deletion || kv->key.n_bytes != strlen(first) ||
             memcmp(kv->key.data, first, strlen(first)) != 0)
                 return;
@@ -373,11 +369,9 @@ typedef struct Outage {
 } Outage;
 
 /* The store is in trouble from its first record on... */
-static void on_first_record(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_first_record(unsigned, const StoreKv *, bool is_deletion, void *userdata) {
         const Outage *outage = userdata;
 
-        (void)from;
-        (void)kv;
         if (!is_deletion && store_stats(outage->store).n_failed[STORE_KIND_TXN] == 0)
                 store_memory_set_faults(outage->store, &outage->faults);
 }
@@ -455,10 +449,9 @@ static void on_rival(LoopDeferred *deferred) {
         ck_assert_int_eq(memory_store_write(rival->f->memory[rival->side], rival->key, value), 0);
 }
 
-static void on_arrival(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+static void on_arrival(unsigned, const StoreKv *kv, bool is_deletion, void *userdata) {
         Rival *rival = userdata;
 
-        (void)from;
         if (!is_deletion && memmem(kv->key.data, kv->key.n_bytes, "file/aa", strlen("file/aa")))
                 loop_defer(rival->f->loop, &rival->write);
 }

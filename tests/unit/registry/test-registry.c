@@ -25,9 +25,7 @@ typedef struct Fixture {
         unsigned n_bad;
 } Fixture;
 
-static void on_bad(const char *key, const char *why, void *userdata) {
-        (void)key;
-        (void)why;
+static void on_bad(const char *, const char *, void *userdata) {
         ((Fixture *)userdata)->n_bad++;
 }
 

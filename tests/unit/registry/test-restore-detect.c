@@ -245,9 +245,7 @@ START_TEST(test_a_list_is_overtaken) {
 }
 END_TEST
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        (void)write;
-        (void)revision;
+static void on_written(RegistryWrite *, int status, int64_t) {
         ck_assert_int_eq(status, 0);
 }
 

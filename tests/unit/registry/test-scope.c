@@ -34,15 +34,13 @@ static void tear_down(Fixture *f) {
         rig_done(&f->rig);
 }
 
-static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
-        (void)page;
+static void on_read(RegistryRead *read, int status, const RegistryPage *) {
         container_of(read, Fixture, read)->read_status = status;
 }
 
-static void on_written(RegistryWrite *write, int status, int64_t revision) {
+static void on_written(RegistryWrite *write, int status, int64_t) {
         Fixture *f = container_of(write, Fixture, write);
 
-        (void)revision;
         ck_assert_uint_eq(f->n_closed, 0);
         f->write_status = status;
 }

@@ -129,8 +129,7 @@ static uint64_t rest_ms(Fixture *f) {
                US_PER_MS;
 }
 
-static void on_nothing(LoopTimer *timer) {
-        (void)timer;
+static void on_nothing(LoopTimer *) {
 }
 
 static void grant(Fixture *f, int64_t ttl_s) {

@@ -19,17 +19,11 @@ typedef struct Puppet {
         unsigned n_stops;
 } Puppet;
 
-static int puppet_range(Store *store, StoreRequest *request, const StoreRange *range,
-                        uint64_t timeout_us) {
-        (void)request;
-        (void)range;
-        (void)timeout_us;
+static int puppet_range(Store *store, StoreRequest *, const StoreRange *, uint64_t) {
         return container_of(store, Puppet, store)->start_result;
 }
 
-static int puppet_watch_start(StoreWatch *watch, StoreBytes key, StoreBytes end) {
-        (void)key;
-        (void)end;
+static int puppet_watch_start(StoreWatch *watch, StoreBytes, StoreBytes) {
         return container_of(watch->store, Puppet, store)->start_result;
 }
 
@@ -131,10 +125,7 @@ START_TEST(test_ended_watch_is_off) {
 }
 END_TEST
 
-static void on_done(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)status;
-        (void)reply;
+static void on_done(StoreRequest *, int, const StoreReply *) {
         ck_abort_msg("a request that never started has ended");
 }
 

@@ -226,12 +226,11 @@ START_TEST(test_unit_file_parse_nothing) {
 }
 END_TEST
 
-static int run_parse(void *context) {
+static int run_parse(void *) {
         static const char text[] = "# c\n[Unit]\nA=b\n[S]\nC=d \\\n e\nF=x\\\n\nG=y\\ \n[T]\nH=\n";
         UnitFile *file = NULL;
         int r;
 
-        (void)context;
         r = unit_file_parse(text, strlen(text), &file, NULL);
         fault_assert((r == 0) == (file != NULL));
         unit_file_free(file);

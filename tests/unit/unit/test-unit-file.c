@@ -185,13 +185,12 @@ START_TEST(test_many_sections) {
 }
 END_TEST
 
-static int run_build(void *context) {
+static int run_build(void *) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         char hash[UNIT_HASH_BYTES] = "untouched";
         char section[] = "S0";
         int r;
 
-        (void)context;
         r = unit_file_new(&file);
         for (size_t i = 0; r == 0 && i < 5; i++) {
                 section[1] = (char)('0' + i % 2);

@@ -197,12 +197,11 @@ START_TEST(test_suffixes) {
 }
 END_TEST
 
-static int run_names(void *context) {
+static int run_names(void *) {
         _cleanup_(freep) char *name = NULL;
         _cleanup_(freep) char *template = NULL;
         int r;
 
-        (void)context;
         r = unit_name_mangle("foo", &name);
         if (r == 0)
                 r = unit_name_template("web@1.service", &template);

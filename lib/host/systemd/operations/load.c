@@ -429,8 +429,7 @@ void systemd_load_begin(SystemdOp *op) {
 
 /* Unloading */
 
-static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
-        (void)reply;
+static void on_failure_reset(SystemdOp *op, sd_bus_message *) {
         /* Ignore an error: systemd has already unloaded the unit by itself. */
         systemd_stage_add(op, SYSTEMD_STAGE_DISABLE, load_on_stage);
 }

@@ -22,7 +22,7 @@ static const char own_service[] = "fleet.service", leave_drop_in[] = "zz-fleet-l
  * After "stop", the manager's SystemState says whether the whole machine goes down. If this process is
  * not a service, or someone sent the signal by hand, there is no job. */
 
-enum { END_TIMEOUT_US = US_PER_S }; /* timeout of each call in that chain */
+constexpr uint64_t END_TIMEOUT_US = US_PER_S; /* timeout of each call in that chain */
 
 /* Asks for the next property of the chain. The path "/" means no object: the cause is unknown. */
 static void end_ask(HostSystemd *host, const char *path, const char *interface,
@@ -173,8 +173,7 @@ void systemd_unblock_stops(Host *base) {
                                         on_jobs);
 }
 
-static void on_ping(HostSystemd *host, sd_bus_message *reply) {
-        (void)reply;
+static void on_ping(HostSystemd *host, sd_bus_message *) {
         host->base.pinged_us = 0;
 }
 

@@ -93,11 +93,10 @@ static void prepare_end(SystemdOp *op, const char *result) {
                             result, systemd_helper_prefix, host_op_name(&op->base));
 }
 
-static void prepare_run(SystemdOp *op, const char *stop_result) {
+static void prepare_run(SystemdOp *op, const char *) {
         char path[PATH_MAX];
         int r;
 
-        (void)stop_result;
         (void)mkdir(systemd_of_op(op)->quadlet_directory, 0700);
         (void)mkdir(systemd_helper_path(op, "", path), 0700);
         (void)unlink(systemd_helper_path(op, generated_refusal, path));
@@ -134,10 +133,9 @@ static void remove_end(SystemdOp *op, const char *result) {
         host_op_end(&op->base, 0, NULL);
 }
 
-static void remove_run(SystemdOp *op, const char *stop_result) {
+static void remove_run(SystemdOp *op, const char *) {
         const HostSystemd *host = systemd_of_op(op);
 
-        (void)stop_result;
         /* A unit that was prepared but never loaded has attached files, too: remove them. */
         if (!host_entry_find(&host->base, host_op_name(&op->base)))
                 (void)attached_files_set(host->files_directory, host_op_name(&op->base), NULL);

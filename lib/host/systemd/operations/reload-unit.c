@@ -22,7 +22,7 @@
 #include "lib/unit/active-state.h"
 
 /* Delay before the result is read: `ExecReload=kill -HUP` succeeds even if it kills the service. */
-enum { SURVIVAL_US = 50 * US_PER_MS };
+constexpr uint64_t SURVIVAL_US = 50 * US_PER_MS;
 
 static const char mark_name[] = "fleet-reloading";
 

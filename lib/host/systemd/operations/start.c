@@ -111,8 +111,7 @@ static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *er
 
 /* The timer cannot fire while its stop is pending. An error is ignored: it means that the timer is not
  * running. */
-static void on_timer_stopping(SystemdOp *op, sd_bus_message *reply) {
-        (void)reply;
+static void on_timer_stopping(SystemdOp *op, sd_bus_message *) {
         systemd_renew(op, start_job, on_reloaded);
 }
 
@@ -149,9 +148,7 @@ static void start(SystemdOp *op) {
                 systemd_slices_renew(op, start_job);
 }
 
-static void on_ordered(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
-        (void)id;
-        (void)error;
+static void on_ordered(SystemdOp *op, SystemdStageId, const sd_bus_error *) {
         start(op);
 }
 

@@ -81,8 +81,7 @@ static void on_job(SystemdOp *op, const char *result) {
                 host_op_end(&op->base, 0, NULL);
 }
 
-static void on_restart_ended(SystemdOp *op, const char *result) {
-        (void)result;
+static void on_restart_ended(SystemdOp *op, const char *) {
         op->stops_by_restart = false;
         systemd_job_credit_return(systemd_of_op(op), op);
         systemd_job_ask(op, on_job);

@@ -132,8 +132,8 @@ uint32_t data_id_next(uint32_t former, uint64_t random);
 bool data_ids_are_related(uint32_t a, uint32_t b);
 
 /* Append a copy to `left`, or to the list. Return 0 or -ENOMEM. */
-int data_record_add_left(DataRecord *record, const DataCopy *copy);
-int data_list_add(DataList *list, const DataRecord *record);
+[[nodiscard]] int data_record_add_left(DataRecord *record, const DataCopy *copy);
+[[nodiscard]] int data_list_add(DataList *list, const DataRecord *record);
 
 /* The copy that a unit returns to if its move is undone now, or NULL. Borrowed. */
 const DataCopy *data_record_way_back(const DataRecord *record);

@@ -184,10 +184,11 @@ const DataRecord *transfer_find_obstacle(const TransferRecord *record, const Dat
 
 /* Make the record that a part's data has after the switch to `machine`. `former` is zeroed if it had
  * none. Returns 0 or -ENOMEM; the caller frees the zeroed `ret_record` in either case. */
-int transfer_switch_data(const TransferPart *part, const DataRecord *former, const char *machine,
-                         const char *hostname, DataRecord *ret_record);
+[[nodiscard]] int transfer_switch_data(const TransferPart *part, const DataRecord *former,
+                                       const char *machine, const char *hostname,
+                                       DataRecord *ret_record);
 
 /* Append a copy. Return 0 or -ENOMEM. */
-int transfer_add_part(TransferRecord *record, const TransferPart *part);
-int transfer_add_snapshot(TransferRecord *record, const DataSnapshot *snapshot);
-int transfer_list_add(TransferList *list, const TransferRecord *record);
+[[nodiscard]] int transfer_add_part(TransferRecord *record, const TransferPart *part);
+[[nodiscard]] int transfer_add_snapshot(TransferRecord *record, const DataSnapshot *snapshot);
+[[nodiscard]] int transfer_list_add(TransferList *list, const TransferRecord *record);
