@@ -56,6 +56,7 @@ agent = static_library('agent', [
     'restore/restore-time.c',
     'restore/saved-data.c',
     'units/announce.c',
+    'units/withdraw.c',
     'units/data-check.c',
     'units/data-use.c',
     'units/dependencies.c',

@@ -197,6 +197,7 @@ UnitState list_state_of(const Record *record) {
                 .is_stale = record->state.is_stale,
                 .is_stopped = record->state.is_stopped,
                 .is_unready = record->state.is_unready,
+                .has_closed_port = record->state.has_closed_port,
                 .stop_cause = record->state.stop_cause,
                 .excluded = record->state.excluded,
                 .data_warning = record->state.data_warning,

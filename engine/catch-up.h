@@ -10,8 +10,8 @@
 
 #include "engine/term.h"
 
-constexpr uint64_t CATCH_UP_FRESH_US =
-        US_PER_S; /* a list of at most this age needs no catching up */
+/* A list of at most this age needs no catching up. */
+constexpr uint64_t CATCH_UP_FRESH_US = US_PER_S;
 constexpr uint64_t CATCH_UP_MAX_US = 5 * US_PER_S;
 
 typedef struct CatchUp CatchUp;

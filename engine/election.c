@@ -32,8 +32,8 @@
 /* Candidates wait up to this long, and longer if they are many, so that most of them hear of
  * the winner before they write. */
 constexpr uint64_t ELECTION_SPREAD_US = 30 * US_PER_MS;
-constexpr uint64_t ELECTION_STANDBY_US =
-        US_PER_S; /* other candidates wait this much longer for a standby */
+/* Other candidates wait this much longer for a standby. */
+constexpr uint64_t ELECTION_STANDBY_US = US_PER_S;
 constexpr uint64_t ELECTION_RETRY_US = 600 * US_PER_MS; /* delay after the first failed attempt */
 
 static const RecordKey leader_key = { .kind = RECORD_LEADER };

@@ -19,8 +19,8 @@
 #include "lib/base/log.h"
 
 constexpr uint64_t ENGINE_RELIST_US = 600 * US_PER_S; /* read everything again */
-constexpr uint64_t ENGINE_REPAIR_US =
-        US_PER_S; /* delay before a list after others changed our records */
+/* Delay before a list after others changed our records. */
+constexpr uint64_t ENGINE_REPAIR_US = US_PER_S;
 constexpr uint64_t ENGINE_RETRY_US = 2 * US_PER_S; /* longest delay after the first failed commit */
 
 /* Stops planning until the next list is complete. */

@@ -28,8 +28,8 @@
 #include "lib/base/log.h"
 #include "lib/store/load.h"
 
-constexpr uint64_t ENGINE_GC_US =
-        60 * US_PER_S; /* interval of scans for unused files and lost machines */
+/* Interval of scans for unused files and lost machines. */
+constexpr uint64_t ENGINE_GC_US = 60 * US_PER_S;
 
 /* Commits */
 

@@ -31,8 +31,8 @@
 #include "lib/unit/unit-name.h"
 
 constexpr uint64_t BOOT_RETRY_US = US_PER_S;
-constexpr uint64_t BOOT_LEADER_US =
-        2 * US_PER_S; /* longest time that a shutdown waits for the leader */
+/* Longest time that a shutdown waits for the leader. */
+constexpr uint64_t BOOT_LEADER_US = 2 * US_PER_S;
 
 static const char start_prefix[] = "+"; /* of the names of links that record a start */
 

@@ -235,6 +235,7 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = text_digest(digest, &state->is_differing, state->is_differing);
         digest = text_digest(digest, &state->is_stopped, state->is_stopped);
         digest = digest_string(digest, state->is_unready ? "unready" : NULL);
+        digest = digest_string(digest, state->has_closed_port ? "closed" : NULL);
         digest = text_digest(digest, &state->stop_cause, sizeof(state->stop_cause));
         digest = text_digest(digest, &state->secrets.at_s, state->secrets.at_s > 0);
         digest = digest_string(digest, state->fell ? "fell" : NULL);

@@ -24,8 +24,8 @@
 #include "lib/host/host.h"
 #include "lib/unit/quadlet.h"
 
-constexpr uint64_t WORK_RECOVERED_US = 2 *
-                                       US_PER_S; /* a unit that stays up this long has recovered */
+/* A unit that stays up this long has recovered. */
+constexpr uint64_t WORK_RECOVERED_US = 2 * US_PER_S;
 
 /* After a successful step, the host may still show the unit's old state: back off, and give it time
  * to catch up. */

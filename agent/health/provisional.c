@@ -16,8 +16,8 @@
 #include "agent/feature-table.h"
 #include "lib/unit/active-state.h"
 
-constexpr uint64_t PING_WAIT_MIN_US =
-        2 * US_PER_MS; /* between polls for the answer; doubles each time */
+/* Between polls for the answer; doubles each time. */
+constexpr uint64_t PING_WAIT_MIN_US = 2 * US_PER_MS;
 constexpr uint64_t PING_WAIT_MAX_US = 500 * US_PER_MS;
 
 typedef struct AgentPeriod {

@@ -60,8 +60,8 @@ enum {
         STEADY_AFTER_RESTART_MS = 10 * 1000,
         STEADY_MAX_MS = 300 * 1000, /* two copies run meanwhile */
 };
-constexpr uint64_t CONFIRM_US =
-        US_PER_S; /* a slower read may have waited for the store to come back */
+/* A slower read may have waited for the store to come back. */
+constexpr uint64_t CONFIRM_US = US_PER_S;
 
 /* Where the leader has placed the unit. */
 typedef enum HandoverPlace {

@@ -10,8 +10,8 @@
 #include "agent/moves/wait.h"
 
 enum { ORPHAN_KEYS_MAX = 2 }; /* the keys that are followed for one copy */
-constexpr uint64_t ASSIGNMENT_WAIT_US =
-        30 * US_PER_S; /* time for a leader, even a new one, to write one */
+/* Time for a leader, even a new one, to write one. */
+constexpr uint64_t ASSIGNMENT_WAIT_US = 30 * US_PER_S;
 
 /* What the placement says about a copy on this machine. */
 typedef enum OrphanPlacement {

@@ -18,8 +18,8 @@
 #include "lib/unit/options/requirements.h"
 
 enum { FAILURES_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES };
-constexpr uint64_t TRIES_FAILED_US =
-        US_PER_S; /* a unit is also "failed" for a moment before each restart */
+/* A unit is also "failed" for a moment before each restart. */
+constexpr uint64_t TRIES_FAILED_US = US_PER_S;
 
 static const char given_up[] = "systemd gave it up on ";
 

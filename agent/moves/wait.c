@@ -12,8 +12,8 @@
 
 #include "agent/feature-table.h"
 
-constexpr uint64_t COPY_ABSENT_US =
-        US_PER_S; /* longer than an agent takes to report a unit it works on */
+/* Longer than an agent takes to report a unit it works on. */
+constexpr uint64_t COPY_ABSENT_US = US_PER_S;
 
 DEFINE_UNIT_OBJECT(wait, AgentWait, wait_feature)
 

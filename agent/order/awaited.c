@@ -26,8 +26,8 @@ enum {
         MACHINES_MAX = 32, /* machines of a global unit that are watched at a time */
         FOLLOWED_MAX = 1 + QUADLET_TWINS_MAX + 3 + MACHINES_MAX,
 };
-constexpr uint64_t RETRY_US =
-        470 * US_PER_MS; /* between two queries of a lease; out of step with renewals */
+/* Between two queries of a lease; out of step with renewals. */
+constexpr uint64_t RETRY_US = 470 * US_PER_MS;
 /* etcd adds its election timeout to the leases that a new leader takes over. */
 constexpr uint64_t RENEWAL_MARGIN_US = 2 * US_PER_S;
 constexpr uint64_t SWEEP_INTERVAL_US = US_PER_S;

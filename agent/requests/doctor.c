@@ -22,8 +22,8 @@
 #include "lib/store/load.h"
 
 enum { SPREAD_MAX_MS = 60 * 1000 };
-constexpr uint64_t MEMORY_READ_US =
-        5 * US_PER_S; /* time for the client to read an answer with memory use */
+/* Time for the client to read an answer with memory use. */
+constexpr uint64_t MEMORY_READ_US = 5 * US_PER_S;
 
 struct Doctor {
         Registry *registry; /* borrowed */

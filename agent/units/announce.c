@@ -4,123 +4,44 @@
  * machines can reach it. state.c writes the endpoint's record together with the unit's state.
  *
  * A run of the unit is announced from when one of its TCP ports listens, and its healthy period
- * begins when all do. A pod's ports are opened by its containers, so those wait for them, too.
- *
- * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
- * it, and gives their clients time to notice:
- *
- *                  others exist,
- *                  or Domain=            written                StopDelay=
- *   NONE --> COUNTING ------> WRITING ---------> NOTICE -------------------------------> OVER
- *               |                |                  |  the others were withdrawn, too      ^
- *               |                +------------------+--------------------------------------+
- *               |                   the store does not answer
- *               +--> LAST: clients have nowhere else to go, so it stays announced until it stops
- *
- * If the stop is taken back, or has ended, the unit returns to NONE.
- */
+ * begins when all do. A pod's ports are opened by its containers, so those wait for them, too. */
 
-#include <arpa/inet.h>
-#include <limits.h>
 #include <stdio.h>
 #include <sys/param.h>
 
 #include "agent/core/state.h"
 #include "agent/feature-table.h"
+#include "agent/units/announcement.h"
 #include "agent/units/units.h"
 #include "lib/base/address.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/unit/active-state.h"
-#include "lib/unit/options/domain.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 
 enum { POLL_SHARE = 32 }; /* polling lengthens a start by at most one part in this many */
-constexpr uint64_t WITHDRAW_STORE_US = 5 *
-                                       US_PER_S; /* longest wait for the store before the notice */
-constexpr uint64_t WITHDRAW_POLL_US = 100 * US_PER_MS;
 constexpr uint64_t ANNOUNCE_REREAD_US = US_PER_S; /* delay after the unit file could not be read */
-constexpr uint64_t POLL_MIN_US =
-        50 * US_PER_MS; /* between polls of ports that are not open to others yet */
+
+/* Between polls of ports that are not open to others yet. */
+constexpr uint64_t POLL_MIN_US = 50 * US_PER_MS;
 constexpr uint64_t POLL_MAX_US = 10 * US_PER_S;
-constexpr uint64_t QUIET_US =
-        3 * US_PER_S; /* a shorter wait for a port or an address is not mentioned */
-
-typedef enum Withdrawal {
-        WITHDRAWAL_NONE,
-        WITHDRAWAL_COUNTING,
-        WITHDRAWAL_LAST,
-        WITHDRAWAL_WRITING,
-        WITHDRAWAL_NOTICE,
-        WITHDRAWAL_OVER,
-} Withdrawal;
-
-/* Which of the unit's TCP ports listen? With PortCheck=false, all count as listening. */
-typedef enum Listens {
-        LISTENS_NONE,
-        LISTENS_LOCALLY, /* some do, but not for other machines */
-        LISTENS_SOME,
-        LISTENS_ALL,
-} Listens;
-
-/* Can other machines reach the unit's ports? One that nothing listens on yet counts as reachable. */
-typedef enum Reach {
-        REACH_ALL,     /* all ports are reachable, or that cannot be checked */
-        REACH_PENDING, /* some port is not open yet */
-        REACH_SOME,
-        REACH_NONE,
-} Reach;
-
-/* What the kernel says about a unit's ports. */
-typedef struct Survey {
-        Reach reach;
-        Listens listens;
-        uint16_t missing; /* unless LISTENS_ALL: the first TCP port that others cannot connect to */
-} Survey;
-
-/* A unit with Port=. */
-typedef struct Announcement {
-        AgentUnit *unit;
-        AgentUnit *stopper; /* the unit whose stop causes the withdrawal; NULL if there is none */
-        ListNode node;      /* Announcer.withdrawing, while it has a stopper */
-        Withdrawal withdrawal;
-        LoopTimer timer; /* ends COUNTING, WRITING and NOTICE */
-        LoopTimer reread;
-        RegistryRead read;          /* counts the endpoints of the unit's DNS name */
-        char hash[UNIT_HASH_BYTES]; /* of the file that `ports` are from */
-        EndpointPorts ports;        /* for a container, `ports.address` is its own address */
-        const char *own_network;    /* static; see sandbox_own_network() */
-        DomainClaims routes;
-        StopDelay delay;
-        bool has_own_domain; /* see domain_is_of_instance() */
-        bool was_on_trial;   /* and has lost its assignment */
-        bool is_on_fleet_network;
-        bool is_on_bridge; /* `ports.address` is valid only on this machine */
-        Forwards forwards;
-        bool checks_ports;
-        bool has_listened;         /* all ports have, at some time in this run */
-        bool has_warned;           /* of a missing address, in this run */
-        uint64_t since_us;         /* when the wait for the ports began; 0 while the unit is down */
-        uint64_t start_timeout_us; /* the limit of that wait in a healthy period; 0 = none */
-        Survey survey;
-        char *reason; /* owned: why some port is unreachable, or NULL */
-        char *fault;  /* owned: the same once that limit has passed, or NULL */
-        AgentObject object;
-} Announcement;
-
-typedef struct Announcer {
-        List withdrawing; /* Announcement.node */
-        size_t n_units;   /* number of units with an Announcement */
-        char address[INET6_ADDRSTRLEN];
-        char hostname[HOST_NAME_MAX + 1];
-} Announcer;
+/* A shorter wait for a port or an address is not mentioned. */
+constexpr uint64_t QUIET_US = 3 * US_PER_S;
 
 DEFINE_AGENT_STATE(announcer_of, Announcer, announce_feature)
 /* May this run be announced? One port has listened, or an earlier daemon has announced it. */
 DEFINE_UNIT_STATE(has_begun_of, bool, announce_feature)
 DEFINE_UNIT_OBJECT(announcement, Announcement, announce_feature)
+
+Announcer *announcer_get(const Agent *agent) {
+        return announcer_of(agent);
+}
+
+Announcement *announcement_get(const AgentUnit *unit) {
+        return announcement_of(unit);
+}
 
 /* Announcing */
 
@@ -162,7 +83,7 @@ bool agent_knows_down(const Agent *agent, const char *name) {
         return host_is_ready(agent->host) && !is_serving(host_find(agent->host, name));
 }
 
-static bool can_announce(const Announcement *announcement) {
+bool announcement_is_possible(const Announcement *announcement) {
         return announcement && announcement->ports.n_items > 0 && *address_of(announcement) &&
                *has_begun_of(announcement->unit) && announcement->survey.reach != REACH_NONE &&
                is_serving(agent_host_unit(announcement->unit));
@@ -190,7 +111,8 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
         const Announcement *announcement = announcement_of(unit);
         const Announcer *announcer = announcer_of(unit->agent);
 
-        if (!can_announce(announcement) || announcement->withdrawal >= WITHDRAWAL_WRITING)
+        if (!announcement_is_possible(announcement) ||
+            announcement->withdrawal >= WITHDRAWAL_WRITING)
                 return false;
 
         ret_endpoint->record = (EndpointRecord){
@@ -597,209 +519,18 @@ static void announce_request_done(AgentUnit *unit) {
         agent_renew_ports(unit);
 }
 
-/* Withdrawing */
-
-static bool is_waiting(Withdrawal withdrawal) {
-        return withdrawal == WITHDRAWAL_COUNTING || withdrawal == WITHDRAWAL_WRITING ||
-               withdrawal == WITHDRAWAL_NOTICE;
-}
-
-static void withdrawal_set(Announcement *announcement, Withdrawal withdrawal) {
-        announcement->withdrawal = withdrawal;
-        agent_mark_state(announcement->unit);
-        if (is_waiting(withdrawal))
-                return;
-        timer_clear(&announcement->timer);
-        if (withdrawal != WITHDRAWAL_NONE) {
-                agent_mark_work(announcement->stopper);
-                return;
-        }
-        announcement->stopper = NULL;
-        list_remove(&announcement->node);
-}
-
-static void on_timer(LoopTimer *timer) {
-        withdrawal_set(container_of(timer, Announcement, timer), WITHDRAWAL_OVER);
-}
-
-static bool has_others(const AgentUnit *unit, const RegistryPage *page) {
-        for (size_t i = 0; i < page->n_records; i++)
-                if (!streq(page->records[i].key.unit, unit->name) ||
-                    !streq(page->records[i].key.machine, unit->agent->machine))
-                        return true;
-        return false;
-}
-
-/* Is it withdrawn even if it is the last endpoint of its name? With Domain=, the entry then holds back
- * requests that the stopping process would drop. */
-static bool is_always_withdrawn(const Announcement *announcement) {
-        return announcement->routes.n_items > 0 || announcement->delay.is_set;
-}
-
-/* No other copy serves, so new requests wait for as long as this one takes to be replaced. */
-static void shorten_notice(Announcement *announcement) {
-        const ScheduleRecord *assignment = agent_assignment(announcement->stopper);
-
-        if (!is_always_withdrawn(announcement))
-                withdrawal_set(announcement, WITHDRAWAL_OVER);
-        else if (!assignment || assignment->desired == JOB_STATE_LAUNCHED)
-                timer_set_in(announcement->unit->agent->loop, &announcement->timer,
-                             (uint64_t)announcement->delay.last_ms * US_PER_MS);
-}
-
-static void on_counted(RegistryRead *read, int status, const RegistryPage *page) {
-        Announcement *announcement = container_of(read, Announcement, read);
-        const bool is_last = status == 0 && !has_others(announcement->unit, page);
-
-        if (announcement->unit->agent->is_closing)
-                return;
-        if (announcement->withdrawal == WITHDRAWAL_COUNTING)
-                withdrawal_set(announcement, is_last ? WITHDRAWAL_LAST : WITHDRAWAL_WRITING);
-        else if (announcement->withdrawal == WITHDRAWAL_NOTICE && is_last)
-                shorten_notice(announcement);
-        agent_mark_state(announcement->unit);
-}
-
-/* Starts counting the endpoints; returns whether on_counted() will run. */
-static bool count_endpoints(Announcement *announcement) {
-        EndpointLabels labels;
-        const RegistryRange range = { .key = { RECORD_ENDPOINT, .dns_name = labels.name },
-                                      .limit = 2,
-                                      .keys_only = true };
-
-        (void)endpoint_labels(announcement->unit->name, &labels);
-        return registry_read_is_pending(&announcement->read) ||
-               registry_read(announcement->unit->agent->registry, &announcement->read, &range,
-                             on_counted) == 0;
-}
-
-/* Starts the notice period once the endpoint is deleted, and counts again: two units may each have
- * counted the other. The later one then finds no endpoint left, and stops at once. */
-static void announce_turn(Agent *agent) {
-        FOREACH_IN_LIST (Announcement, announcement, &announcer_of(agent)->withdrawing, node) {
-                if (announcement->withdrawal != WITHDRAWAL_WRITING ||
-                    agent_may_be_announced(announcement->unit))
-                        continue;
-                announcement->withdrawal = WITHDRAWAL_NOTICE;
-                timer_set_in(agent->loop, &announcement->timer,
-                             (uint64_t)announcement->delay.ms * US_PER_MS);
-                /* Other instances do not stand in for one that is restarted with its own domain. */
-                if (announcement->has_own_domain && agent_assignment(announcement->unit))
-                        shorten_notice(announcement);
-                else if (announcement->unit->successor_group == 0)
-                        (void)count_endpoints(announcement);
-        }
-}
-
-/* Withdraws `unit`, which stops when `stopper` does. Returns whether that stop must wait. */
-static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
-        Announcement *announcement = announcement_of(unit);
-        Agent *agent = unit->agent;
-
-        if (!can_announce(announcement))
-                return false;
-        if (announcement->withdrawal == WITHDRAWAL_NONE) {
-                /* A copy that has not passed its trial has no clients. */
-                if (announcement->was_on_trial && !agent_may_be_announced(unit))
-                        return false;
-                announcement->stopper = stopper;
-                list_append(&announcer_of(agent)->withdrawing, &announcement->node);
-                announcement->timer.fn = on_timer;
-                timer_set_in(agent->loop, &announcement->timer, WITHDRAW_STORE_US);
-                withdrawal_set(announcement,
-                               !is_always_withdrawn(announcement) && count_endpoints(announcement)
-                                       ? WITHDRAWAL_COUNTING
-                                       : WITHDRAWAL_WRITING);
-        }
-        if (!is_waiting(announcement->withdrawal))
-                return false;
-        /* Only announcement->stopper is marked when the wait ends, so any other stopper polls. */
-        if (announcement->stopper != stopper)
-                timer_set_in(agent->loop, &stopper->retry, WITHDRAW_POLL_US);
-        return true;
-}
-
-/* Units that an update replaces together serve their requests together. So none of them stops before
- * all are withdrawn. Returns whether `stopper` must wait. */
-static bool withdraw_group(AgentUnit *stopper) {
-        bool waits = false;
-
-        if (stopper->successor_group == 0)
-                return false;
-        FOREACH_IN_MAP (AgentUnit, unit, &stopper->agent->units, node)
-                if (unit->successor_group == stopper->successor_group)
-                        waits |= withdraw(unit, stopper);
-        return waits;
-}
-
-/* A unit that withdraw_group() has withdrawn stays so, unless it gets its assignment back. */
-static void take_back(const AgentUnit *stopper) {
-        FOREACH_IN_LIST_SAFE (Announcement, announcement,
-                              &announcer_of(stopper->agent)->withdrawing, node) {
-                if (announcement->stopper != stopper)
-                        continue;
-                if (announcement->unit->successor_group != 0)
-                        announcement->stopper = announcement->unit;
-                else
-                        withdrawal_set(announcement, WITHDRAWAL_NONE);
-        }
-}
-
-static void announce_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        Announcement *announcement = announcement_of(unit);
-
-        unit->successor_group = 0;
-        /* During a withdrawal, the copy from before the trial still runs, and has clients. */
-        if (announcement)
-                announcement->was_on_trial = former->is_on_trial && !agent_assignment(unit) &&
-                                             announcement->withdrawal == WITHDRAWAL_NONE;
-}
-
-static bool step_stops(AgentStep step) {
-        return step == AGENT_STEP_STOP || step == AGENT_STEP_RESTART ||
-               step == AGENT_STEP_STOP_SERVICE;
-}
-
-/* Cancels withdrawals if no stop is planned. A socket's start may turn into a stop of its service. */
-static void announce_planned(AgentUnit *unit, AgentStep step) {
-        if (!step_stops(step) &&
-            (step != AGENT_STEP_START || !agent_unit_has_type(unit, ".socket")))
-                take_back(unit);
-}
-
-/* Defers a stop for the withdrawal, unless the unit is barred (no time) or there is no lease. */
-static AgentStep announce_filter(AgentUnit *unit, AgentStep step) {
-        AgentUnit *stopped;
-        bool waits;
-
-        if (!step_stops(step)) {
-                take_back(unit);
-                return step;
-        }
-        if (announcer_of(unit->agent)->n_units == 0 || unit->bar != AGENT_BAR_NONE ||
-            unit->agent->lease == 0)
-                return step;
-
-        stopped = step == AGENT_STEP_STOP_SERVICE ? agent_socket_service(unit) : unit;
-        if (!stopped || !agent_unit_is_running(stopped))
-                return step;
-        waits = withdraw(stopped, unit);
-        waits |= agent_needs_visit(stopped, withdraw, unit);
-        waits |= withdraw_group(unit);
-        return waits ? AGENT_STEP_DEFER : step;
-}
-
 static void announce_report(const AgentUnit *unit, StateRecord *state) {
         const Announcement *announcement = announcement_of(unit), *awaited;
         const bool had_failed = state->why;
 
         if (!state->waits && announcement && announcement->withdrawal >= WITHDRAWAL_WRITING &&
-            is_waiting(announcement->withdrawal))
+            withdrawal_is_waiting(announcement->withdrawal))
                 state->waits = "waits for its clients to turn to other endpoints before it stops";
         if (!active_state_is_up(state->active))
                 return;
         if (announcement && !*has_begun_of(unit) && announcement->survey.listens == LISTENS_NONE)
                 state->is_unready = true;
+        state->has_closed_port = announcement && announcement->survey.missing > 0;
         awaited = agent_is_provisional(unit) ? find_awaited(unit) : NULL;
         if (awaited) {
                 state->is_unready = true;
@@ -831,10 +562,10 @@ static void announce_close(AgentUnit *unit) {
 }
 
 static void announce_free(AgentUnit *unit) {
-        take_back(unit);
+        withdraw_take_back(unit);
         if (!announcement_of(unit))
                 return;
-        if (is_waiting(announcement_of(unit)->withdrawal) && !unit->agent->is_closing)
+        if (withdrawal_is_waiting(announcement_of(unit)->withdrawal) && !unit->agent->is_closing)
                 agent_mark_work(announcement_of(unit)->stopper);
         announce_close(unit);
         announcer_of(unit->agent)->n_units--;
@@ -847,11 +578,11 @@ static void announce_free(AgentUnit *unit) {
 const AgentFeature announce_feature = {
         .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(Announcer),
-        .on_assignment = announce_on_assignment,
+        .on_assignment = withdraw_on_assignment,
         .on_host_unit = announce_on_host_unit,
-        .turn = announce_turn,
-        .planned = announce_planned,
-        .filter = announce_filter,
+        .turn = withdraw_turn,
+        .planned = withdraw_planned,
+        .filter = withdraw_filter,
         .ended = announce_ended,
         .request_done = announce_request_done,
         .report = announce_report,

@@ -33,8 +33,8 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
-constexpr uint64_t TIMER_SETTLE_US =
-        100 * US_PER_MS; /* systemd writes the stamp before it reports the run */
+/* Systemd writes the stamp before it reports the run. */
+constexpr uint64_t TIMER_SETTLE_US = 100 * US_PER_MS;
 constexpr uint64_t TIMER_SKEW_MAX_US = 60 * US_PER_S; /* longest wait for a clock that is behind */
 
 typedef enum TimerPhase {

@@ -27,10 +27,10 @@ enum {
         DOCTOR_LOSS_MS = 3600 * 1000, /* machines lost within this time are reported */
         DOCTOR_NAMES_MAX = 10,        /* machines that one finding names at most */
 };
-constexpr uint64_t DOCTOR_SKEW_US = 1000 *
-                                    US_PER_MS; /* clocks that differ by this or more are reported */
-constexpr uint64_t DOCTOR_TIMEOUT_US = 2000 *
-                                       US_PER_MS;    /* how long to wait for the daemons' answers */
+/* Clocks that differ by this or more are reported. */
+constexpr uint64_t DOCTOR_SKEW_US = 1000 * US_PER_MS;
+/* How long to wait for the daemons' answers. */
+constexpr uint64_t DOCTOR_TIMEOUT_US = 2000 * US_PER_MS;
 constexpr uint64_t DOCTOR_POLL_US = 100 * US_PER_MS; /* how often to poll for them */
 
 /* A daemon's answer. */

@@ -34,8 +34,8 @@ enum {
         EVENTS_BURST_BYTES = 8 * 1024 * 1024,
         EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* a burst, plus the largest commit */
 };
-constexpr uint64_t EVENTS_SETTLE_US =
-        100 * US_PER_MS; /* silence after an event until a mark follows it */
+/* Silence after an event until a mark follows it. */
+constexpr uint64_t EVENTS_SETTLE_US = 100 * US_PER_MS;
 constexpr uint64_t EVENTS_QUIET_US = 4 * US_PER_S; /* a watch reports any change within this time */
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE,   RECORD_LEADER, RECORD_PAUSE,

@@ -20,8 +20,8 @@ enum {
 };
 constexpr uint64_t WAIT_US = 3 * US_PER_S; /* then a scrape is answered without the services */
 constexpr uint64_t KEEP_US = 2 * US_PER_S;
-constexpr uint64_t KEEP_LATE_US =
-        120 * US_PER_S; /* ...and one that no scrape has got, at least this long */
+/* ...and one that no scrape has got, at least this long. */
+constexpr uint64_t KEEP_LATE_US = 120 * US_PER_S;
 
 struct ServiceMetrics {
         Api *api;

@@ -75,7 +75,7 @@ static bool is_unready(const Change *change, const Snapshot *cluster) {
         const UnitState *states = states_of_unit(&cluster->states, change->name, &n_states);
 
         FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
-                if (state->is_unready)
+                if (state->is_unready || state->has_closed_port)
                         return change_must_serve(change);
         return false;
 }

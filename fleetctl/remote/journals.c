@@ -27,8 +27,8 @@ enum {
         EVENTS_FACTOR = 4,
         EVENTS_EXTRA = 20,
 };
-constexpr uint64_t TIMEOUT_US = 400 *
-                                US_PER_MS; /* journald announces new entries up to 250 ms late */
+/* Journald announces new entries up to 250 ms late. */
+constexpr uint64_t TIMEOUT_US = 400 * US_PER_MS;
 
 /* --- merging */
 

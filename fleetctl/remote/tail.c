@@ -20,8 +20,8 @@ enum {
         FAILURE_TIMEOUT_MS = 3000,
         POLL_TURNS = 64, /* per tail_poll(); each reads up to 16 KiB */
 };
-constexpr uint64_t MEANWHILE_US = 500 *
-                                  US_PER_MS; /* less than the delay before TryElsewhere= moves it */
+/* Less than the delay before TryElsewhere= moves it. */
+constexpr uint64_t MEANWHILE_US = 500 * US_PER_MS;
 
 struct Tail {
         Fan fan;

@@ -16,8 +16,8 @@
 #include "lib/base/text.h"
 #include "lib/loop/periodic.h"
 
-constexpr uint64_t POLL_US =
-        3 * US_PER_S; /* least time between looks at the files; never wakes the loop */
+/* Least time between looks at the files; never wakes the loop. */
+constexpr uint64_t POLL_US = 3 * US_PER_S;
 constexpr uint64_t AGAIN_US = 10 * US_PER_S; /* interval of the checks while something is wrong */
 
 typedef struct DiskState {

@@ -32,10 +32,10 @@
 #include "fleetd/daemon-private.h"
 
 constexpr uint64_t LEAVE_BEAT_US = US_PER_S;
-constexpr uint64_t LEAVE_EXTEND_US = 5 *
-                                     US_PER_S; /* extra time requested from systemd at every tick */
-constexpr uint64_t LEAVE_STORE_US =
-        5 * US_PER_S; /* how long to go without the store or the membership */
+/* Extra time requested from systemd at every tick. */
+constexpr uint64_t LEAVE_EXTEND_US = 5 * US_PER_S;
+/* How long to go without the store or the membership. */
+constexpr uint64_t LEAVE_STORE_US = 5 * US_PER_S;
 constexpr uint64_t LEAVE_STOP_US = 120 * US_PER_S; /* for units to stop; a unit's default is 90 s */
 
 static void end_as_it_is(Daemon *daemon) {

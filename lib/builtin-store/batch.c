@@ -22,8 +22,8 @@ enum {
 };
 /* History is kept this long, unless it has too many revisions. */
 constexpr uint64_t HISTORY_US = 600 * US_PER_S;
-constexpr uint64_t BUSY_REPORT_US =
-        US_PER_S; /* how long the file may be locked before that is reported */
+/* How long the file may be locked before that is reported. */
+constexpr uint64_t BUSY_REPORT_US = US_PER_S;
 
 typedef struct SqliteBatch {
         Builtin *builtin;   /* borrowed */

@@ -23,8 +23,8 @@
 
 enum { HISTORY_REVISIONS = 10000 };      /* default for the most revisions to keep */
 constexpr uint64_t REOPEN_US = US_PER_S; /* between attempts to open the file */
-constexpr uint64_t BUSY_US = 20 *
-                             US_PER_MS; /* delay before a retry when another process holds a lock */
+/* Delay before a retry when another process holds a lock. */
+constexpr uint64_t BUSY_US = 20 * US_PER_MS;
 
 /* The SQLite module's engine, once loaded. The module is never unloaded. */
 static const SqliteEngine *loaded_engine;

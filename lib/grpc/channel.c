@@ -38,8 +38,8 @@ enum {
  * than 1 MiB. */
         TLS_ALERT = 0x15,
 };
-constexpr uint64_t SILENCE_LONG_US = 1800 *
-                                     US_PER_S; /* the idle time before a PING stops doubling here */
+/* The idle time before a PING stops doubling here. */
+constexpr uint64_t SILENCE_LONG_US = 1800 * US_PER_S;
 constexpr uint64_t PING_ANSWER_US = 3 * US_PER_S; /* how long the server has to answer our PING */
 constexpr uint64_t PROBE_SILENCE_US = 500 * US_PER_MS; /* see grpc_channel_probe() */
 constexpr uint64_t PROBE_ANSWER_US = 2 * US_PER_S;

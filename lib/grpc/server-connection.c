@@ -42,8 +42,8 @@ enum {
 };
 constexpr uint64_t RESETS_US = 10 * US_PER_S;  /* the period for RESETS_MAX */
 constexpr uint64_t SILENCE_US = 30 * US_PER_S; /* after this long without input, we send a PING */
-constexpr uint64_t PING_ANSWER_US =
-        20 * US_PER_S; /* wait for input after a PING; clients may take 15 s */
+/* Wait for input after a PING; clients may take 15 s. */
+constexpr uint64_t PING_ANSWER_US = 20 * US_PER_S;
 
 /* As the reason for dropping a connection: drop it without a report. */
 #define NOTHING ""

@@ -13,13 +13,13 @@ typedef struct GrpcConnection GrpcConnection;
 typedef struct GrpcListener GrpcListener;
 
 enum { GRPC_SERVER_PEER_BYTES = 64 }; /* room for an address and a port as text */
-constexpr uint64_t GRPC_SERVER_HELLO_US = 10 *
-                                          US_PER_S; /* limit for each handshake: TLS, then HTTP/2 */
-constexpr uint64_t GRPC_SERVER_REQUEST_US =
-        60 * US_PER_S; /* limit for a `takes_one` request to arrive */
+/* Limit for each handshake: TLS, then HTTP/2. */
+constexpr uint64_t GRPC_SERVER_HELLO_US = 10 * US_PER_S;
+/* Limit for a `takes_one` request to arrive. */
+constexpr uint64_t GRPC_SERVER_REQUEST_US = 60 * US_PER_S;
 constexpr uint64_t GRPC_SERVER_TAKE_US = 30 * US_PER_S; /* limit for a client to read its answer */
-constexpr uint64_t GRPC_SERVER_CLOSE_US = 1 *
-                                          US_PER_S; /* limit for connections to end when closing */
+/* Limit for connections to end when closing. */
+constexpr uint64_t GRPC_SERVER_CLOSE_US = 1 * US_PER_S;
 
 /* A call. It is in its connection's `calls` while HTTP/2 knows the stream or the service holds the
  * call. */

@@ -27,8 +27,8 @@
 constexpr uint64_t LEASE_TRY_MIN_US = 500 * US_PER_MS;
 constexpr uint64_t LEASE_BACKOFF_MIN_US = 100 * US_PER_MS;
 constexpr uint64_t LEASE_BACKOFF_MAX_US = 2 * US_PER_S;
-constexpr uint64_t LEASE_LAST_PAUSE_US =
-        500 * US_PER_MS; /* retry delay limit when a long lease is ending */
+/* Retry delay limit when a long lease is ending. */
+constexpr uint64_t LEASE_LAST_PAUSE_US = 500 * US_PER_MS;
 
 static uint64_t lease_third_us(const Lease *lease) {
         return (uint64_t)lease->ttl_s * US_PER_S / 3;

@@ -24,8 +24,8 @@ constexpr uint64_t QUICK_RETRY_MAX_US = 2 * US_PER_S;
 
 constexpr uint64_t STALL_US = 3 * US_PER_S; /* so long without any answer counts as an outage */
 constexpr uint64_t HANG_US = 2 * US_PER_S;  /* and so does a timer of this daemon that is so late */
-constexpr uint64_t BEHIND_US =
-        US_PER_S; /* etcd refuses renewals while it is this far behind with writes */
+/* etcd refuses renewals while it is this far behind with writes. */
+constexpr uint64_t BEHIND_US = US_PER_S;
 /* In a large cluster a writer rests longer. It takes the time by which its write exceeded
  * the round trip plus QUICK_WRITE_US, and rests for that time once per REST_TTL_US of
  * additional lease time: 30 times with a TTL of 60 s. */

@@ -13,8 +13,8 @@
 #include "lib/host/files/data.h"
 
 enum { FILE_MAX_BYTES = DATA_NAMES_MAX * (NOTE_NAME_BYTES + 32) };
-constexpr uint64_t FILE_CLOCK_LAG_US =
-        20000; /* the times of files are those of the kernel's last tick */
+/* The times of files are those of the kernel's last tick. */
+constexpr uint64_t FILE_CLOCK_LAG_US = 20000;
 
 void mounts_record(const DataArguments *arguments, const DataUnit *unit) {
         _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);

@@ -21,12 +21,12 @@
 #include "lib/base/system/file.h"
 #include "programs/dns/frame.h"
 
-constexpr uint64_t STEP_MAX_US = 1500 *
-                                 US_PER_MS; /* the longest wait before the next server is asked */
+/* The longest wait before the next server is asked. */
+constexpr uint64_t STEP_MAX_US = 1500 * US_PER_MS;
 constexpr uint64_t SILENT_STEP_US = 100 * US_PER_MS;
 constexpr uint64_t SILENT_US = 10 * US_PER_S;
-constexpr uint64_t LAST_MIN_US = 5 *
-                                 US_PER_S; /* the shortest wait after the last server was asked */
+/* The shortest wait after the last server was asked. */
+constexpr uint64_t LAST_MIN_US = 5 * US_PER_S;
 
 typedef struct Query Query;
 

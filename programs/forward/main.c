@@ -23,8 +23,8 @@
 constexpr uint64_t POLL_US = 100 * US_PER_MS;
 constexpr uint64_t START_US = 5 * US_PER_S; /* the longest wait for the list of machines */
 constexpr uint64_t REFRESH_US = 20 * US_PER_S;
-constexpr uint64_t END_US = 60 *
-                            US_PER_S; /* for clients to take what the container has sent last */
+/* For clients to take what the container has sent last. */
+constexpr uint64_t END_US = 60 * US_PER_S;
 
 typedef enum Phase { PHASE_STARTING, PHASE_SERVING, PHASE_ENDING } Phase;
 

@@ -6,9 +6,9 @@
 #include "lib/host/files/check.h"
 
 enum { TALLY_HOPELESS = 3 }; /* restarts in a row after which a failing unit is CHECK_HOPELESS */
-constexpr uint64_t TALLY_TIMEOUT_MIN_US = 500 *
-                                          US_PER_MS; /* a probe is never cut shorter than this */
-constexpr uint64_t TALLY_STABLE_US = 60 * US_PER_S;  /* passing for this long resets the back-off */
+/* A probe is never cut shorter than this. */
+constexpr uint64_t TALLY_TIMEOUT_MIN_US = 500 * US_PER_MS;
+constexpr uint64_t TALLY_STABLE_US = 60 * US_PER_S; /* passing for this long resets the back-off */
 
 /* The recent results of one unit. Zeroed means that the unit is starting for the first time. */
 typedef struct Tally {

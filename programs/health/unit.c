@@ -24,14 +24,14 @@
 
 enum { TEXTS_PER_MINUTE = 6 }; /* each new text is a write to the store, and output may vary */
 constexpr uint64_t LATE_US = 250 * US_PER_MS;
-constexpr uint64_t RETRY_US = 100 *
-                              US_PER_MS; /* while systemd is late, or a command is being killed */
+/* While systemd is late, or a command is being killed. */
+constexpr uint64_t RETRY_US = 100 * US_PER_MS;
 constexpr uint64_t STARTING_MIN_US = 25 * US_PER_MS; /* between probes of a starting unit */
 constexpr uint64_t STARTING_MAX_US = US_PER_S;
-constexpr uint64_t EAGER_US =
-        300 * US_PER_S; /* a container is probed often for this long beyond its grace */
-constexpr uint64_t LINGER_US =
-        5 * US_PER_S; /* keep a unit that is down for this long: it may be restarting */
+/* A container is probed often for this long beyond its grace. */
+constexpr uint64_t EAGER_US = 300 * US_PER_S;
+/* Keep a unit that is down for this long: it may be restarting. */
+constexpr uint64_t LINGER_US = 5 * US_PER_S;
 
 static uint64_t now_of(const Checked *unit) {
         return loop_now_us(unit->checker->loop);

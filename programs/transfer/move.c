@@ -25,8 +25,8 @@
 #include "programs/transfer/wire.h"
 
 constexpr uint64_t RUNNING_PATIENCE_US = 600 * US_PER_S; /* for the store, while the units run */
-constexpr uint64_t LONG_PASS_US = 10 *
-                                  US_PER_S; /* after such a pass, another one shortens the pause */
+/* After such a pass, another one shortens the pause. */
+constexpr uint64_t LONG_PASS_US = 10 * US_PER_S;
 
 /* The source */
 

@@ -62,6 +62,25 @@ START_TEST(test_apply_fails_while_a_service_never_listens) {
 }
 END_TEST
 
+START_TEST(test_apply_fails_while_others_cannot_reach_a_port) {
+        begin("a.service", SERVICE LISTENS);
+        set_listening(HOST_LISTENING_LOOPBACK);
+        expect_apply(LIMIT_MS, 1, "port 8600 is open on the loopback only");
+        expect_apply(LIMIT_MS, 1, "Unit a.service does not serve");
+        site_done(&site);
+
+        begin("a.service", SERVICE LISTENS "Port=web:8601\n");
+        for (size_t i = 0; i < SITE_MACHINES; i++)
+                fake_machine_set_listening(site.sim.machines[i].fake, PORT + 1,
+                                           HOST_LISTENING_OUTSIDE);
+        expect_apply(LIMIT_MS, 1, "listen on port 8600");
+        set_listening(HOST_LISTENING_OUTSIDE);
+        rig_run_ms(&site.sim.rig, LIMIT_MS);
+        expect_apply(SOON_MS, 0, "says.");
+        site_done(&site);
+}
+END_TEST
+
 START_TEST(test_apply_fails_if_a_new_service_ends_before_it_listens) {
         for (FakeCourse course = FAKE_EXITS_0; course <= FAKE_EXITS_1; course++) {
                 begin("a.service", "[X-Fake]\nProgram=1\n" SERVICE LISTENS);
@@ -116,6 +135,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_apply_fails_while_a_service_never_listens,
+                                       test_apply_fails_while_others_cannot_reach_a_port,
                                        test_apply_fails_if_a_new_service_ends_before_it_listens,
                                        test_only_apply_awaits_a_started_service,
                                        test_a_new_service_may_listen_after_later_units,

@@ -53,7 +53,7 @@ static Standing judge_copy(const Change *change, const UnitState *state) {
         const HealthVerdict verdict = unit_state_health(state, EXPECT_START);
         Standing standing = { SERVING_SOON, state->machine_id, verdict.why ?: state->why };
 
-        if (health_is_up(verdict.health) && !state->is_unready)
+        if (health_is_up(verdict.health) && !state->is_unready && !state->has_closed_port)
                 standing.serving = SERVING_YES;
         else if (verdict.health == HEALTH_ENDED && may_stay_down(change->file))
                 standing.serving = SERVING_YES;

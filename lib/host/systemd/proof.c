@@ -31,8 +31,8 @@ enum {
         STAT_MAX_BYTES = 2048,
 };
 constexpr uint64_t PROOF_US = 50 * US_PER_MS;
-constexpr uint64_t PROOF_MAX_US =
-        10 * US_PER_S; /* after this, a process still in setup counts as started */
+/* After this, a process still in setup counts as started. */
+constexpr uint64_t PROOF_MAX_US = 10 * US_PER_S;
 
 /* /proc/PID/stat */
 enum {

@@ -44,8 +44,8 @@ static const char system_bus_address[] = "unix:path=/run/dbus/system_bus_socket"
 static const char system_link_directory[] = "/run/systemd/system";
 
 enum { SYSTEMD_WAYS = 2 };
-constexpr uint64_t SYSTEMD_RETRY_MIN_US = 100 *
-                                          US_PER_MS; /* back-off between attempts to connect */
+/* back-off between attempts to connect. */
+constexpr uint64_t SYSTEMD_RETRY_MIN_US = 100 * US_PER_MS;
 constexpr uint64_t SYSTEMD_RETRY_MAX_US = 2 * US_PER_S;
 
 /* Adopting units */

@@ -152,6 +152,7 @@ typedef struct UnitState {
         bool is_stale;        /* our addition ("stale"): as in StateRecord */
         bool is_stopped;      /* our addition ("stopped"): as in StateRecord */
         bool is_unready;      /* our addition ("unready"): as in StateRecord */
+        bool has_closed_port; /* our addition ("closedPort"): as in StateRecord */
         StopCause stop_cause; /* our addition ("stopCause"): as in StateRecord */
         WaitCause
                 wait_cause; /* our addition ("waitCause"): set if `why` is no failure, but a wait */

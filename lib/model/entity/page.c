@@ -47,6 +47,7 @@ static const Field state_fields[] = {
         { "secretsAt", MEMBER(UnitState, secrets.at_s) },
         { "stale", MEMBER(UnitState, is_stale) },
         { "stopped", MEMBER(UnitState, is_stopped) },
+        { "closedPort", MEMBER(UnitState, has_closed_port) },
         { "unready", MEMBER(UnitState, is_unready) },
         { "stopCause", MEMBER_WORD(UnitState, stop_cause) },
         { "waitCause", MEMBER_WORD(UnitState, wait_cause) },

@@ -159,6 +159,7 @@ static const Field state_fields[] = {
         { "active", MEMBER(StateRecord, active), FIELD_NOT_NULL },
         { "after", MEMBER(StateRecord, relations.after) },
         { "before", MEMBER(StateRecord, relations.before) },
+        { "closedPort", MEMBER(StateRecord, has_closed_port) },
         { "dataMissing", MEMBER(StateRecord, is_data_missing) },
         { "dataWarning", MEMBER(StateRecord, data_warning) },
         { "differs", MEMBER(StateRecord, is_differing) },

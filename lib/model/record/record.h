@@ -130,6 +130,7 @@ typedef struct StateRecord {
         bool is_stuck;       /* it must leave the machine, but cannot be stopped; see `why` */
         bool is_provisional; /* not yet up for the assignment's `healthy_ms`; a report follows */
         bool is_unready; /* it is up, but its ports or its check have yet to show that it serves */
+        bool has_closed_port; /* it is up, but others cannot connect to a TCP port of Port= */
         bool is_differing;    /* it runs newer content than the restored store has */
         bool is_stale;        /* its systemd does not answer: this is the last known state */
         bool is_stopped;      /* it is launched, but was stopped by hand or with another unit */

@@ -29,10 +29,10 @@ enum {
         POLL_MS = 250,
         MEMBERS_MAX_BYTES = 16 * 1024,
 };
-constexpr uint64_t QUIET_US = 10 *
-                              US_PER_S; /* after this time, say what the command is waiting for */
-constexpr uint64_t ABANDONED_US =
-        30 * US_PER_S; /* another machine's silent learner is removed after this */
+/* After this time, say what the command is waiting for. */
+constexpr uint64_t QUIET_US = 10 * US_PER_S;
+/* Another machine's silent learner is removed after this. */
+constexpr uint64_t ABANDONED_US = 30 * US_PER_S;
 
 typedef struct Learner {
         Setup *setup;

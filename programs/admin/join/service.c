@@ -16,8 +16,8 @@ enum {
         PROPERTY_MAX_BYTES = 64 * 1024,
 };
 constexpr uint64_t CALL_US = 10 * US_PER_S;
-constexpr uint64_t QUIET_US = 10 *
-                              US_PER_S; /* after this time, say what the command is waiting for */
+/* After this time, say what the command is waiting for. */
+constexpr uint64_t QUIET_US = 10 * US_PER_S;
 
 static const char fleet[] = "fleet.service";
 

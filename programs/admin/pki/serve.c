@@ -27,8 +27,8 @@ enum {
         ACCEPT_PAUSE_MS = 100,
 };
 constexpr uint64_t CLIENT_US = 15 * US_PER_S;
-constexpr uint64_t IDLE_US = (GUESSES_PERIOD_S + 1) *
-                             US_PER_S; /* exiting sooner would reset the counts */
+/* Exiting sooner would reset the counts. */
+constexpr uint64_t IDLE_US = (GUESSES_PERIOD_S + 1) * US_PER_S;
 
 typedef struct Client {
         PkiChannel *channel; /* owned; NULL once it is to be removed */

@@ -16,8 +16,8 @@
 #include "programs/admin/restore/private.h"
 
 enum { PAUSE_MS = 500 };
-constexpr uint64_t NETWORK_US =
-        5 * US_PER_S; /* how long to retry while no machine answers, as after a boot */
+/* How long to retry while no machine answers, as after a boot. */
+constexpr uint64_t NETWORK_US = 5 * US_PER_S;
 
 typedef struct Search {
         StrList own; /* addresses of this machine */
