@@ -59,6 +59,9 @@ static int copy_last(Job *job, const Place *place, uint64_t deadline_us, Diag *d
                               ? tree_invalidate_paths(copy.text, &place->last, diag)
                               : tree_invalidate(copy.text, &place->last.changed, diag);
 
+        /* rsync 3.5.0 to 3.5.3 can miss the signal to end, and then sleeps for half of its timeout; by
+         * default for a minute, which would be the unit's whole pause. */
+        words_add(&run.words, "--timeout=20", NULL);
         return r ?: place_rsync(place, place_remote(place).text, PASS_LAST, &run, diag);
 }
 

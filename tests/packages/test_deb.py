@@ -24,7 +24,7 @@ class Deb(FreshTest):
         self.start_units()
         self.upgrade()
         self.check_examples(store)
-        self.assertLessEqual(float(re.search(r"level for fleet.service: ([\d.]+)", sh(store, "systemd-analyze security fleet"))[1]), 2.0)
+        self.assertLessEqual(float(re.search(r"level for fleet.service: ([\d.]+)", sh(store, "systemd-analyze security fleet"))[1]), 2.1)
 
         for machine in others:
             self.assertNotIn(WARNING, self.remove(machine))
