@@ -444,13 +444,6 @@ typedef enum Merit {
         _MERIT_MAX,
 } Merit;
 
-bool canary_may_be_unsteady(const Change *change) {
-        return change->kind == CHANGE_CONTENT && unit_name_is_instance(change->name) &&
-               !change->is_global && health_is_up(change->health) &&
-               (change->health != HEALTH_UP || change->is_marked || change->is_unconfirmed ||
-                change->left_down.n_items > 0);
-}
-
 static Merit merit_of(const Change *change) {
         if (change->kind == CHANGE_CREATE)
                 return MERIT_NEW;
@@ -460,7 +453,7 @@ static Merit merit_of(const Change *change) {
                 return MERIT_IDLE;
         if (!health_is_up(change->health))
                 return MERIT_DOWN;
-        return canary_may_be_unsteady(change) ? MERIT_UNSTEADY : MERIT_UP;
+        return change->since_s > 0 ? MERIT_UNSTEADY : MERIT_UP;
 }
 
 static bool is_instance(const Change *change) {

@@ -52,9 +52,6 @@ void changes_list_needed(const FolderUnit *wanted, StrList *ret_names);
 /* Is there nothing to do? */
 bool changes_are_none(const Changes *changes);
 
-/* Is it an instance that is up, but has crashed or not passed? Then its Change.since_s counts below. */
-bool canary_may_be_unsteady(const Change *change);
-
 /* For each template whose instances get new content, defer all but `n_canaries` (at least 1) of them;
  * instances that have the content already count as canaries. Templates stay as they are, and nothing is
  * pruned. The rollout limits global units. */

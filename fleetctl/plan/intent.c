@@ -22,9 +22,11 @@
 #include "fleetctl/plan/values.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/checks/newer.h"
+#include "fleetctl/rollout/rollout.h"
 #include "fleetctl/units/check.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 #include "lib/unit/unit-name.h"
 
 void intent_done(Intent *intent) {
@@ -410,28 +412,41 @@ static void read_times(Client *client, const StrList *prefixes, const Page *stat
                                                 : NULL;
 
                 if (read)
-                        state->facts.since_s = read->facts.since_s;
+                        state->facts = read->facts;
         }
 }
 
-static uint32_t since_s(const Intent *intent, const Change *change) {
-        const UnitState *state = states_find(&intent->cluster.states, change->name, NULL);
-
-        return state ? state->facts.since_s : 0;
+/* Does the instance's record or state give a reason to ask whether it has lasted? */
+static const UnitState *find_doubtful(const Intent *intent, const Change *change) {
+        if (change->kind != CHANGE_CONTENT || !unit_name_is_instance(change->name) ||
+            change->is_global || !health_is_up(change->health) ||
+            (change->health == HEALTH_UP && !change->is_marked && !change->is_unconfirmed &&
+             change->left_down.n_items == 0))
+                return NULL;
+        return states_find(&intent->cluster.states, change->name, NULL);
 }
 
 void intent_choose_canaries(const Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const RolloutPolicy policy = rollout_policy(&cli->options);
         Changes *changes = &intent->changes;
+        Snapshot *cluster = &intent->cluster;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (canary_may_be_unsteady(change) && since_s(intent, change) == 0)
+                if (cluster->dated_s == 0 && find_doubtful(intent, change))
                         name_add_family(change->name, &prefixes);
-        if (prefixes.n_items > 0)
-                read_times(cli->client, &prefixes, &intent->cluster.states);
-        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
-                if (canary_may_be_unsteady(change))
-                        change->since_s = since_s(intent, change);
+        if (prefixes.n_items > 0) {
+                read_times(cli->client, &prefixes, &cluster->states);
+                cluster->dated_s = env_system_wall_s();
+        }
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const UnitState *state = find_doubtful(intent, change);
+                const uint32_t healthy_ms =
+                        rollout_pace(&policy, &change->options, true).healthy_ms;
+
+                if (state && !unit_state_has_lasted(state, healthy_ms, cluster->dated_s))
+                        change->since_s = state->facts.since_s ?: 1;
+        }
         canaries_choose(changes, cli->options.canary.value);
 }
 

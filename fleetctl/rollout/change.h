@@ -78,7 +78,7 @@ typedef struct Change {
         /* Found by changes_examine(). */
         const char *held_at; /* the hash of a copy that is up, and waits to start first; or NULL */
         Workload workload, former_workload;
-        uint32_t since_s; /* of its state, for canaries_choose(); or 0 */
+        uint32_t since_s; /* for canaries_choose(): its start, if it has not lasted; else 0 */
         Health health;    /* of the best copy; HEALTH_WAITING if it should run but has no state */
         UnitChange difference; /* what the new content requires, such as a restart */
         bool may_move;         /* the new content may not fit its machine */

@@ -265,11 +265,11 @@ static uint32_t since_s(const Step *step, const Page *states) {
 
 void rollout_find_unsteady(Rollout *rollout, const Page *states, uint64_t now_s) {
         FOREACH_STEP (step, rollout) {
-                const uint64_t up_s = since_s(step, states);
+                const UnitState *state = states_find(states, step->change->name, NULL);
 
-                if (!step->change->is_global && step_is_at_stake(step, rollout->policy) &&
-                    (step->health == HEALTH_RECOVERED || up_s + step->healthy_ms / 1000 >= now_s) &&
-                    up_s > since_s(step->service->unsteady, states))
+                if (state && !step->change->is_global && step_is_at_stake(step, rollout->policy) &&
+                    !unit_state_has_lasted(state, step->healthy_ms, now_s) &&
+                    state->facts.since_s > since_s(step->service->unsteady, states))
                         step->service->unsteady = step;
         }
 }

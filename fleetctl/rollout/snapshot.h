@@ -8,10 +8,11 @@
 
 /* Units and their states. A zeroed snapshot is empty. */
 typedef struct Snapshot {
-        Page units;    /* sorted (sort_units()) */
-        Page states;   /* sorted (sort_states()) */
-        bool is_part;  /* has only the units that a folder depends on (scope_read()) */
-        bool is_whole; /* has all units of the cluster */
+        Page units;       /* sorted (sort_units()) */
+        Page states;      /* sorted (sort_states()) */
+        bool is_part;     /* has only the units that a folder depends on (scope_read()) */
+        bool is_whole;    /* has all units of the cluster */
+        uint64_t dated_s; /* when intent_choose_canaries() added facts to the states; or 0 */
 } Snapshot;
 
 /* Read at least the units whose names begin with one of `prefixes`, or all if it is NULL. Returns 0, or

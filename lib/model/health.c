@@ -2,7 +2,15 @@
 
 #include "lib/model/health.h"
 
+#include <sys/param.h>
+
 #include "lib/unit/active-state.h"
+
+/* A crash after a run of this length is no sign of a loop. */
+static constexpr uint64_t STEADY_MS = 60 * 1000;
+
+/* The runs of a loop differ in length. */
+static constexpr uint64_t OUTLAST_MS = 2 * 1000;
 
 const char health_why_silent[] = "it was started, but its machine has not answered since";
 const char health_why_differs[] = "its running content differs from that of the restored store";
@@ -78,4 +86,15 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
         if (streq(active, "inactive"))
                 return judge_inactive(state, expectation);
         return (HealthVerdict){ streq(active, "deactivating") ? HEALTH_STOPPING : HEALTH_STARTING };
+}
+
+uint64_t health_left_ms(const StateRecord *state, uint32_t healthy_ms, uint64_t up_ms) {
+        const Health health = health_judge(state, EXPECT_START).health;
+        uint64_t needed_ms = healthy_ms;
+
+        if (!health_is_up(health))
+                return HEALTH_NOT_UP;
+        if (health == HEALTH_RECOVERED && state->facts.run_ms < STEADY_MS)
+                needed_ms = MAX(needed_ms, state->facts.run_ms + OUTLAST_MS);
+        return needed_ms - MIN(needed_ms, up_ms);
 }

@@ -65,6 +65,14 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
  * state's `why`, `active` and `sub`. */
 bool health_is_starting_after_failure(const StateRecord *state);
 
+/* What health_left_ms() returns for a copy that is not up. */
+constexpr uint64_t HEALTH_NOT_UP = UINT64_MAX;
+
+/* How much longer must a copy that has been up for `up_ms` stay up before it has lasted? That takes its
+ * healthy period. After a crash it must also outlast that run, if that took under a minute: a copy in a
+ * crash loop is up, too, most of the time. Reads the state as health_judge() does. */
+uint64_t health_left_ms(const StateRecord *state, uint32_t healthy_ms, uint64_t up_ms);
+
 /* Does the copy run and do its work at this moment? */
 static inline bool health_is_up(Health health) {
         return health == HEALTH_PROVISIONAL || health == HEALTH_UP || health == HEALTH_RECOVERED;

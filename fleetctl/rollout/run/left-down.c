@@ -24,7 +24,7 @@ static void find_unproven(Client *client, const Step *step) {
         strlist_done(&list->unproven);
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
                 if (state->machine_id && state->facts.since_s > 0 &&
-                    !user_has_lasted(state, step->healthy_ms, env_system_wall_s()))
+                    !unit_state_has_lasted(state, step->healthy_ms, env_system_wall_s()))
                         xstrlist_add(&list->unproven, state->machine_id);
 }
 

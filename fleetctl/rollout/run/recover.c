@@ -158,7 +158,7 @@ static bool is_over(const Recovery *recovery, const Round *round, const Dependen
                 return true;
         if (copy->state->stop_cause == STOP_CAUSE_CONFLICT)
                 return false;
-        return (user_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
+        return (unit_state_has_lasted(copy->state, copy->pace.healthy_ms, env_system_wall_s()) ||
                 (health_is_up(user_health(copy->state)) && needs_restart(copy) &&
                  recovery->scope != RECOVER_ALL)) &&
                stays_up(recovery, round, copy->state, copy->pace.healthy_ms);
@@ -180,7 +180,7 @@ static bool runs_elsewhere(const Recovery *recovery, const Round *round, const D
                         return true;
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
                 if (state->name && streq(service_name(state->name).text, service.text) &&
-                    user_has_lasted(state, copy->pace.healthy_ms, env_system_wall_s()) &&
+                    unit_state_has_lasted(state, copy->pace.healthy_ms, env_system_wall_s()) &&
                     stays_up(recovery, round, state, copy->pace.healthy_ms))
                         return true;
         return strlist_has(&recovery->passed, service.text);

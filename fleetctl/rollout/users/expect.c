@@ -24,13 +24,6 @@ typedef struct DownCopy {
         bool was_failing;
 } DownCopy;
 
-bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s) {
-        const uint64_t period_s = healthy_ms / 1000 + (state->fell ? STEADY_S : REPORT_S);
-
-        return health_is_up(user_health(state)) && state->facts.since_s > 0 &&
-               state->facts.since_s + period_s <= now_s;
-}
-
 bool user_has_settled(const UnitState *state, uint64_t now_s) {
         return (uint64_t)state->facts.since_s + STEADY_S <= now_s;
 }

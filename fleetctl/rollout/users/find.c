@@ -399,7 +399,7 @@ static void observe(Rollout *rollout, User *user, const UnitState *state, uint64
         LeftDown *list = user->unit->left_down;
         const UnitState dated = state ? correct_age(user, *state, now_s) : (UnitState){ 0 };
         const bool has_lasted = state &&
-                                user_has_lasted(&dated, user->unit->pace.healthy_ms, now_s);
+                                unit_state_has_lasted(&dated, user->unit->pace.healthy_ms, now_s);
 
         user->health = state ? unit_state_health(state, EXPECT_START).health : HEALTH_IDLE;
         user->is_stopped = state && state->is_stopped;

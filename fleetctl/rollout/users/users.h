@@ -129,9 +129,6 @@ void users_take_records(const Users *users, const StrList *names, const Page *un
 
 /* --- expect.c. The states must have facts. `now_s` is in seconds since the epoch. */
 
-/* Has the copy been up for so long that its start counts as passed? */
-bool user_has_lasted(const UnitState *state, uint32_t healthy_ms, uint64_t now_s);
-
 /* Was the copy in a crash loop when it was stopped? */
 bool user_was_looping(const UnitState *state);
 

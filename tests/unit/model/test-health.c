@@ -96,9 +96,43 @@ START_TEST(test_up_and_failing) {
 }
 END_TEST
 
+START_TEST(test_has_lasted) {
+        static const struct {
+                const char *active, *fell;
+                uint32_t run_ms;
+                uint64_t up_ms, left_ms;
+        } copies[] = {
+                { "active", NULL, 0, 500, 2500 },
+                { "active", NULL, 0, 3000, 0 },
+                { "active", NULL, 20000, 3000, 0 }, /* that run has ended without a crash */
+                { "active", "fell", 100, 0, 3000 },
+                { "active", "fell", 20000, 3000, 19000 },
+                { "active", "fell", 20000, 22000, 0 },
+                { "active", "fell", 60000, 3000, 0 },
+                { "activating", NULL, 0, 9000, HEALTH_NOT_UP },
+                { "failed", "fell", 100, 9000, HEALTH_NOT_UP },
+        };
+        UnitState state = { .active = "active", .fell = "fell", .facts.run_ms = 20000 };
+
+        for (size_t i = 0; i < ELEMENTSOF(copies); i++) {
+                const StateRecord record = { .active = copies[i].active,
+                                             .fell = copies[i].fell,
+                                             .facts.run_ms = copies[i].run_ms };
+
+                ck_assert_msg(health_left_ms(&record, 3000, copies[i].up_ms) == copies[i].left_ms,
+                              "row %zu", i);
+        }
+        ck_assert(!unit_state_has_lasted(&state, 3000, 5000));
+        state.facts.since_s = 1000;
+        ck_assert(!unit_state_has_lasted(&state, 3000, 900));
+        ck_assert(!unit_state_has_lasted(&state, 3000, 1026));
+        ck_assert(unit_state_has_lasted(&state, 3000, 1027));
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_a_wait_is_known_by_its_cause, test_health_rows,
-                                       test_up_and_failing };
+                                       test_up_and_failing, test_has_lasted };
 
         return tests_run("health", tests, ELEMENTSOF(tests));
 }
