@@ -5,11 +5,12 @@ import contextlib
 import os
 import shutil
 import signal
+import threading
 import time
 from collections import namedtuple
 from pathlib import Path
 
-Event = namedtuple("Event", "time machine unit invocation version what")  # what: began, twice, stopped, finished, failed or killed
+Event = namedtuple("Event", "time machine unit invocation version what")  # what: began, twice, stopped, finished, failed, defective or killed
 Copy = namedtuple("Copy", "unit machine invocation version pid")  # a program that runs
 Active = namedtuple("Active", "unit machine invocation since")  # a unit that systemd calls active
 
@@ -19,18 +20,28 @@ class Witness:
         self.machines = {machine.name: machine for machine in cluster.machines}
         self.folder = cluster.lab.state / "shared"  # /lab on every machine
         self._last_active = {}
-        for name in ("hold", "lacks", "lock", "root", "units"):
+        self._events, self._n_read, self._reading = [], 0, threading.Lock()
+        for name in ("hold", "lacks", "lock", "root", "units", "uses"):
             (self.folder / name).mkdir()
         for name in ("bin", "lib", "lib64"):  # containers get the machine's /usr
             (self.folder / "root" / name).symlink_to(f"usr/{name}")
         shutil.copy(Path(__file__).with_name("app"), self.folder)
         os.mkfifo(self.folder / "never")
-        (self.folder / "log").touch()
+        self._log = self.folder / "log"
+        self._log.touch()
 
-    def events(self):
-        """Return the whole log, in the order in which it was written."""
-        lines = (self.folder / "log").read_text().splitlines()
-        return [Event(float(words[0]), *words[1:]) for words in map(str.split, lines) if len(words) == len(Event._fields)]
+    def events(self, first=0):
+        """Return the log from this event on, in the order in which it was written."""
+        with self._reading:
+            if os.stat(self._log).st_size > self._n_read:
+                with open(self._log, "rb") as log:
+                    log.seek(self._n_read)
+                    text = log.read()
+                text = text[:text.rfind(b"\n") + 1]
+                self._n_read += len(text)
+                rows = map(str.split, text.decode().splitlines())
+                self._events += [Event(float(words[0]), *words[1:]) for words in rows if len(words) == len(Event._fields)]
+            return self._events[first:]
 
     def copies(self):
         found = {}
@@ -80,5 +91,5 @@ class Witness:
 
     def note_killed(self, copy):
         """Log an end that the program cannot log."""
-        with open(self.folder / "log", "a", encoding="ascii") as log:
+        with open(self._log, "a", encoding="ascii") as log:
             log.write(f"{time.time():.6f} {copy.machine} {copy.unit} {copy.invocation} {copy.version} killed\n")

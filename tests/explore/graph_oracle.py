@@ -1,0 +1,320 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The promises of docs/reference/updates.md for one graph, judged by what its programs log.
+
+The story announces each step, and the judge notes what that allows and what it demands. Where the rules leave an outcome open, a copy is FREE."""
+
+import enum
+import time
+from collections import Counter
+
+from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, NEEDING, Copy
+from oracle import Broken
+
+PASSED_S = HEALTHY_FOR_S + 2  # by then even a busy agent knows that a copy has passed
+GAP_S = 0.5  # for the two races that the rules accept
+FAILURES = ("failed", "defective")
+
+
+class Duty(enum.Enum):
+    """What fleet has to do about a copy."""
+
+    FREE = enum.auto()
+    RUN = enum.auto()  # it runs, or returns once nothing is in its way
+    STOPPED = enum.auto()  # somebody has asked for that, so it stays down
+    CRASHED = enum.auto()  # stays down, until a unit that it needs gets new content
+    REJECTED = enum.auto()  # its own request has failed by itself, so it stays down
+
+
+DOWN = (Duty.STOPPED, Duty.CRASHED, Duty.REJECTED)
+
+
+class Step:
+    """What the step in progress allows, and what has happened in it."""
+
+    def __init__(self, running=(), passed=(), crashed=()):
+        self.running, self.passed, self.crashed = set(running), set(passed), set(crashed)  # at its beginning
+        self.verb, self.goal = None, set()  # of a command
+        self.asked = set()  # copies that get a request, or are started by hand
+        self.changed = set()
+        self.may_stop = set()
+        self.may_run = set()  # jobs that may run a version once
+        self.may_repeat = set()  # jobs that may run at will
+        self.is_cut = False  # a machine loses its power or its lock
+        self.events = []
+
+    def copies_with(self, *whats):
+        return {Copy(event.unit, event.machine) for event in self.events if event.what in whats}
+
+
+class Judge:
+    def __init__(self, graph, witness):
+        self.graph, self.witness = graph, witness
+        self.duty = dict.fromkeys(graph.unit_of, Duty.FREE)
+        self.launched = set()  # lasting copies only
+        self.lacking = set()  # copies that fail at each start, whatever their version
+        self.uses = {}  # (name, part of a version) -> the name of a unit without which it fails
+        self.causes = {}  # copy that fleet has taken down after it had passed -> the copies for which it may have done so
+        self.retried = {}  # set -> the copies that the leader may start and stop, to finish the way back of a deployment
+        self.last = {}  # copy -> its last event
+        self.outlast_s = {}  # copy -> how long its last run took, if that has ended in a crash
+        self.finished = set()  # (job, version)
+        self.log = []
+        self.step = Step()
+        self._n_read = 0
+
+    # ---- what the log says
+
+    def runs(self, copy):
+        return copy in self.last and self.last[copy].what == "began"
+
+    def running(self):
+        return {copy for copy in self.last if self.runs(copy)}
+
+    def up_s(self, copy):
+        return time.time() - self.last[copy].time if self.runs(copy) else 0
+
+    def has_passed(self, copy):
+        return self.up_s(copy) >= PASSED_S + self.outlast_s.get(copy, 0)
+
+    def has_failed(self, copy):
+        return copy in self.last and self.last[copy].what in (*FAILURES, "killed")
+
+    def read(self):
+        """Judge each new line of the log."""
+        for event in self.witness.events(self._n_read):
+            self._n_read += 1
+            if event.unit.startswith(self.graph.prefix):
+                copy = Copy(event.unit, event.machine)
+                self.log.append(event)
+                self.step.events.append(event)
+                self._judge(copy, event)
+                self._note(copy, event)
+
+    def _judge(self, copy, event):
+        is_job = self.graph.unit_of[copy].kind in JOBS
+        if event.what in ("began", *FAILURES):
+            if is_job:
+                self._judge_run(copy, event)
+            elif self.duty[copy] == Duty.STOPPED:
+                raise Broken("a stop that somebody has asked for stands", copy.unit, f"was started on {copy.machine}")
+            elif self.duty[copy] in DOWN:
+                raise Broken("what has failed by itself is not started unasked", copy.unit, f"was started on {copy.machine}")
+        elif event.what == "stopped" and self.runs(copy) and copy not in self.step.may_stop.union(*self.retried.values()):
+            if self.graph.unit_of[copy].kind in ("backup", "rival") and event.time - self.last[copy].time < GAP_S and self.missing():
+                return  # it has begun between the agent's check and its start
+            raise Broken("no run is ended" if is_job else "nothing stops that the step does not take along", copy.unit, f"was stopped on {copy.machine}")
+
+    def _judge_run(self, job, event):
+        if job in self.step.may_repeat:
+            return
+        if job not in self.step.may_run or (job, event.version) in self.finished:
+            raise Broken("a job runs once for each request", job.unit, f"has run in version {event.version}")
+        self.step.may_run.remove(job)
+
+    def _note(self, copy, event):
+        step, graph = self.step, self.graph
+        if event.what == "killed" and self.runs(copy) and not step.is_cut:
+            self.outlast_s[copy] = min(event.time - self.last[copy].time, 60) + 5
+        elif event.what != "began" and self.runs(copy):
+            self.outlast_s.pop(copy, None)
+        self.last[copy] = event
+        if event.what == "finished":
+            self.finished.add((copy, event.version))
+        if event.what == "defective" and not (copy in step.running and copy in step.changed and not step.is_cut):
+            self.duty[copy] = Duty.FREE  # there is no former version to which it must return
+        if event.what == "failed" and copy in step.asked:
+            self.duty[copy] = Duty.FREE
+        if event.what in FAILURES and graph.is_activated(copy):
+            self.duty[graph.requested(graph.unit_of[copy].name)[0]] = Duty.FREE  # systemd gives up on the socket
+        if event.what != "began" and (successors := graph.named(copy, "OnSuccess")):
+            self.allow_start(successors)
+
+    # ---- steps
+
+    def begin_step(self):
+        self.read()
+        running = self.running()
+        for copy in running & self.launched:
+            self.duty[copy] = Duty.RUN
+        passed = set(filter(self.has_passed, running))
+        self.causes = {copy: causes for copy, causes in self.causes.items() if copy not in running and self.duty[copy] == Duty.RUN}
+        self.step = Step(running, passed, (copy for copy, duty in self.duty.items() if duty == Duty.CRASHED))
+
+    def _release(self, copies):
+        for copy in copies:
+            if self.duty[copy] in DOWN:
+                self.duty[copy] = Duty.FREE
+
+    def _allow_pulling(self, copies):
+        pulled = self.graph.pulled(copies)
+        self._release(pulled)
+        self.step.may_stop |= self.graph.stopped_by_start(copies)
+        self.step.may_repeat |= (pulled | self.step.may_stop) & self.graph.of_kind("migration")
+
+    def allow_start(self, copies):
+        """They are started by hand."""
+        self.step.asked |= set(copies)
+        self._allow_pulling(copies)
+
+    def allow_stop(self, copies):
+        self.step.may_stop |= self.graph.along(copies)
+
+    def hold(self, copies=()):
+        """After a stop by hand: all that has gone down with it stays down, unless it may have been due. So do `copies`, whatever they were."""
+        self.read()
+        restless = self.graph.pulled(set().union(*self.retried.values()))
+        for copy in self.step.may_stop & (self.step.running - self.running()) & self.graph.of_kind(*LASTING):
+            self.duty[copy] = Duty.STOPPED if copy in self.step.passed - restless and not self.graph.is_activated(copy) else Duty.FREE
+        for copy in copies:
+            self.duty[copy] = Duty.FREE if copy in restless else Duty.STOPPED
+
+    def allow_crash(self, copy):
+        graph, along = self.graph, self.graph.along([copy])
+        self.step.may_stop |= along
+        for other in along - {copy}:
+            if self.duty[other] in (Duty.CRASHED, Duty.REJECTED):
+                self.duty[other] = Duty.FREE
+        if "restarts" in graph.unit_of[copy].words:
+            self.step.asked.add(copy)
+            self._allow_pulling(along & self.step.running)
+            self.duty[copy] = Duty.FREE
+        else:
+            is_by_itself = copy in self.step.passed and graph.needs(copy) - graph.of_kind(*JOBS) <= self.step.passed and not self.retried
+            self.duty[copy] = Duty.CRASHED if is_by_itself and copy in self.launched else Duty.FREE
+
+    def allow_boot(self):
+        """HOME will lose its power. Then it starts all that is launched, and repeats the jobs that it has not seen succeed."""
+        here = {copy for copy in self.duty if copy.machine == HOME}
+        self.step.is_cut = True
+        self.allow_start(here & self.launched | self.graph.of_kind("migration"))
+        self.step.may_stop |= here
+
+    def allow_lost_lock(self):
+        exclusive = {copy for copy in self.launched if "exclusive" in self.graph.unit_of[copy].words}
+        self.step.is_cut = True
+        self.allow_stop(exclusive)
+        self.allow_start(exclusive)
+
+    def allow_command(self, verb, goal, changed=()):
+        """`changed` are the copies that it gives another content, or restarts."""
+        step, graph = self.step, self.graph
+        step.verb, step.goal, step.changed = verb, set(goal), set(changed)
+        jobs = step.goal & graph.of_kind("migration")
+        asked = (step.changed - graph.of_kind("backup", "rival")) | (step.goal - step.running - jobs)
+        step.asked |= asked
+        moved = graph.along(asked - jobs)
+        starting = asked | (moved & step.running)
+        self._release(graph.pulled(starting))
+        step.may_stop |= moved | graph.stopped_by_start(starting) | {copy for other in asked for copy in graph.copies(graph.unit_of[other].name)}
+        step.may_stop |= graph.along(step.may_stop - graph.of_kind(*JOBS))
+        step.may_run |= jobs
+        # As on plain systemd, a start runs the jobs that it requires; except for the units of an update that has run them.
+        step.may_repeat |= {job for copy in starting - jobs for job in graph.pulled([copy]) & graph.of_kind("migration")
+                            if not (job in step.changed and copy in step.changed)}
+        if verb in ("apply", "deploy"):
+            step.may_stop -= graph.of_kind(*JOBS)
+            for copy in self.duty:
+                if self.duty[copy] in (Duty.CRASHED, Duty.REJECTED) and self._needs(copy) & step.changed:
+                    self.duty[copy] = Duty.FREE
+
+    def _needs(self, copy):
+        """A socket needs its service."""
+        graph = self.graph
+        return set(graph.copies(graph.unit_of[copy].name)) - {copy} if graph.is_socket(copy) else graph.needs(copy)
+
+    def judge_success(self, is_current):
+        """The command has just exited with 0. `is_current(copy, version)` says whether that version is the goal's."""
+        step, graph = self.step, self.graph
+        for copy in sorted(step.goal):
+            is_job = graph.unit_of[copy].kind in JOBS
+            if is_job and copy in step.changed and step.verb == "deploy" and not any(job == copy and is_current(copy, v) for job, v in self.finished):
+                raise Broken("exit 0 is true", copy.unit, "has not run")
+            if not is_job and not self.runs(copy) and not (step.verb == "deploy" and self._is_excused(copy, ())):
+                raise Broken("exit 0 is true", copy.unit, f"is down on {copy.machine}")
+        for copy in sorted((step.goal | step.changed) & self.running() & graph.of_kind(*LASTING)):
+            if not graph.is_socket(copy) and not is_current(copy, self.last[copy].version):
+                raise Broken("exit 0 is true", copy.unit, f"runs version {self.last[copy].version} on {copy.machine}")
+        self.note_causes()
+        for copy in sorted(self.missing()):
+            if copy in self.causes and self.causes[copy] <= step.goal and not self._is_excused(copy, self.causes[copy]):
+                raise Broken("exit 0 is true", copy.unit, f"had passed, and is down on {copy.machine} because of the command's units")
+
+    def _is_excused(self, copy, causes):
+        """A copy that was down before may be on a broken machine, if another one runs: of its own service, or of that for which it is down."""
+        units = [self.graph.unit_of[other] for other in (copy, *causes)]
+        copies = {other for unit in units if unit.kind in ("global", "instances") for other in self.graph.copies(unit.name)}
+        return copy not in self.step.running and bool(copies & self.running())
+
+    def note_causes(self):
+        step, graph = self.step, self.graph
+        for copy in (self.missing() & step.passed) - step.changed:
+            causes = {other for other in step.asked - {copy} if copy in graph.along([other]) | graph.stopped_by_start([other])}
+            if causes and not step.is_cut:
+                self.causes[copy] = causes
+        for copy in step.asked & (self.causes.keys() - step.passed):
+            del self.causes[copy]
+
+    def judge_order(self, is_current):
+        """After an update that has succeeded: no former version that a migration has stopped has run on its result."""
+        step, graph = self.step, self.graph
+        if step.may_repeat or step.copies_with("finished", "stopped") & graph.of_kind("backup"):
+            return  # then systemd starts units, too
+        migrated = set()
+        for event in step.events:
+            copy = Copy(event.unit, event.machine)
+            if event.what == "finished":
+                migrated |= graph.stopped_by_start([copy]) & step.changed & self.launched
+            if event.what == "began" and copy in migrated and not is_current(copy, event.version):
+                raise Broken("a former version does not start after the migration", copy.unit, f"has begun in version {event.version}")
+
+    def owe_repaired(self, renewed):
+        """After an update that has given these copies new content: those return that need one of them, and had crashed."""
+        for copy in self.step.crashed & self.launched:
+            needs = self._needs(copy) if self.graph.is_socket(copy) else self.graph.named(copy, *NEEDING)
+            if needs & renewed - self.graph.of_kind(*JOBS):
+                self.duty[copy] = Duty.RUN
+
+    def conclude_starts(self):
+        """After starts that were asked for by name, and have ended: note why some have failed."""
+        step, graph = self.step, self.graph
+        self.read()
+        failed = step.copies_with(*FAILURES) - self.running()
+        for copy in (step.asked & self.launched) - self.running():
+            needs = graph.needs(copy) - graph.of_kind(*JOBS)
+            if copy not in failed and graph.pulled([copy]) & needs & failed:
+                self.duty[copy] = Duty.RUN
+            elif copy in failed and step.verb and needs <= step.passed - step.asked and not self.retried:
+                self.duty[copy] = Duty.REJECTED
+
+    def accept_gap(self, killed_at):
+        """fleetd learns only from systemd's answer which units a conflict has stopped."""
+        stopped = self.graph.stopped_by_start(self.step.asked)
+        for event in self.step.events:
+            if event.what == "stopped" and abs(event.time - killed_at) < GAP_S and (copy := Copy(event.unit, event.machine)) in stopped:
+                self.duty[copy] = Duty.FREE
+
+    # ---- what must hold once fleet has had its time
+
+    def missing(self):
+        return {copy for copy in self.launched if self.duty[copy] == Duty.RUN and not self.runs(copy)}
+
+    def is_hindered(self, copy):
+        graph = self.graph
+        if any(self.has_failed(need) if graph.unit_of[need].kind in JOBS else not self.runs(need) for need in graph.needs(copy)):
+            return True
+        if graph.is_socket(copy):
+            return any(self.has_failed(service) or self.is_hindered(service) for service in self._needs(copy))
+        parts = self.last[copy].version.split(".") if copy in self.last else ()
+        used = [self.uses[key] for part in parts if (key := (graph.unit_of[copy].name, part)) in self.uses]
+        is_lacking = copy in self.lacking or not all(self.runs(Copy(graph.service(name), copy.machine)) for name in used)
+        return is_lacking or bool(graph.stopped_by_start([copy]) & self.running())
+
+    def overdue(self):
+        return sorted(copy for copy in self.missing() if not self.is_hindered(copy))
+
+    def judge_processes(self, processes):
+        """The log is the truth only if no program has ended without a word."""
+        found = Counter(Copy(process.unit, process.machine) for process in processes if process.unit.startswith(self.graph.prefix))
+        logged = Counter(copy for copy in self.running() if not self.graph.is_socket(copy))
+        for copy in (found - logged) + (logged - found):
+            raise Broken("the processes are those of the log", copy.unit, f"has {found[copy]} on {copy.machine}")

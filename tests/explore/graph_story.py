@@ -1,0 +1,451 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stories of updates, many side by side in one lab. A script has lines `unit` (see graph.py), and then steps:
+
+    apply SET [NAME[:FAULT]..]   gives these units new versions. The next apply has the former ones in place of those with a fault
+    deploy SET [NAME:FAULT..]    a new value of the set's variable
+    restart NAME, start NAME, stop NAME
+    by-hand start NAME, by-hand stop NAME   with systemctl on HOME; the start of a backup only begins its run
+    finish NAME                  lets a backup end; a command that keeps waiting does that, too
+    connect NAME                 to a socket
+    crash NAME                   kills its program on HOME
+    break NAME, mend NAME        in between, it fails at each start on HOME
+    lose-lock                    cuts HOME off until its Exclusive units have stopped
+    nothing                      only as the place of an accident
+
+A FAULT is `broken`; `uses=NAME`, for a version that fails while that unit is down; or, with apply, `conflicts=NAME`.
+A step may end with `! ACCIDENT SECONDS`, which happens so long after it has begun: kill-client, kill-fleetd, kill-desk (the fleetd of DESK) or power-cut.
+Except for the first, these and lose-lock hit the whole lab. So its stories have the same ones, and wait for each other there."""
+
+import contextlib
+import itertools
+import shutil
+import signal
+import socket
+import threading
+import time
+
+import harness
+from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
+from graph_oracle import FAILURES, PASSED_S, Duty, Judge
+from oracle import Broken
+from updates import Background
+from witness import Witness
+
+SHARED = ("kill-fleetd", "kill-desk", "power-cut", "lose-lock")
+LEAD_S = 4  # an accident happens at most so long after its step has begun
+PATIENCE_S = 4  # a backup is finished once a command has done nothing for so long
+SLACK_S = 40  # for anything that fleet has to do at once, on a busy host
+RETRY_S = 10, 120  # the first and the longest pause before a retry
+POLL_S = 0.1
+
+
+def parse(text):
+    """Return the lines of the units, and the steps."""
+    lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith("#")]
+    steps = [line for line in lines if not line.startswith("unit ")]
+    for line in steps:
+        if not hasattr(Story, "do_" + line.split()[0].replace("-", "_")):
+            raise ValueError(f"`{line}`: there is no such step")
+    return [line for line in lines if line.startswith("unit ")], steps
+
+
+def shared_accidents(steps):
+    return tuple(word for line in steps for word in line.split() if word in SHARED)
+
+
+class Stage:
+    """A lab, and the accidents that its stories share."""
+
+    def __init__(self, root, n_stories):
+        options = {name: [f"metadata=slot={number}"] for number, name in enumerate(MACHINES, 1)}
+        self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=harness.DEFAULT_TTL_S, store="served")
+        self.desk, self.home = self.cluster.machines
+        self.exclusive = set()  # names of units
+        self._n_playing, self._waiting, self._arrivals = n_stories, [], threading.Condition()
+
+    def set_up(self):
+        self.witness = Witness(self.cluster)
+        for machine in self.cluster.machines:
+            machine.share_boot_id()
+            self.cluster.configure(machine)
+        self.cluster.wait_for_machines(self.cluster.machines)
+        self.home_id = self.home.id
+
+    def leave(self):
+        with self._arrivals:
+            self._n_playing -= 1
+            self._begin_accident()
+
+    def await_others(self, name):
+        """Return the Accident, once all stories are ready for it."""
+        with self._arrivals:
+            if not self._waiting:
+                self._accident = Accident(self, name)
+            accident = self._accident
+            self._waiting.append(name)
+            self._begin_accident()
+            self._arrivals.wait_for(lambda: accident.time)
+        return accident
+
+    def _begin_accident(self):
+        if self._waiting and len(self._waiting) == self._n_playing:
+            self._waiting.clear()
+            self._accident.time = time.time() + LEAD_S
+            self._accident.start()
+            self._arrivals.notify_all()
+
+
+class Accident(threading.Thread):
+    def __init__(self, stage, name):
+        super().__init__()
+        self.stage, self.kind, self.time, self.has_happened = stage, name, None, False
+
+    def run(self):
+        stage = self.stage
+        victim = stage.desk if self.kind == "kill-desk" else stage.home
+        daemon = victim.daemon_pid()
+        harness.let_pass(max(self.time - time.time(), 0))
+        if self.kind == "power-cut":
+            self._cut_power()
+        elif self.kind == "lose-lock":
+            stage.home.cut()
+            harness.wait_for(lambda: not any(process.unit in stage.exclusive for process in stage.witness.copies()), 20, "Exclusive units stop", pause_s=0.5)
+            stage.home.heal()
+        else:
+            victim.exec("kill", "-KILL", daemon).ok()
+            self.time = time.time()
+        stage.cluster.wait_for_machines(stage.cluster.machines)
+        self.has_happened = True
+
+    def _cut_power(self):
+        stage = self.stage
+        stage.home.power_off()
+        for event in {event.unit: event for event in stage.witness.events() if event.machine == HOME}.values():
+            if event.what == "began":
+                stage.witness.note_killed(event)
+        stage.home.power_on()
+
+
+class Story:
+    def __init__(self, stage, prefix, units):
+        self.stage, self.witness = stage, stage.witness
+        self.graph = Graph(prefix, units)
+        self.judge = Judge(self.graph, stage.witness)
+        stage.exclusive.update(copy.unit for copy, unit in self.graph.unit_of.items() if "exclusive" in unit.words)
+        self.versions = dict.fromkeys(self.graph.units, "0")  # in the folders
+        self._numbers = map(str, itertools.count(1))
+        self.unsound = set()  # sets whose last update has not succeeded
+        self.troubled_since = None  # when a start first failed, of the copies that are still missing
+        self.accident = self.kill_client_s = None
+        self.played, self.notes = [], []
+
+    def note(self, text):
+        self.notes.append((time.time(), text))
+
+    def account(self):
+        """Return what was done, said and logged, in order."""
+        events = [(event.time, f"    {event.machine} {event.unit} {event.version} {event.what}") for event in self.judge.log]
+        return "".join(f"{time.strftime('%T', time.gmtime(at))}.{int(at % 1 * 1000):03} {text}\n" for at, text in sorted(self.notes + events))
+
+    def play(self, steps):
+        for line in steps:
+            self.played.append(line)
+            step, _, accident = line.partition(" ! ")
+            verb, *words = step.split()
+            self._prepare(*(accident.split() if accident else [verb, 0]))
+            self.note(line)
+            getattr(self, "do_" + verb.replace("-", "_"))(*words)
+            self._settle()
+        self._compare_processes()
+
+    def _prepare(self, accident, after_s):
+        self.accident, self.kill_client_s = None, float(after_s) if accident == "kill-client" else None
+        if accident in SHARED:
+            self.accident = self.stage.await_others(accident)
+            self._wait(lambda: time.time() >= self.accident.time - float(after_s))
+        self.judge.begin_step()
+        if accident == "power-cut":
+            self.judge.allow_boot()
+
+    def _wait(self, condition, timeout_s=float("inf")):
+        """Judge the log until the condition holds. Return whether it did in time."""
+        deadline = time.monotonic() + timeout_s
+        while True:
+            self.judge.read()
+            if condition():
+                return True
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(POLL_S)
+
+    def _quiet_s(self):
+        return time.time() - max([self.notes[-1][0], *(event.time for event in self.judge.log[-1:])])
+
+    def _await_accident(self):
+        if self.accident:
+            self._wait(lambda: not self.accident.is_alive())
+            assert self.accident.has_happened, f"the lab has not got over {self.accident.kind}"
+            if self.accident.kind == "kill-fleetd":
+                self.judge.accept_gap(self.accident.time)
+
+    def _settle(self):
+        """Wait until all runs that must, and has passed."""
+        judge = self.judge
+        self._await_accident()
+        if self.accident:
+            self.note(f"the lab has got over {self.accident.kind}")
+
+        def is_settled():
+            young = [copy for copy in judge.running() if judge.up_s(copy) < PASSED_S]
+            return not judge.overdue() and not young and not judge.running() & self.graph.of_kind("migration") and time.time() > soonest
+
+        soonest = time.time() + (PASSED_S if self.accident else HEALTHY_FOR_S)
+        if judge.step.copies_with(*FAILURES, "killed"):
+            self.troubled_since = self.troubled_since or judge.step.events[0].time
+        # The pauses double, so the next one is no longer than all before it, plus the first.
+        retry_s = min(time.time() - self.troubled_since + RETRY_S[0], RETRY_S[1]) if self.troubled_since else 0
+        if not self._wait(is_settled, SLACK_S + retry_s):
+            for copy in judge.overdue():
+                raise Broken("what fleet has stopped returns", copy.unit, f"is down on {copy.machine}")
+        if not judge.missing():
+            self.troubled_since = None
+
+    def _compare_processes(self):
+        def agree():
+            self.judge.read()
+            self.judge.judge_processes(self.witness.copies())
+            return True
+
+        for _ in range(3):  # a retry may be under way
+            with contextlib.suppress(Broken):
+                return agree()
+            harness.let_pass(1)
+        return agree()
+
+    # ---- commands
+
+    def _run(self, *arguments):
+        """Return the exit code and the output of fleetctl, once it has ended; the code is None if it was killed."""
+        command = Background(self.stage.desk, arguments, has_terminal=False)
+        kill_at = time.time() + (float("inf") if self.kill_client_s is None else self.kill_client_s)
+        try:
+            if not self._wait(lambda: command.process.poll() is not None or time.time() > kill_at or self._end_patience(), 6 * UPDATE_TIMEOUT_S):
+                raise Broken("a command ends", None, f"and this one has only said:\n{command.said()}")
+            self.judge.read()
+            code, said = command.process.poll(), command.said()
+        finally:
+            command.close()
+        self.note(f"fleetctl {'is killed' if code is None else f'exits with {code}'}:\n" + "".join(f"{'':17}| {line}\n" for line in said.splitlines())[:-1])
+        return code, said
+
+    def _end_patience(self):
+        if self._quiet_s() > PATIENCE_S and not (self.accident and self.accident.is_alive()):
+            for backup in self.judge.running() & self.graph.of_kind("backup"):
+                self.note("the backup may finish")
+                self._signal(backup, signal.SIGUSR1)
+
+    def _await_leader(self, set_name):
+        """Nothing else tells when an update without a client is over. This only paces the story."""
+        def is_over():
+            harness.let_pass(1)
+            self._end_patience()
+            updates = self.stage.desk.api("GET", "/fleet/v1/updates", timeout_s=SLACK_S).body["updates"]
+            return not any(update.get("set") == self.graph.prefix + set_name and update["state"] == "running" for update in updates)
+
+        if not self._wait(is_over, 6 * UPDATE_TIMEOUT_S):
+            raise Broken("the leader finishes what has no owner", None, f"the update of {set_name} is still open")
+        self.note("the update is over")
+
+    def _command(self, arguments, set_name=None, is_current=lambda copy, version: True):
+        """Run and judge a command that the judge has been told about. Return its exit code."""
+        judge, step = self.judge, self.judge.step
+        is_well = judge.launched - step.goal <= step.running and not step.running - self.graph.of_kind(*LASTING) and not judge.retried
+        code, said = self._run(*arguments)
+        if code == 0 and not (step.is_cut and time.time() > self.accident.time):
+            judge.judge_success(is_current)
+        self._await_accident()
+        if set_name and (code is None or (code and self.accident)):
+            self._await_leader(set_name)
+        judge.note_causes()
+        if code == 0:
+            for copy in step.goal & judge.launched & (step.running | judge.running() | step.copies_with("began")):
+                judge.duty[copy] = Duty.FREE if copy in step.copies_with(*FAILURES) else Duty.RUN
+        elif code and not self.accident:
+            if is_well and not step.copies_with(*FAILURES) and set_name not in self.unsound:
+                raise Broken("a command fails only for a cause", None, f"{arguments[0]} has exited with {code}")
+            self._settle()
+            for copy in sorted((step.passed & judge.launched) - judge.running()):
+                if self.graph.prefix + self.graph.unit_of[copy].name not in said:
+                    raise Broken("a command names what it leaves down", copy.unit, f"is down on {copy.machine}")
+        return code
+
+    def _update(self, set_name, arguments, is_current, renewed):
+        judge, step = self.judge, self.judge.step
+        code = self._command(arguments, set_name, is_current)
+        self.unsound.add(set_name)
+        if code == 0:
+            self.unsound.remove(set_name)
+            judge.retried.pop(set_name, None)
+            if not step.is_cut:
+                judge.judge_order(is_current)
+                judge.owe_repaired(renewed)
+        elif step.verb == "deploy" and (step.goal & judge.launched) - judge.running():
+            judge.retried[set_name] = step.may_stop | step.asked
+
+    def _give_fault(self, name, part, fault):
+        kind, _, other = fault.partition("=")
+        file = f"{self.graph.prefix}{name}.{part}"
+        if kind == "broken":
+            (self.witness.folder / "lacks" / file).touch()
+        elif kind == "uses":
+            (self.witness.folder / "uses" / file).write_text(self.graph.service(other) + "\n")
+            self.judge.uses[name, part] = other
+
+    def _write_folder(self, set_name, versions):
+        graph, folder = self.graph, self.witness.folder / "units" / (self.graph.prefix + set_name)
+        units = [unit for unit in graph.units.values() if unit.set == set_name]
+        files = {name: text for unit in units for name, text in graph.files(unit, versions[unit.name], self.stage.home_id).items()}
+        files["fleet.set"] = f"{folder.name}\n" + "TAG=0\nDeploy=TAG\n" * any("deployable" in unit.words for unit in units)
+        if loaded := [unit for unit in units if unit.kind in ("backup", "rival") and "timer" not in unit.words]:
+            files["fleet.states"] = "".join(f"{graph.service(unit.name)} loaded\n" for unit in loaded)
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
+        for name, text in files.items():
+            (folder / name).write_text(text)
+        return f"/lab/units/{folder.name}"
+
+    def do_apply(self, set_name, *changes):
+        graph, judge = self.graph, self.judge
+        faults = dict(change.partition(":")[::2] for change in changes)
+        versions = self.versions | {name: next(self._numbers) for name in faults}
+        self.versions |= {name: versions[name] for name, fault in faults.items() if not fault or fault.startswith("uses=")}
+        for name, fault in faults.items():
+            self._give_fault(name, versions[name], fault)
+        lasting = [unit for unit in graph.units.values() if unit.set == set_name and unit.kind in LASTING]
+        for unit in lasting:
+            unit.options["Conflicts"] = [faults[unit.name].partition("=")[2]] if faults.get(unit.name, "").startswith("conflicts=") else []
+            if unit.options["Conflicts"]:
+                self.unsound.add(set_name)
+
+        def is_current(copy, version):
+            return version.split(".")[0] == versions[graph.unit_of[copy].name]
+
+        copies = {copy for copy in graph.of_kind(*LASTING, "migration") if graph.unit_of[copy].set == set_name}
+        # Of a copy that is down, the log does not tell the content.
+        changed = {copy for copy in copies if not graph.is_socket(copy) and (
+            graph.unit_of[copy].name in faults or copy not in judge.last or not is_current(copy, judge.last[copy].version)
+            or (set_name in self.unsound and not judge.runs(copy)))}
+        goal = {copy for copy in copies if not graph.is_activated(copy)}
+        judge.launched |= goal - graph.of_kind(*JOBS)
+        judge.allow_command("apply", goal, changed)
+        self._update(set_name, ["apply", self._write_folder(set_name, versions)], is_current, {copy for copy in changed if graph.unit_of[copy].name in faults})
+
+    def do_deploy(self, set_name, *faults):
+        graph, judge, tag = self.graph, self.judge, next(self._numbers)
+        for name, _, fault in (word.partition(":") for word in faults):
+            self._give_fault(name, tag, fault)
+        changed = {copy for copy, unit in graph.unit_of.items() if unit.set == set_name and "deployable" in unit.words and not graph.is_socket(copy)
+                   and (copy in judge.launched or unit.kind == "migration" or graph.is_activated(copy))}
+        judge.allow_command("deploy", {copy for copy in changed if not graph.is_activated(copy)}, changed)
+        self._update(set_name, ["deploy", f"--set={graph.prefix}{set_name}", f"TAG={tag}"], lambda copy, version: version.endswith(f".{tag}"), changed)
+
+    def _request(self, verb, name):
+        copies = self.graph.requested(name)
+        self.judge.launched |= set(copies)
+        self.judge.allow_command(verb, copies, copies if verb == "restart" else ())
+        self.judge.allow_start(copies)
+        if self._command([verb, *sorted({copy.unit for copy in copies})]) and not self.accident and len(copies) == 1:
+            self.judge.conclude_starts()
+
+    def do_restart(self, name):
+        self._request("restart", name)
+
+    def do_start(self, name):
+        self._request("start", name)
+
+    def do_stop(self, name):
+        judge, copies = self.judge, self.graph.requested(name)
+        judge.allow_stop(copies)
+        judge.launched -= set(copies)
+        code, _ = self._run("stop", *sorted({copy.unit for copy in copies}))
+        if code != 0:
+            raise Broken("a command fails only for a cause", None, f"stop has exited with {code}")
+        for copy in judge.running() & set(copies):
+            raise Broken("exit 0 is true", copy.unit, f"still runs on {copy.machine}")
+        self._await_stops(judge.step.may_stop & self.graph.along(copies))
+        judge.hold(copies)
+
+    # ---- what happens without fleet
+
+    def _at_home(self, name):
+        return [copy for copy in self.graph.requested(name) if copy.machine == HOME][-1]
+
+    def _await_stops(self, copies):
+        """A stop does not reach a unit through one that is down already, so some may stay."""
+        self._wait(lambda: not self.judge.running() & copies, 2)
+
+    def _signal(self, copy, number):
+        for process in self.witness.copies():
+            if Copy(process.unit, process.machine) == copy:
+                self.witness.send(process, number)
+
+    def do_by_hand(self, verb, name):
+        judge, graph, copy = self.judge, self.graph, self._at_home(name)
+        if verb == "stop":
+            judge.allow_stop([copy])
+            self.stage.home.exec("systemctl", "stop", copy.unit)
+        else:
+            judge.allow_start([copy])
+            is_backup = graph.unit_of[copy].kind == "backup"
+            if is_backup:
+                (self.witness.folder / "hold" / copy.unit).touch()
+                judge.step.may_repeat.add(copy)
+            self.stage.home.exec("systemctl", "start", *["--no-block"] * is_backup, copy.unit)
+            self._wait(lambda: judge.runs(copy) or (not is_backup and self._quiet_s() > HEALTHY_FOR_S), SLACK_S)
+        self._await_stops(judge.step.may_stop)
+        judge.hold()
+        judge.conclude_starts()
+
+    def do_finish(self, name):
+        judge, copy = self.judge, self._at_home(name)
+        if judge.runs(copy):
+            self._signal(copy, signal.SIGUSR1)
+            self._wait(lambda: not judge.runs(copy), SLACK_S)
+            self._wait(lambda: self._quiet_s() > PASSED_S)
+            judge.conclude_starts()
+
+    def do_connect(self, name):
+        judge, (listener, service) = self.judge, self.graph.copies(name)
+        if judge.runs(listener) and not judge.runs(service):
+            judge.allow_start([service])
+            judge.allow_stop([listener])
+            with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as client:
+                client.sendto(b"x", str(self.stage.home.root / "run" / (self.graph.prefix + name)))
+            self._wait(lambda: judge.runs(service) or not judge.runs(listener), SLACK_S)
+            if not judge.runs(listener):
+                judge.duty[listener] = Duty.CRASHED if judge.has_failed(service) and listener in judge.launched else Duty.FREE
+
+    def do_crash(self, name):
+        copy = [copy for copy in self.graph.copies(name) if copy.machine == HOME][-1]
+        if self.judge.runs(copy):
+            self.judge.allow_crash(copy)
+            self._signal(copy, signal.SIGKILL)
+
+    def _lack(self, name):
+        return self.witness.folder / "lacks" / f"{HOME}.{self.graph.prefix}{name}", {copy for copy in self.graph.copies(name) if copy.machine == HOME}
+
+    def do_break(self, name):
+        file, copies = self._lack(name)
+        file.touch()
+        self.judge.lacking |= copies
+
+    def do_mend(self, name):
+        file, copies = self._lack(name)
+        file.unlink(missing_ok=True)
+        self.judge.lacking -= copies
+
+    def do_lose_lock(self):
+        self.judge.allow_lost_lock()
+
+    def do_nothing(self):
+        pass
