@@ -201,6 +201,7 @@ UnitState list_state_of(const Record *record) {
                 .stop_cause = record->state.stop_cause,
                 .excluded = record->state.excluded,
                 .data_warning = record->state.data_warning,
+                .due = record->state.due,
                 .secrets = record->state.secrets,
                 .relations = record->state.relations,
                 .facts = record->state.facts,

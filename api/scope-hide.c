@@ -86,6 +86,7 @@ static int hide_in_state(const ApiCall *call, void *value) {
         free_text(TAKE(state->relations.after));
         free_text(TAKE(state->relations.before));
         free_text(TAKE(state->excluded));
+        free_text(TAKE(state->due.cause));
         return api_call_hide_in_text(call, &state->data_warning) ?: api_call_hide_in_text(call, &state->why) ?: api_call_hide_in_text(call, &state->fell);
 }
 

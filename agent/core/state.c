@@ -228,6 +228,9 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = text_digest(digest, &state->is_observed, state->is_observed);
         digest = digest_string(digest, state->data_warning);
         digest = digest_string(digest, state->excluded);
+        digest = digest_string(digest, state->due.cause);
+        digest = text_digest(digest, &state->due.state, sizeof(state->due.state));
+        digest = text_digest(digest, &state->due.had_passed, state->due.had_passed);
         digest = digest_string(digest, state->relations.needs);
         digest = digest_string(digest, state->relations.after);
         digest = digest_string(digest, state->relations.before);

@@ -1,5 +1,6 @@
 model = static_library('model', [
     'cluster-ttl.c',
+    'due.c',
     'dump.c',
     'facts.c',
     'health.c',

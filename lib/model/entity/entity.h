@@ -11,6 +11,7 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
+#include "lib/model/due.h"
 #include "lib/model/facts.h"
 #include "lib/model/job-state.h"
 #include "lib/model/json/schema.h"
@@ -159,6 +160,7 @@ typedef struct UnitState {
         const char *excluded; /* our addition ("excluded"): as in StateRecord */
         /* our addition ("dataWarning"): as in StateRecord */
         const char *data_warning;
+        DueRecord due;           /* our additions ("due", "dueFor", "dueSince", "hadPassed") */
         HeldSecrets secrets;     /* our additions ("secrets", "secretsAt"): as in StateRecord */
         UnitRelations relations; /* our additions ("needs", "after", "before") */
         UnitFacts facts;         /* our additions, if asked for */

@@ -52,11 +52,16 @@ static const Field state_fields[] = {
         { "stopCause", MEMBER_WORD(UnitState, stop_cause) },
         { "waitCause", MEMBER_WORD(UnitState, wait_cause) },
         { "excluded", MEMBER(UnitState, excluded) },
+        { "due", MEMBER_WORD(UnitState, due.state) },
+        { "dueFor", MEMBER(UnitState, due.cause) },
+        { "dueSince", MEMBER(UnitState, due.since_s) },
+        { "hadPassed", MEMBER(UnitState, due.had_passed) },
         { "since", offsetof(UnitState, facts) },
 };
 const Schema unit_state_schema = { SCHEMA(UnitState, state_fields), "a state",
                                    LINKS({ "stopCause", .words = &stop_cause_words },
                                          { "waitCause", .words = &wait_cause_words },
+                                         { "due", .words = &due_words },
                                          { "since", .ops = &unit_facts_ops }) };
 
 static const char **text_slot(const UnitState *state, const Field *field) {

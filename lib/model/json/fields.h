@@ -169,7 +169,7 @@ unsigned field_word_find(const FieldWord *words, unsigned n_words, const char *w
 extern const Schema usage_schema, port_record_schema, domain_claim_schema;
 extern const FieldOps unit_options_ops; /* a UnitFile *, NULL if there are no options */
 extern const FieldOps unit_facts_ops;   /* a UnitFacts, as several members; its key is "since" */
-extern const FieldWords role_words, holder_kind_words, data_use_words, stop_cause_words,
+extern const FieldWords role_words, holder_kind_words, data_use_words, due_words, stop_cause_words,
         wait_cause_words;
 
 /* For Schema.finish: check the names of units in the member `key`. */

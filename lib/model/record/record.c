@@ -163,10 +163,14 @@ static const Field state_fields[] = {
         { "dataMissing", MEMBER(StateRecord, is_data_missing) },
         { "dataWarning", MEMBER(StateRecord, data_warning) },
         { "differs", MEMBER(StateRecord, is_differing) },
+        { "due", MEMBER_WORD(StateRecord, due.state) },
+        { "dueFor", MEMBER(StateRecord, due.cause) },
+        { "dueSince", MEMBER(StateRecord, due.since_s) },
         { "endpoint", MEMBER(StateRecord, endpoint) },
         { "excluded", MEMBER(StateRecord, excluded) },
         { "fell", MEMBER(StateRecord, fell) },
         { "generation", MEMBER(StateRecord, generation), FIELD_ALWAYS },
+        { "hadPassed", MEMBER(StateRecord, due.had_passed) },
         { "hash", MEMBER(StateRecord, hash) },
         { "load", MEMBER(StateRecord, load), FIELD_NOT_NULL },
         { "needs", MEMBER(StateRecord, relations.needs) },
@@ -187,7 +191,8 @@ static const Field state_fields[] = {
         { "why", MEMBER(StateRecord, why) },
 };
 const Schema state_record_schema = { SCHEMA(StateRecord, state_fields), .finish = state_finish,
-                                     LINKS({ "since", .ops = &unit_facts_ops },
+                                     LINKS({ "due", .words = &due_words },
+                                           { "since", .ops = &unit_facts_ops },
                                            { "stopCause", .words = &stop_cause_words },
                                            { "waitCause", .words = &wait_cause_words }) };
 

@@ -144,6 +144,7 @@ typedef struct StateRecord {
         const char *fell; /* how it went down unasked since the last request, even if up; or NULL */
         uint64_t endpoint;   /* endpoint_record_digest() of its endpoint; 0 = it has none */
         HeldSecrets secrets; /* only with `is_differing` */
+        DueRecord due;
         UnitRelations relations;
         UnitFacts facts;
 } StateRecord;
