@@ -221,7 +221,7 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         /* For the printed plan. carry_out_rollback() decides again, by the release. */
         FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
                 change_set_has_run(change, rollback_counts_as_run(change, false));
-        take_back_spare_jobs(&intent->changes);
+        way_back_spare_jobs(&intent->changes);
         r = r ?: check_newer(cli, intent, diag);
         r = r ?: check_data(cli->client, &intent->changes, diag);
         r = r ?: check_starts(cli->client, intent, diag);

@@ -17,7 +17,6 @@
 #include "lib/unit/options/secret.h"
 
 void deployment_done(Deployment *deployment) {
-        intent_done(&deployment->intent);
         folder_done(&deployment->contents);
         strlist_done(&deployment->timed);
         releases_record_done(&deployment->releases);
@@ -33,7 +32,7 @@ static bool has_set(const Unit *unit) {
  * has added follows its template. */
 static bool is_concerned(const Deployment *deployment, const Unit *unit) {
         const Unit *member = has_set(unit) ? unit
-                                           : snapshot_unit(&deployment->intent.cluster,
+                                           : snapshot_unit(&deployment->intent->cluster,
                                                            service_name(unit->name).text);
 
         if (!unit->options || !member || !streq_optional(member->set, deployment->update->set))
@@ -65,7 +64,7 @@ static uint64_t find_pinned(const char *name, void *userdata) {
 }
 
 static void list_timed(Deployment *deployment) {
-        const Page *units = &deployment->intent.cluster.units;
+        const Page *units = &deployment->intent->cluster.units;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 _cleanup_(freep) char *service = NULL;
@@ -78,7 +77,7 @@ static void list_timed(Deployment *deployment) {
 }
 
 static bool is_up(const Deployment *deployment, const Unit *unit) {
-        const UnitState *state = states_find(&deployment->intent.cluster.states, unit->name, NULL);
+        const UnitState *state = states_find(&deployment->intent->cluster.states, unit->name, NULL);
 
         return state && health_is_up(unit_state_health(state, EXPECT_START).health);
 }
@@ -103,7 +102,7 @@ static JobState desired_of(const Deployment *deployment, const Unit *unit) {
 
 /* Adds the unit to the folder. */
 static void want(Deployment *deployment, const Unit *unit, const UnitFile *file) {
-        Folder *folder = &deployment->intent.folder;
+        Folder *folder = &deployment->intent->folder;
 
         /* The leader takes the update from an owner that is silent, however busy it is. */
         client_tick(deployment->client);
@@ -139,7 +138,7 @@ bool deployment_has_kept_value(const Deployment *deployment, const Unit *unit) {
  * kept value counts even if it has failed since, as while its database was down. One that an earlier
  * way back has yet to replace does not. */
 static void note_formers(const Deployment *deployment) {
-        const Page *units = &deployment->intent.cluster.units;
+        const Page *units = &deployment->intent->cluster.units;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 const bool has_passed = !unit->has_failed && unit->healthy_ms == 0 &&
@@ -167,7 +166,7 @@ int deployment_read(Deployment *deployment, Diag *diag) {
         UpdateProgress *progress = &deployment->update->progress;
         const ReleasesRecord *releases = &deployment->releases;
         const char *set = deployment->update->set;
-        Intent *intent = &deployment->intent;
+        Intent *intent = deployment->intent;
         int r = releases_get(deployment->client, set, 0, &deployment->releases, diag);
 
         deployment->base = releases_find(releases, progress->base)
@@ -271,8 +270,8 @@ static int find_former(const Deployment *deployment, const Unit *unit, const Uni
  * they are, but only a job of the update can be kept from running. */
 static void want_required_jobs(Deployment *deployment) {
         _cleanup_(strlist_done) StrList pulled = { 0 };
-        const Snapshot *cluster = &deployment->intent.cluster;
-        const Folder *folder = &deployment->intent.folder;
+        const Snapshot *cluster = &deployment->intent->cluster;
+        const Folder *folder = &deployment->intent->folder;
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
                 must(unit_read_named(unit->file, DIRECTIVE_PULLS, unit->name, &pulled));
@@ -288,7 +287,7 @@ static void want_required_jobs(Deployment *deployment) {
 }
 
 int deployment_find_way_back(Deployment *deployment, Diag *diag) {
-        const Page *units = &deployment->intent.cluster.units;
+        const Page *units = &deployment->intent->cluster.units;
         int r = 0;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
@@ -304,7 +303,7 @@ int deployment_find_way_back(Deployment *deployment, Diag *diag) {
                         want(deployment, unit, former);
         }
         want_required_jobs(deployment);
-        folder_sort(&deployment->intent.folder);
+        folder_sort(&deployment->intent->folder);
         return r;
 }
 
@@ -331,7 +330,7 @@ static bool is_blameless(const Deployment *deployment, const char *unit, const U
 
 /* Has it returned, and runs? */
 static bool is_back(const Deployment *deployment, const Unit *unit) {
-        const UnitState *state = states_find(&deployment->intent.cluster.states, unit->name, NULL);
+        const UnitState *state = states_find(&deployment->intent->cluster.states, unit->name, NULL);
 
         return state && unit->machine_id && !unit->has_failed &&
                !deployment_has_rejected_value(deployment, unit) &&
@@ -386,7 +385,7 @@ static bool may_get_newer(const Deployment *deployment, const Unit *unit, const 
  * their next start. So they follow, unless the former version has started in another instance. */
 int deployment_lead_to_newer(const Deployment *deployment, const char *service, Diag *diag) {
         _cleanup_(strlist_done) StrList unreached = { 0 }, chosen = { 0 };
-        const Page *units = &deployment->intent.cluster.units;
+        const Page *units = &deployment->intent->cluster.units;
         UpdateProgress *progress = &deployment->update->progress;
         bool is_any_back = false;
 
@@ -435,7 +434,7 @@ void deployment_forget_newer(UpdateRecord *update, const char *service) {
 }
 
 void deployment_list_kept(const Deployment *deployment, StrList *ret_entries) {
-        const Folder *folder = &deployment->intent.folder;
+        const Folder *folder = &deployment->intent->folder;
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 _cleanup_(strlist_done) StrList own = { 0 };
@@ -468,7 +467,7 @@ static int refuse(const Deployment *deployment, const char *unit, const char *fa
 
 /* Does each unit that runs with a variable have a content in the base, and does each job exist? */
 static int check_members(const Deployment *deployment, Diag *diag) {
-        const Snapshot *cluster = &deployment->intent.cluster;
+        const Snapshot *cluster = &deployment->intent->cluster;
         const Folder *contents = &deployment->contents;
 
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
@@ -491,7 +490,7 @@ static int want_revalued(Deployment *deployment, const Unit *unit, const UnitFil
                          Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *former = NULL, *file = NULL;
         _cleanup_(strlist_done) StrList values = { 0 };
-        Variables *variables = &deployment->intent.folder.variables;
+        Variables *variables = &deployment->intent->folder.variables;
         const int r = find_former(deployment, unit, pattern, &former, diag);
 
         if (r != 0)
@@ -507,12 +506,12 @@ static int want_revalued(Deployment *deployment, const Unit *unit, const UnitFil
 }
 
 static int want_values(Deployment *deployment, Diag *diag) {
-        const Page *units = &deployment->intent.cluster.units;
+        const Page *units = &deployment->intent->cluster.units;
         const StrList *values = &deployment->update->values;
         const char *odd = NULL;
 
-        variables_take(&deployment->intent.folder.variables, values, &(StrList){ 0 });
-        strlist_done(&deployment->intent.folder.variables.behind);
+        variables_take(&deployment->intent->folder.variables, values, &(StrList){ 0 });
+        strlist_done(&deployment->intent->folder.variables.behind);
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 _cleanup_(unit_file_freep) UnitFile *pattern = NULL;
                 int r;
@@ -538,22 +537,21 @@ static int want_values(Deployment *deployment, Diag *diag) {
                         odd, odd);
         if (deployment->update->is_rollback)
                 want_required_jobs(deployment);
-        folder_sort(&deployment->intent.folder);
+        folder_sort(&deployment->intent->folder);
         return 0;
 }
 
 /* Waives the runs of the jobs that have succeeded before. Refuses to repeat a run that was stopped. */
 static int decide_jobs(const Deployment *deployment, Diag *diag) {
-        const Changes *changes = &deployment->intent.changes;
+        const Changes *changes = &deployment->intent->changes;
         const UpdateRecord *update = deployment->update;
 
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 if (change->workload != WORKLOAD_JOB ||
                     (change->kind != CHANGE_STATE && change->kind != CHANGE_CONTENT))
                         continue;
-                change_set_has_run(change,
-                                   update->is_rollback ||
-                                           is_as_in_base(deployment, change->name, change->file));
+                if (update->is_rollback || is_as_in_base(deployment, change->name, change->file))
+                        change->run = JOB_RUN_LIMITED;
                 if (!change_has_run(change) && update->progress.release > 0 &&
                     change->kind == CHANGE_STATE && change->former_workload != WORKLOAD_JOB)
                         return diag_set(diag, -EBUSY, "somebody has stopped %s meanwhile",
@@ -578,7 +576,7 @@ static void warn_if_untried(Intent *intent) {
 
 int deployment_find_goal(Deployment *deployment, Diag *diag) {
         const UpdateRecord *update = deployment->update;
-        Intent *intent = &deployment->intent;
+        Intent *intent = deployment->intent;
         int r;
 
         if (update->values.n_items == 0)

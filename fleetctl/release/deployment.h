@@ -13,12 +13,12 @@
 typedef struct Deployment {
         Client *client;       /* borrowed */
         UpdateRecord *update; /* borrowed */
+        Intent *intent;       /* borrowed; empty at first */
 
         ReleasesRecord releases; /* of the set */
         const Release *base;     /* one of `releases` */
         Folder contents;         /* of the base */
         StrList timed;           /* the units that timers of the cluster start */
-        Intent intent;
 } Deployment;
 
 /* Free the members. */

@@ -54,7 +54,8 @@ typedef enum Replacement {
 typedef enum JobRun {
         JOB_RUN_AS_USUAL,
         JOB_RUN_WAIVED,
-        JOB_RUN_ENDED, /* likewise; a run in progress has had its time, and is ended */
+        JOB_RUN_LIMITED, /* likewise; a run in progress is ended after its UpdateTimeout= */
+        JOB_RUN_ENDED,   /* likewise; a run in progress has had its time, and is ended */
 } JobRun;
 
 /* The change to one unit. Unless noted, pointers are borrowed from the command and the snapshot. */

@@ -26,6 +26,10 @@ UnitFile *passed_content(Client *client, const UnitVersions *versions, const Uni
         _cleanup_(pins_done) Pins pins = { .client = client };
         const UnitVersion *version = passed_find(versions, 1);
 
+        /* The next version only had other values of secrets, and has not passed with them. */
+        if (may_rotate && version && version->options && version[-1].options &&
+            secret_equals_unpinned(version->options, version[-1].options))
+                return version->options;
         while (version && version->options && unit->options &&
                secret_equals_unpinned(version->options, unit->options)) {
                 if (may_rotate)

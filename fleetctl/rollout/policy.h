@@ -19,12 +19,13 @@ typedef enum RolloutOrder {
         ROLLOUT_BY_COMMAND_LINE, /* likewise, but all units go in turn, in the list's order */
 } RolloutOrder;
 
-/* What happens when a unit fails. If its machine stops answering, the unit is always reverted, unless
- * RolloutPolicy.is_proven is set. */
+/* The scope of a failure. step_fallback() has the exceptions. */
 typedef enum OnFailure {
-        FAILURE_STOPS_ALL,     /* stop everything; a global unit's current machines are reverted */
-        FAILURE_STOPS_SERVICE, /* leave its other instances and dependent units alone */
-        FAILURE_REVERTS,       /* like FAILURE_STOPS_SERVICE, but also revert the instances */
+        FAILURE_STOPS_ALL,       /* no further step begins */
+        FAILURE_STOPS_SERVICE,   /* its other instances and dependent units are left alone */
+        FAILURE_REVERTS_SERVICE, /* likewise, and its instances are reverted */
+        /* No further step begins, and those under way are reverted. The way back takes the rest. */
+        FAILURE_REVERTS_ALL,
 } OnFailure;
 
 /* What happens to jobs, and to the runs of timers' services. */
@@ -54,8 +55,8 @@ typedef struct RolloutPolicy {
         bool keeps_secrets;  /* never change a secret's value, not even in a revert */
         /* The contents once passed as a complete release, so a lost machine is not blamed on them. */
         bool is_proven;
-        bool is_rollback; /* a unit that requires one of the changed jobs does not run it either */
-        bool is_deployment;  /* no step begins after a failure, unless `is_take_back` */
+        bool is_rollback;    /* the contents are earlier ones, so no start repeats a job */
+        bool is_deployment;  /* it has a trial (trial.c) */
         bool is_take_back;   /* it follows the failure of `update`, and undoes what that has left */
         bool names_machines; /* the user has chosen the copies of global units */
         bool no_block;       /* request everything, and wait for nothing */
@@ -73,6 +74,11 @@ typedef struct RolloutPolicy {
         char *(*name_version)(void *userdata, const char *unit, const UnitFile *file);
         void *userdata;
 } RolloutPolicy;
+
+/* Does a service that fails get its former content back? */
+static inline bool policy_reverts(const RolloutPolicy *policy) {
+        return policy->on_failure >= FAILURE_REVERTS_SERVICE;
+}
 
 /* The policy of apply for these flags. Other commands adjust the result. */
 RolloutPolicy rollout_policy(const Options *options);

@@ -57,7 +57,7 @@ static void count_down(Service *group, const Change *change) {
  * reverted too. If both have failed, the dependent unit is not blamed even for an optional dependency:
  * it may need the other unit in a way that only systemd knows. */
 static void share_failures(const Step *step, const RolloutPolicy *policy) {
-        if (step->global.phase == GLOBAL_NONE && policy->on_failure == FAILURE_REVERTS &&
+        if (step->global.phase == GLOBAL_NONE && policy_reverts(policy) &&
             !step->service->has_failed && step->state != STEP_WAITING &&
             step_follows(step, step_goes_back))
                 step->service->has_failed = step->service->is_blameless = true;
@@ -155,8 +155,7 @@ static bool has_succeeded(const Step *step) {
 }
 
 static bool stops_all(const RolloutPolicy *policy) {
-        return policy->on_failure == FAILURE_STOPS_ALL ||
-               (policy->is_deployment && !policy->is_take_back);
+        return policy->on_failure == FAILURE_STOPS_ALL || policy->on_failure == FAILURE_REVERTS_ALL;
 }
 
 /* Has something failed that the step depends on? `has_failures`: has any step gone wrong? */
@@ -254,8 +253,7 @@ static void revert_others(Rollout *rollout) {
 static void revert_under_way(Rollout *rollout, Requests *requests) {
         const RolloutPolicy *policy = rollout->policy;
 
-        if (!policy->is_deployment || policy->is_take_back ||
-            !any_step(rollout, is_of_failed_service))
+        if (policy->on_failure != FAILURE_REVERTS_ALL || !any_step(rollout, is_of_failed_service))
                 return;
         FOREACH_STEP (step, rollout) {
                 if (step->state != STEP_UNDER_WAY || step->question != QUESTION_NONE ||
@@ -367,7 +365,7 @@ static void spare_users(Rollout *rollout) {
                 return;
         spared->service->group->is_broken = true;
         /* The users that are down may need the former content of the copies that have passed. */
-        if (policy->on_failure == FAILURE_REVERTS)
+        if (policy_reverts(policy))
                 spared->service->has_failed = spared->service->has_lost_user = true;
 }
 
@@ -583,11 +581,8 @@ static void advance_stopped(Rollout *rollout, Step *step) {
 }
 
 static bool is_way_back(const RolloutPolicy *policy, const Request *request) {
-        const UpdateRecord *update = policy->update;
-
-        return policy->is_take_back || policy->is_rollback || request->kind == REQUEST_REVERT ||
-               request->step->service->has_failed ||
-               (update && (update->is_rollback || update->progress.is_reverting));
+        return policy->is_rollback || request->kind == REQUEST_REVERT ||
+               request->step->service->has_failed;
 }
 
 /* The requests of a stored update need not say so. */
@@ -601,7 +596,7 @@ static bool must_spare_runs(const RolloutPolicy *policy, const Request *request)
  * the job has just run, or must not run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
         const Changes *changes = rollout->changes;
-        bool has_run_job = rollout->policy->is_take_back;
+        bool has_run_job = false;
 
         FOREACH_STEP (step, rollout)
                 has_run_job |= step_is_gate(step, rollout->policy) && step_is_accepted(step) &&
@@ -735,7 +730,7 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
             (step->failure != WAIT_END_UNPLACED || step->revert != REVERT_NONE))
                 return VERDICT_FAILED;
         /* revert_under_way() has cut its trial short, so no rollback may take it for passed. */
-        if (rollout->policy->is_deployment && step->revert == REVERT_ALL &&
+        if (rollout->policy->on_failure == FAILURE_REVERTS_ALL && step->revert == REVERT_ALL &&
             !step->service->has_failed)
                 return VERDICT_FAILED;
         /* No verdict in a paused update: if a later copy fails, these copies are reverted, too. */

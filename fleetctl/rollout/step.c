@@ -7,7 +7,6 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/data.h"
 #include "fleetctl/rollout/users/users.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
@@ -322,10 +321,8 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
         else if (run->wait.end != WAIT_END_TIMEOUT && change_only_differs(step->change) &&
                  step->change->is_global && step->change->workload == WORKLOAD_JOB)
                 step->state = STEP_DONE;
-        /* On a deployment's way back, a late run is ended: it would hold up other units. */
-        else if (run->wait.end == WAIT_END_TIMEOUT &&
-                 !(policy->is_deployment && change_has_run(step->change))) {
-                step->service->has_failed |= policy->is_deployment;
+        else if (run->wait.end == WAIT_END_TIMEOUT && step->change->run != JOB_RUN_LIMITED) {
+                step->service->has_failed |= policy->on_failure == FAILURE_REVERTS_ALL;
                 step->failure = WAIT_END_TIMEOUT;
                 step->state = STEP_LEFT;
         } else
@@ -333,47 +330,6 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
 }
 
 /* --- failing --- */
-
-bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
-        const Change *change = step->change;
-        const bool is_wanted = policy->on_failure == FAILURE_REVERTS;
-        const bool is_silent = step->failure == WAIT_END_SILENT;
-
-        if (is_swap(step))
-                return is_wanted;
-        /* A job is never reverted by running its old version. */
-        if (!change->current || change->kind == CHANGE_RESTART || change->kind == CHANGE_SET ||
-            change->workload == WORKLOAD_JOB || change->former_workload == WORKLOAD_JOB ||
-            step->global.phase != GLOBAL_NONE)
-                return false;
-
-        /* The content is unchanged here, but an interrupted earlier command may have brought it. */
-        if (change->kind != CHANGE_CONTENT)
-                return (is_wanted || is_silent) && !change->is_global &&
-                       (change->is_unconfirmed ||
-                        (step->failure != WAIT_END_NONE && step->service->is_replaced));
-        if (!change->current->options)
-                return false;
-        if (is_silent)
-                return true;
-        /* The former content had no machine either, and may keep a restore from choosing one. */
-        if (step->failure == WAIT_END_UNPLACED && !change_has_state(change) &&
-            change_has_local_data(change))
-                return false;
-        if (unit_desired(change->current) < change->desired && !change->runs &&
-            !step->service->is_replaced)
-                return false;
-        /* WaitFor= has only held the former content up, as after a failover. */
-        if (change->health == HEALTH_WAITING &&
-            unit_desired(change->current) == JOB_STATE_LAUNCHED && !change->is_marked &&
-            !change->is_unconfirmed)
-                return is_wanted;
-        /* The former content might have worked again. A copy that has passed is better than that. */
-        if (change->trouble == TROUBLE_MAY_END && step->failure != WAIT_END_NONE)
-                return is_wanted;
-        return is_wanted && (step->service->is_replaced || step->is_early || change->runs ||
-                             change->is_stopped || change->desired == JOB_STATE_LOADED);
-}
 
 void step_revert(Step *step) {
         step->state = STEP_TO_REVERT;

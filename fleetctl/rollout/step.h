@@ -147,7 +147,7 @@ typedef struct Global {
         size_t i_turn;             /* index of the first machine that is being updated now */
         size_t i_failed, n_failed; /* the range of machines where the update failed */
         size_t n_touched;          /* `n_reached` at the time of the failure */
-        bool is_way_back;          /* the step takes a deployment back */
+        bool is_way_back;          /* the step takes an update back */
         bool is_held; /* its next turn waits for the step that it follows (users/users.h) */
 } Global;
 
@@ -375,8 +375,19 @@ void step_stage(Step *step, const RolloutPolicy *policy, Requests *requests);
 void step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
                   Requests *requests);
 
-/* Check whether the step may be reverted after it or another instance has failed; begin the revert. */
+/* What gets its former content back after a failure. */
+typedef enum Fallback {
+        FALLBACK_NONE,
+        FALLBACK_COPY, /* the copies that have failed */
+        FALLBACK_SERVICE,
+} Fallback;
+
+/* failure.c: where the failure of the step, or of its service, leads. Then, for a step that does not
+ * go machine by machine, whether that includes its unit. */
+Fallback step_fallback(const Step *step, const RolloutPolicy *policy);
 bool step_can_revert(const Step *step, const RolloutPolicy *policy);
+
+/* Begin the revert. */
 void step_revert(Step *step);
 
 /* Await the rest of a revert that began before this process took the update over. */

@@ -57,7 +57,7 @@ void rollout_plan_trial(Rollout *rollout) {
         const RolloutPolicy *policy = rollout->policy;
         Check best = CHECK_NONE;
 
-        if (!policy->is_deployment || policy->is_take_back)
+        if (!policy->is_deployment || policy->on_failure != FAILURE_REVERTS_ALL)
                 return;
         FOREACH_STEP (step, rollout)
                 best = MAX(best, check_of(step));

@@ -9,7 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/release/rollback.h"
 #include "fleetctl/units/lost.h"
-#include "fleetctl/update/update.h"
+#include "fleetctl/update/goal.h"
 #include "lib/base/collections/foreach.h"
 
 static bool is_pausing(const Update *update) {
@@ -22,15 +22,6 @@ static bool prunes(const Update *update, const Intent *intent, const RolloutPoli
 
         return policy->n_canaries == 0 &&
                (options->prune || options->exact || intent->gone.n_items > 0);
-}
-
-/* Has a job of a former owner, or of the update that this one replaces, stopped other units? */
-static bool has_excluded(const Update *update, const Intent *intent) {
-        _cleanup_(strlist_done) StrList services = { 0 };
-
-        if (update->record.services.n_items > 0 || update->has_stopped_other)
-                rollout_list_excluding(&intent->changes, &intent->cluster.states, &services);
-        return services.n_items > 0;
 }
 
 /* Does fleet.states keep the unit from running? A timer or socket may start one that is loaded. */
@@ -60,31 +51,21 @@ static int confirm_earlier(const Update *update, const Intent *intent, const Rol
         return code;
 }
 
-static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
-                    ReleaseLog *release) {
+static int roll_out(const Goal *goal, const Intent *intent, ReleaseLog *release) {
         _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
-        const bool takes_rest_back = policy->update && policy->on_failure == FAILURE_REVERTS &&
-                                     !policy->is_deployment;
-        int code = EXIT_OK;
+        const RolloutPolicy *policy = &goal->policy;
+        Update *update = goal->update;
+        int code;
 
         update->release = is_pausing(update) ? NULL : release;
-        rollout_result_done(&update->result);
-        update->result = (RolloutResult){ .has_passed = true };
         update_watch(update, advice);
-        if (takes_rest_back)
-                code = secret_note_inherited(update, &intent->changes);
-        if (code == EXIT_OK && (!changes_are_none(&intent->changes) ||
-                                update_awaits_dependents(update) || has_excluded(update, intent)))
-                code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
-                                   &update->result);
+        code = goal_roll_out(goal, intent);
         if (code == EXIT_OK && prunes(update, intent, policy)) {
                 code = release_await_pruned(update->cli, release->set, intent);
                 update->result.has_passed &= code == EXIT_OK;
         }
         if (code == EXIT_OK)
                 code = confirm_earlier(update, intent, policy, release->set);
-        if (update->result.has_failed && update->result.error == 0 && takes_rest_back)
-                take_back_rest(update, intent);
         update->release = NULL;
         return code;
 }
@@ -116,8 +97,8 @@ static ReleaseBegin begin_apply(Update *update, ReleaseLog *release) {
         return RELEASE_BEGINS;
 }
 
-int carry_out_apply(Update *update, Intent *intent) {
-        RolloutPolicy policy = update_policy(update);
+int roll_out_release(Goal *goal, Intent *intent) {
+        Update *update = goal->update;
         _cleanup_(release_log_done) ReleaseLog release = {
                 update->cli,
                 intent->set,
@@ -125,7 +106,7 @@ int carry_out_apply(Update *update, Intent *intent) {
                 .resumes = update->resumes,
                 .command = update->record.command,
                 .continues = update->record.progress.release,
-                .update = policy.update,
+                .update = goal->policy.update,
                 .is_alone = update->has_stopped_other,
         };
         const ReleaseBegin begin = begin_apply(update, &release);
@@ -141,13 +122,24 @@ int carry_out_apply(Update *update, Intent *intent) {
                 return EXIT_FAILED;
         }
 
-        policy.source = intent->name;
-        policy.set = intent->set;
-        code = roll_out(update, intent, &policy, &release);
-        if (update_is_handed_over(update))
-                return code;
-        end_release(update, &release, code);
+        goal->policy.source = intent->name;
+        goal->policy.set = intent->set;
+        code = roll_out(goal, intent, &release);
+        if (!update_is_handed_over(update))
+                end_release(update, &release, code);
         return code;
+}
+
+static int pursue(Update *update, Intent *intent, int (*roll)(Goal *goal, Intent *intent)) {
+        Goal goal = { update, update_policy(update), intent, .roll_out = roll };
+
+        if (goal.policy.update)
+                goal.find_way_back = leftovers_find;
+        return goal_pursue(&goal);
+}
+
+int carry_out_apply(Update *update, Intent *intent) {
+        return pursue(update, intent, roll_out_release);
 }
 
 /* --- rollback --- */
@@ -181,11 +173,12 @@ static void complete_changes(const ReleasesRecord *releases, bool is_complete, C
         }
 }
 
-int carry_out_rollback(Update *update, Intent *intent) {
+static int roll_out_rollback(Goal *goal, Intent *intent) {
+        Update *update = goal->update;
         const Cli *cli = update->cli;
-        RolloutPolicy policy = update_policy(update);
+        RolloutPolicy *policy = &goal->policy;
         _cleanup_(release_log_done)
-                ReleaseLog log = { cli, cli->options.set, intent, .update = policy.update };
+                ReleaseLog log = { cli, cli->options.set, intent, .update = policy->update };
         const Release *destination;
         bool is_complete;
         int code;
@@ -201,15 +194,15 @@ int carry_out_rollback(Update *update, Intent *intent) {
                 release_log_rollback(&log, intent->release);
         destination = releases_find(&log.before, intent->release);
         is_complete = destination && destination->outcome >= RELEASE_COMPLETE;
-        if (policy.update || cli->options.exact)
+        if (policy->update || cli->options.exact)
                 complete_changes(&log.before, is_complete, &intent->changes);
 
-        policy.runs = RUNS_ARE_LEFT;
-        policy.set = intent->set;
-        policy.keeps_secrets = !cli->options.to.is_given;
+        policy->runs = RUNS_ARE_LEFT;
+        policy->set = intent->set;
+        policy->keeps_secrets = !cli->options.to.is_given;
         /* Without --to, named units return to versions that have not failed. */
-        policy.is_proven = intent->release > 0 ? is_complete : policy.keeps_secrets;
-        code = roll_out(update, intent, &policy, &log);
+        policy->is_proven = intent->release > 0 ? is_complete : policy->keeps_secrets;
+        code = roll_out(goal, intent, &log);
         if (update_is_handed_over(update))
                 return code;
         if (intent->release > 0)
@@ -217,4 +210,8 @@ int carry_out_rollback(Update *update, Intent *intent) {
         else if (update->result.has_passed)
                 review_sets(update, intent);
         return code;
+}
+
+int carry_out_rollback(Update *update, Intent *intent) {
+        return pursue(update, intent, roll_out_rollback);
 }

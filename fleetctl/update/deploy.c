@@ -1,13 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A deployment, in the fleetctl that the leader runs for it:
- *
- *     wait for admins' updates ─> plan ─> roll out ─┬─> complete
- *                                  ^                ├─> take back ─> failed
- *                                  └────────────────┘
- *
- * It plans again until no unit lacks the new values, since an admin may have stopped or added one
- * meanwhile. A new owner begins in the same way, unless the record says that it is being taken back.
+/* The goal of a deployment, in the fleetctl that the leader runs for it.
  *
  * A service that migrates its data when it starts may refuse to run its former version. If another
  * service has made the deployment fail, the way back would then cause an outage. So such a service
@@ -17,85 +10,34 @@
  * works. So the leader repeats the way back for the services that it has left down. It also retries
  * the copies that systemd has restarted with them, whatever the outcome of the deployment. */
 
-#include <limits.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/access.h"
+#include "fleetctl/client/deadline.h"
 #include "fleetctl/release/deployment.h"
 #include "fleetctl/release/obstacles.h"
 #include "fleetctl/rollout/left-down.h"
-#include "fleetctl/update/update.h"
+#include "fleetctl/update/goal.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/oneshot.h"
 
-enum { ROUNDS_MAX = 5 }; /* in each direction */
+typedef struct DeployGoal {
+        Goal goal;
+        Deployment read; /* by the last finder; its intent may be gone */
+        StrList tried;   /* the services whose newer version this process has considered */
+} DeployGoal;
 
-/* How a round of planning and rolling out has ended. */
-typedef enum Round {
-        ROUND_AGAIN,  /* another request has come between */
-        ROUND_PASSED, /* the next plan shows whether that was all */
-        ROUND_COMPLETE,
-        ROUND_FAILED,
-        ROUND_STOPPED, /* it has changed nothing, or somebody else has the units now */
-} Round;
-
-static int plan(Update *update, Deployment *deployment,
-                int (*find)(Deployment *deployment, Diag *diag), Diag *diag) {
-        bool is_current;
-        int r;
-
-        update_beat_while_reading(update, true);
-        is_current = client_await_reports(update->cli->client);
-        r = deployment_read(deployment, diag);
-        /* The store may have come back during the read. */
-        if (r == 0 && !is_current && client_await_reports(update->cli->client))
-                r = deployment_read(deployment, diag);
-        r = r ?: find(deployment, diag);
-        update_beat_while_reading(update, false);
-        return r;
+static Deployment *deployment_of(Goal *goal) {
+        return &container_of(goal, DeployGoal, goal)->read;
 }
 
-/* Once it has begun, only the rollout can tell what has to be taken back. */
-static int find_goal(Deployment *deployment, Diag *diag) {
-        const UpdateRecord *record = deployment->update;
-        const int r = deployment_find_goal(deployment, diag);
+static int read_deployment(Goal *goal, Intent *intent, Diag *diag) {
+        Deployment *deployment = deployment_of(goal);
 
-        if (r < 0 || record->progress.release > 0 || record->values.n_items == 0 ||
-            changes_count(&deployment->intent.changes, CHANGE_CONTENT) == 0)
-                return r;
-        return obstacles_check(deployment->client, &deployment->intent, diag);
-}
-
-/* A refused deployment still has to take back an unfinished one that it has replaced. */
-static Round refuse(Update *update, const ReleasesRecord *releases, int error, const Diag *diag) {
-        UpdateProgress *progress = &update->record.progress;
-        const bool has_begun = progress->release > 0 || (releases_is_deployed(releases) &&
-                                                         release_is_unfinished(releases->outcome));
-
-        update->result.has_passed = false;
-        (void)update_fail(update, has_begun ? "Stopped" : "Nothing was changed", error, diag);
-        if (!has_begun || update_is_handed_over(update))
-                return ROUND_STOPPED;
-        progress->release = progress->release ?: releases->to;
-        return ROUND_FAILED;
-}
-
-/* Copies that were down before and still are do not fail a deployment, or one instance without a
- * machine would block them all. But each job must have run. */
-static Round judge(const Update *update, const Changes *changes) {
-        const RolloutResult *result = &update->result;
-
-        if (update_is_handed_over(update) || result->error == -ECANCELED)
-                return ROUND_STOPPED;
-        if (!result->has_failed && (result->error == -EREMOTEIO || result->error == -ESTALE))
-                return ROUND_AGAIN;
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (change->workload == WORKLOAD_JOB && !change_has_run(change) &&
-                    strlist_has(&result->unfinished, service_name(change->name).text))
-                        return ROUND_FAILED;
-        return result->has_passed && !result->has_failed ? ROUND_PASSED : ROUND_FAILED;
+        deployment_done(deployment);
+        *deployment = (Deployment){ goal->update->cli->client, &goal->update->record, intent };
+        return deployment_read(deployment, diag);
 }
 
 static bool is_failing_service(const Change *change) {
@@ -120,7 +62,7 @@ static bool has_value_of_failure(const Deployment *deployment, const Change *cha
 static int check_taken_back(const Deployment *deployment, uint64_t number, Diag *diag) {
         static const char advice[] =
                 "Deploy a version that works, or remove the cause and deploy the former or the failed one";
-        const Changes *changes = &deployment->intent.changes;
+        const Changes *changes = &deployment->intent->changes;
         int r = 0;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
@@ -143,15 +85,6 @@ static int check_taken_back(const Deployment *deployment, uint64_t number, Diag 
 static void store_kept(const Update *update, const Deployment *deployment, const StrList *kept) {
         if (!strlist_equals(kept, &deployment->releases.kept))
                 release_log_set_kept(update->cli, update->record.set, kept);
-}
-
-/* The way back takes the deployment's own services that a rollout has left down as users. */
-static void note_users(Update *update) {
-        const StrList *users = &update->result.users;
-
-        FOREACH_IN_ARRAY (char *, service, users->items, users->n_items)
-                if (strlist_has(&update->record.services, *service))
-                        xstrlist_add_once(&update->record.progress.pending, *service);
 }
 
 /* Returns as rollout_recover(). */
@@ -179,23 +112,60 @@ static void try_pending(const Update *update, const Changes *changes) {
                 }
 }
 
-/* Without a rollout, nothing else would notice what earlier deployments have left down. Returns
- * -EHOSTDOWN with a message if there is such a unit. */
-static int check_left_down(Update *update, const Changes *changes, Diag *diag) {
-        int r;
+static int check_goal(Goal *goal, Intent *intent, Diag *diag) {
+        const Deployment *deployment = deployment_of(goal);
+        const UpdateRecord *record = deployment->update;
+        const bool brings_content = changes_count(&intent->changes, CHANGE_CONTENT) > 0;
+        int r = 0;
 
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                if (is_still_pending(update, change))
-                        return diag_set(
-                                diag, -EHOSTDOWN,
-                                "%s has not passed since the last deployment failed; see: fleetctl why %s",
-                                change->name, change->name);
-        r = recover(update, RECOVER_MISSING, diag);
+        /* Once it has begun, only the rollout can tell what has to be taken back. */
+        if (record->values.n_items > 0 && brings_content && record->progress.release == 0)
+                r = obstacles_check(deployment->client, intent, diag);
+        if (record->values.n_items == 0 && !brings_content &&
+            (goal->stage == GOAL_PASSED || !release_is_unfinished(deployment->releases.outcome)))
+                r = check_taken_back(deployment, deployment->releases.update, diag);
+        if (r < 0 || (goal->stage == GOAL_PASSED && !brings_content))
+                return r;
+        try_pending(goal->update, &intent->changes);
+        /* The way back is stored before anything changes. */
+        r = update_save(goal->update, diag);
+        if (r == 0 && changes_are_none(&intent->changes))
+                r = recover(goal->update, RECOVER_MISSING, diag);
         return r == RECOVERY_E_DOWN ? -EHOSTDOWN : r;
 }
 
+static int find_goal(Goal *goal, Intent *ret_intent, Diag *diag) {
+        const ReleasesRecord *releases = &deployment_of(goal)->releases;
+        UpdateProgress *progress = &goal->update->record.progress;
+        const int r = read_deployment(goal, ret_intent, diag)
+                              ?: deployment_find_goal(deployment_of(goal), diag)
+                              ?: check_goal(goal, ret_intent, diag);
+
+        /* A refused deployment still has to take back an unfinished one that it has replaced. */
+        if (r < 0 && !is_transient(r) && releases_is_deployed(releases) &&
+            release_is_unfinished(releases->outcome))
+                progress->release = progress->release ?: releases->to;
+        return r;
+}
+
+static int roll_out(Goal *goal, Intent *intent) {
+        const UpdateRecord *record = &goal->update->record;
+
+        if (record->values.n_items == 0 && changes_are_none(&intent->changes) &&
+            !release_is_unfinished(deployment_of(goal)->releases.outcome)) {
+                (void)puts("The last deployment has been taken back already, so nothing changes.");
+                return goal_roll_out(goal, intent);
+        }
+        if (record->is_rollback)
+                way_back_spare_jobs(&intent->changes);
+        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
+                cli_warn("%s", intent->folder.warnings.items[i]);
+        intent_print(goal->update->cli, intent);
+        return roll_out_release(goal, intent);
+}
+
 /* No service keeps a value of the variables that all have got now. */
-static Round complete(const Update *update, const Deployment *deployment) {
+static void complete(Update *update, const Deployment *deployment) {
         const StrList *before = &deployment->releases.kept;
         _cleanup_(strlist_done) StrList kept = { 0 };
 
@@ -204,79 +174,36 @@ static Round complete(const Update *update, const Deployment *deployment) {
                     !variables_find(&update->record.values, strchr(*entry, ' ') + 1))
                         xstrlist_add(&kept, *entry);
         store_kept(update, deployment, &kept);
-        return ROUND_COMPLETE;
+        strlist_done(&update->record.progress.pending);
 }
 
-static Round roll_forward(Update *update, Round last) {
-        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
-        Intent *intent = &deployment.intent;
-        Diag diag = { 0 };
-        int r = plan(update, &deployment, find_goal, &diag);
+/* --- the way back --- */
 
-        if (r == 0 && last == ROUND_PASSED &&
-            changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
-                if (update->record.values.n_items == 0)
-                        r = check_taken_back(&deployment, 0, &diag);
-                if (r == 0)
-                        return complete(update, &deployment);
-        }
-        /* The way back is stored before anything changes. */
-        r = r ?: update_save(update, &diag);
-        if (r < 0)
-                return refuse(update, &deployment.releases, r, &diag);
-        if (update->record.values.n_items == 0 &&
-            !release_is_unfinished(deployment.releases.outcome) &&
-            changes_count(&intent->changes, CHANGE_CONTENT) == 0) {
-                r = check_taken_back(&deployment, deployment.releases.update, &diag)
-                            ?: check_left_down(update, &intent->changes, &diag);
-                if (r < 0)
-                        return refuse(update, &deployment.releases, r, &diag);
-                (void)puts("The last deployment has been taken back already, so nothing changes.");
-                return ROUND_COMPLETE;
-        }
+/* Has an on-demand service run since the deployment began? It may have upgraded its data. */
+static bool has_run_newer(const Deployment *deployment, const Change *change) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(&deployment->intent->cluster.states, change->name,
+                                                 &n_states);
 
-        if (update->record.is_rollback)
-                take_back_spare_jobs(&intent->changes);
-        try_pending(update, &intent->changes);
-        update_adapt_changes(update, &intent->changes);
-        r = changes_are_none(&intent->changes) ? check_left_down(update, &intent->changes, &diag)
-                                               : 0;
-        if (r < 0)
-                return refuse(update, &deployment.releases, r, &diag);
-        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
-                cli_warn("%s", intent->folder.warnings.items[i]);
-        intent_print(update->cli, intent);
-        (void)carry_out_apply(update, intent);
-        return judge(update, &intent->changes);
+        if (deployment->base == deployment->releases.releases ||
+            change->workload != WORKLOAD_ON_DEMAND || change->kind != CHANGE_CONTENT)
+                return false;
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (state->facts.ended_s >= deployment->base[-1].at_s)
+                        return true;
+        return false;
 }
 
-/* Returns as take_back(). */
-static int roll_back_once(Update *update, bool is_repeated) {
-        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
-        Diag diag = { 0 };
-        const int r = plan(update, &deployment, deployment_find_way_back, &diag);
+static int find_way_back(Goal *goal, Intent *ret_intent, Diag *diag) {
+        const Changes *changes = &ret_intent->changes;
+        int r;
 
-        if (r == 0 && deployment.base > deployment.releases.releases)
-                update->deployed_s = deployment.base[-1].at_s;
-        if (r == 0)
-                return take_back(update, &deployment.intent, is_repeated);
-        (void)update_fail(update, "Cannot take the deployment back", r, &diag);
+        client_want_facts(goal->update->cli->client);
+        r = read_deployment(goal, ret_intent, diag) ?: deployment_find_way_back(deployment_of(goal), diag)
+                    ?: way_back_compare(goal->update, ret_intent, diag);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                change->is_tried = has_run_newer(deployment_of(goal), change);
         return r;
-}
-
-/* Likewise. It gives up once a round gains nothing: the former version fails too. */
-static int roll_back(Update *update) {
-        int n_left = INT_MAX;
-
-        for (size_t i = 0; i < ROUNDS_MAX; i++) {
-                const int r = roll_back_once(update, i > 0);
-
-                note_users(update);
-                if (r == 0 || r == n_left || update_is_handed_over(update))
-                        return r;
-                n_left = r;
-        }
-        return n_left;
 }
 
 /* Lets the way back of a service that is down lead to its newer version, once; and to the former one
@@ -299,16 +226,17 @@ static int redirect_service(const Deployment *deployment, const char *service, S
         return r;
 }
 
-/* Returns whether the way back has changed for any service that it has left down. */
-static bool redirect(Update *update, StrList *tried) {
-        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
+static bool redirect(Goal *goal) {
+        _cleanup_(intent_done) Intent intent = { 0 };
+        StrList *tried = &container_of(goal, DeployGoal, goal)->tried;
+        Update *update = goal->update;
         const StrList *down = &update->result.down;
         bool has_changed = false;
         Diag diag = { 0 };
-        int r = down->n_items > 0 ? plan(update, &deployment, deployment_find_way_back, &diag) : 0;
+        int r = goal_read(goal, find_way_back, &intent, &diag);
 
         for (size_t i = 0; r >= 0 && i < down->n_items; i++) {
-                r = redirect_service(&deployment, down->items[i], tried, &diag);
+                r = redirect_service(deployment_of(goal), down->items[i], tried, &diag);
                 has_changed |= r > 0;
         }
         if (r >= 0 && has_changed)
@@ -322,7 +250,7 @@ static bool redirect(Update *update, StrList *tried) {
  * way back would part it from the running instances. A kept version that is down now is accepted, too,
  * or a revert would pass over it for one that is still older than the data. */
 static void accept_kept(const Update *update, const Deployment *deployment) {
-        const Changes *changes = &deployment->intent.changes;
+        const Changes *changes = &deployment->intent->changes;
         _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
@@ -349,7 +277,7 @@ static bool needs_retry(const Update *update, const Change *change) {
         /* Its way back would have stopped further users. */
         if (update->result.users.n_items > 0 && change->kind == CHANGE_CONTENT)
                 return true;
-        if (change->workload != WORKLOAD_SERVICE || !take_back_concerns(update, change))
+        if (change->workload != WORKLOAD_SERVICE || !way_back_concerns(update, change))
                 return false;
         /* It may lack one of those. */
         if (update->result.down.n_items > 0 && (is_failing_service(change) || change->is_stopped))
@@ -387,78 +315,51 @@ static int recover_others(Update *update, RecoveryScope scope, Diag *diag) {
         return recover(update, scope, diag);
 }
 
-static void end_way_back(Update *update, bool is_whole) {
+/* Records the versions that are kept, and what the leader has to retry. Returns as check_taken_back(),
+ * or another negative errno with a message. */
+static int end_way_back(Goal *goal, Diag *diag) {
         _cleanup_(strlist_done) StrList kept = { 0 };
-        _cleanup_(deployment_done) Deployment deployment = { update->cli->client, &update->record };
-        Diag diag = { 0 }, why = { 0 };
-        int r = plan(update, &deployment, deployment_find_way_back, &diag);
+        _cleanup_(intent_done) Intent intent = { 0 };
+        const Deployment *deployment = deployment_of(goal);
+        Update *update = goal->update;
+        const int r = goal_read(goal, find_way_back, &intent, diag);
 
-        r = r
-                    ?: intent_find_changes(&deployment.intent,
-                                           (ChangesOptions){ .leaves_jobs = true }, &diag);
-        if (r == 0) {
-                accept_kept(update, &deployment);
-                deployment_list_kept(&deployment, &kept);
-                store_kept(update, &deployment, &kept);
-                note_pending(update, &deployment.intent.changes);
-        }
-        if (update_is_retried(&update->record))
-                return;
+        if (r < 0)
+                return r;
+        accept_kept(update, deployment);
+        deployment_list_kept(deployment, &kept);
+        store_kept(update, deployment, &kept);
+        note_pending(update, &intent.changes);
+        return check_taken_back(deployment, update->record.number, diag);
+}
+
+static void report_failure(Goal *goal) {
+        Update *update = goal->update;
+        const UpdateRecord *record = &update->record;
+        Diag diag = { 0 }, why = { 0 };
+        const int r = end_way_back(goal, &diag);
+
         if (recover_others(update, RECOVER_AWAITED, &why) == RECOVERY_E_DOWN)
                 (void)cli_fail("Unit %s", why.message);
-        if (!is_whole)
-                return;
-        r = r ?: check_taken_back(&deployment, update->record.number, &diag);
-        if (r < 0)
+        strlist_done(&update->result.unfinished);
+        must(strlist_copy(record->progress.failed.n_items > 0 ? &record->progress.failed
+                                                              : &record->services,
+                          &update->result.unfinished));
+        if (goal->stage != GOAL_TAKEN_BACK)
+                (void)cli_fail(
+                        "The deployment has failed, and not all of it could be taken back. Deploy a version that works, or try again: fleetctl deploy --set=%s --rollback",
+                        record->set);
+        else if (r < 0)
                 (void)cli_fail("The deployment has failed, and %s.", diag_cause(&diag, r));
         else
                 (void)cli_fail("The deployment has failed, and was taken back.");
 }
 
-/* Returns as roll_back(). */
-static int go_back(Update *update) {
-        _cleanup_(strlist_done) StrList tried = { 0 };
-        int r;
-
-        client_want_facts(update->cli->client);
-        do
-                r = roll_back(update);
-        while (r >= 0 && !update_is_handed_over(update) && redirect(update, &tried));
-        if (r >= 0 && !update_is_handed_over(update))
-                end_way_back(update, r == 0);
-        return r;
-}
-
-static int fail(Update *update) {
-        const UpdateProgress *progress = &update->record.progress;
-        RolloutResult *result = &update->result;
-        Diag diag = { 0 };
-        int r;
-
-        note_users(update);
-        r = update_tell(update, UPDATE_EVENT_REVERT, &diag);
-        if (r < 0)
-                return update_fail(update, "Stopped", r, &diag);
-        r = go_back(update);
-        if (update_is_handed_over(update))
-                return EXIT_FAILED;
-
-        result->has_failed = true;
-        strlist_done(&result->unfinished);
-        must(strlist_copy(progress->failed.n_items > 0 ? &progress->failed
-                                                       : &update->record.services,
-                          &result->unfinished));
-        if (r == 0)
-                return EXIT_FAILED;
-        return cli_fail(
-                "The deployment has failed, and not all of it could be taken back. Deploy a version that works, or try again: fleetctl deploy --set=%s --rollback",
-                update->record.set);
-}
-
 /* Repeats the way back, unless an admin has completed another release since, or has begun one. That
  * release knows nothing of the dependent copies, so they are tried in any case. */
-static int retry(Update *update) {
+static int retry(Goal *goal) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
+        Update *update = goal->update;
         UpdateRecord *record = &update->record;
         Diag diag = { 0 };
         const int r = releases_get(update->cli->client, record->set, 0, &releases, &diag);
@@ -470,7 +371,9 @@ static int retry(Update *update) {
         if (record->state != UPDATE_FAILED || !base || base->number != record->progress.base)
                 strlist_done(&record->progress.pending);
         if (record->progress.pending.n_items > 0 && !release_is_unfinished(releases.outcome))
-                (void)go_back(update);
+                way_back(goal);
+        if (goal->stage >= GOAL_FAILED)
+                (void)end_way_back(goal, &diag);
         if (!update_is_handed_over(update))
                 (void)recover_others(update, RECOVER_ALL, &diag);
         return EXIT_FAILED;
@@ -487,9 +390,9 @@ static void schedule_retry(UpdateRecord *record) {
                 record->n_tries = 1;
 }
 
-static int deploy(Update *update) {
+static int deploy(Goal *goal) {
+        Update *update = goal->update;
         const UpdateRecord *record = &update->record;
-        Round round = ROUND_AGAIN;
         Diag diag = { 0 };
         int r;
 
@@ -498,23 +401,29 @@ static int deploy(Update *update) {
         if (r < 0)
                 return update_fail(update, "Stopped", r, &diag);
         if (update_is_retried(record))
-                return retry(update);
+                return retry(goal);
         /* It pauses only if it was stopped before its first plan, or was stored by 2.3.0. */
-        if (record->progress.is_reverting || record->state == UPDATE_PAUSING)
-                return fail(update);
-
-        for (size_t i = 0; i < ROUNDS_MAX && (round == ROUND_AGAIN || round == ROUND_PASSED); i++)
-                round = roll_forward(update, round);
-        if (round == ROUND_COMPLETE)
-                return EXIT_OK;
-        return round == ROUND_STOPPED ? EXIT_FAILED : fail(update);
+        if (record->state == UPDATE_PAUSING)
+                goal->stage = GOAL_FAILED;
+        /* Without values it only takes back another, so a revert would bring back what has failed. */
+        goal->policy.on_failure = record->values.n_items > 0 ? FAILURE_REVERTS_ALL
+                                                             : FAILURE_STOPS_SERVICE;
+        (void)goal_pursue(goal);
+        if (goal->stage == GOAL_REACHED)
+                complete(update, deployment_of(goal));
+        else if (goal->stage != GOAL_STOPPED)
+                report_failure(goal);
+        return goal->stage == GOAL_REACHED ? EXIT_OK : EXIT_FAILED;
 }
 
 int carry_out_deployment(Update *update) {
-        const int code = deploy(update);
+        DeployGoal self = { { update, update_policy(update), .find = find_goal,
+                              .roll_out = roll_out, .find_way_back = find_way_back,
+                              .redirect = redirect, .is_unattended = true } };
+        const int code = deploy(&self.goal);
 
-        if (code == EXIT_OK)
-                strlist_done(&update->record.progress.pending);
+        deployment_done(&self.read);
+        strlist_done(&self.tried);
         schedule_retry(&update->record);
         return code;
 }

@@ -178,11 +178,8 @@ RolloutPolicy update_policy(Update *update) {
         RolloutPolicy policy = rollout_policy(&update->cli->options);
 
         policy.is_deployment = update->record.kind == UPDATE_DEPLOY;
-        policy.is_rollback = update->record.kind == UPDATE_ROLLBACK;
+        policy.is_rollback = update->record.kind == UPDATE_ROLLBACK || update->record.is_rollback;
         policy.is_proven = update->record.is_rollback;
-        /* Such a deployment only takes back another, so its revert would bring back what has failed. */
-        if (policy.is_deployment && update->record.values.n_items == 0)
-                policy.on_failure = FAILURE_STOPS_SERVICE;
         policy.update = is_stored(update) ? &update->record : NULL;
         /* While pausing, allow one canary, so that a global unit reaches no further machines. */
         policy.n_canaries = update->record.state == UPDATE_PAUSING

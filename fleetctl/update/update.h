@@ -29,7 +29,6 @@ typedef struct Update {
         ReleaseLog *release;           /* borrowed while a release is being recorded, or NULL */
         uint64_t resumes;              /* as in ReleaseLog */
         uint64_t written_us;
-        uint64_t deployed_s; /* for take_back(): since when units may have run newer values; or 0 */
         bool has_stopped_other;
         bool was_joined;   /* another process owned the update before this one */
         bool is_under_way; /* update_watch() has been called */
@@ -146,7 +145,7 @@ void update_name_secret(Update *update, const char *secret);
  * description. Otherwise returns -ENOENT. */
 [[nodiscard]] int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
 
-/* --- carry-out.c, deploy.c and secret.c: the rollout with its records. These print what happens, and
+/* --- carry-out.c, deploy.c and secret.c: the goals (goal.h). These print what happens, and
  * return the exit code. */
 
 /* For the leader: carry out a deployment, or continue to take it back. */
@@ -159,38 +158,11 @@ void update_name_secret(Update *update, const char *secret);
 /* After a takeover: update the units that use the secret, or continue to revert them. */
 [[nodiscard]] int carry_out_secret(Update *update, const char *name);
 
-/* Before the rollout, which removes the traces: store the secrets whose `secret set` the update has cut
- * short. Returns the exit code. */
-[[nodiscard]] int secret_note_inherited(Update *update, const Changes *changes);
-
-/* After the update has failed: if units are left with the former value of such a secret, return the
- * secret and its other users to that value. Returns 0, or a negative errno with a message. */
-[[nodiscard]] int secret_take_back(Update *update, Diag *diag);
-
 /* The whole `secret set` command: give a secret a value, and update the units that use it. */
 [[nodiscard]] int secret_update(Cli *cli, const char *name, const Buf *value);
 
 /* The whole `destroy --set` command: destroy the set's units, and delete its releases. */
 [[nodiscard]] int set_remove(Cli *cli);
 
-/* --- take-back.c: the second rollout of an update that has failed. */
-
-/* Give the units of `intent->cluster` the contents of `intent->folder`, and run no job. Returns the
- * number of units that had other contents, or a negative errno. Prints what happens, and the plan
- * unless `is_repeated`. Replaces `result.down`. */
-[[nodiscard]] int take_back(Update *update, Intent *intent, bool is_repeated);
-
-/* After the rollout of `intent` has failed and reverted its services: return its failed jobs to the
- * set's last complete release, and the copies that earlier updates left untried to their last versions
- * that passed. */
-void take_back_rest(Update *update, const Intent *intent);
-
-/* Must a deployment's way back see that this unit runs? A retry takes only the pending services. */
-bool take_back_concerns(const Update *update, const Change *change);
-
-/* Correct the plan of a way back, whose starts repeat no job (Unit.skips_jobs). */
-void take_back_spare_jobs(const Changes *changes);
-
-/* Mark the contents that the changes replace as failed, so that rollbacks skip them. That spares a
- * former version which a deployment replaces by the newer one again. */
-void take_back_mark(const Update *update, const Changes *changes);
+/* Correct a plan whose starts repeat no job (Unit.skips_jobs). */
+void way_back_spare_jobs(const Changes *changes);

@@ -13,15 +13,27 @@
 #include "tests/sim/deploy.h"
 #include "tests/unit/fault.h"
 
+/* The value with which the instance is up, or 0. */
+static unsigned secret_of(ShopPart part, unsigned i_instance) {
+        unsigned sum = 0;
+
+        for (size_t machine = 1; machine < SITE_MACHINES; machine++)
+                sum += shop_secret(&shop, part, i_instance, machine);
+        return sum;
+}
+
 static void expect_secret(unsigned value) {
         for (ShopPart part = SHOP_WEB; part <= SHOP_WORKER; part++)
-                for (unsigned i = 0; i < SHOP_INSTANCES; i++) {
-                        unsigned sum = 0;
+                for (unsigned i = 0; i < SHOP_INSTANCES; i++)
+                        ck_assert_uint_eq(secret_of(part, i), value);
+}
 
-                        for (size_t machine = 1; machine < SITE_MACHINES; machine++)
-                                sum += shop_secret(&shop, part, i, machine);
-                        ck_assert_uint_eq(sum, value);
-                }
+/* The workers may have passed with the new value. */
+static void expect_web_with_former_secret(void) {
+        for (unsigned i = 0; i < SHOP_INSTANCES; i++) {
+                ck_assert_uint_eq(secret_of(SHOP_WEB, i), 1);
+                ck_assert_uint_gt(secret_of(SHOP_WORKER, i), 0);
+        }
 }
 
 /* Runs the command that the last output has advised. */
@@ -333,7 +345,7 @@ START_TEST(test_a_secret_returns_to_the_value_that_passed) {
 }
 END_TEST
 
-START_TEST(test_a_failed_apply_takes_back_the_secret_that_it_inherits) {
+START_TEST(test_a_failed_apply_takes_back_the_copies_with_an_untried_secret) {
         static const ShopPart failing[] = { SHOP_MIGRATE, SHOP_WEB };
 
         FOREACH_IN_ARRAY (const ShopPart, part, failing, ELEMENTSOF(failing)) {
@@ -343,11 +355,11 @@ START_TEST(test_a_failed_apply_takes_back_the_secret_that_it_inherits) {
                 ck_assert_int_eq(unlink(path_of("second")), 0);
                 *shop_program(&shop, *part, 2) = crashes;
                 EXPECT(1, "apply --var=TAG=2 %s", site->folder);
-                EXPECT_SAID("The secret key has its former value again");
                 EXPECT_EARLIER(1);
-                expect_secret(1);
+                expect_web_with_former_secret();
+                /* The value has not failed, so the next update tries it. */
                 EXPECT(0, "apply --var=TAG=3 %s", site->folder);
-                expect_secret(1);
+                expect_secret(2);
                 site_done(site);
         }
 }
@@ -676,9 +688,9 @@ START_TEST(test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write
                 ctl_done(&apply);
                 EXPECT_EARLIER(1);
                 ck_assert(site_await_updates(site));
-                expect_secret(1);
+                expect_web_with_former_secret();
                 ck_assert_int_eq(shop_set_secret(&shop, 1), 0);
-                EXPECT_SAID("has this value already");
+                expect_secret(1);
                 site_done(site);
         }
 }
@@ -731,7 +743,7 @@ int main(int argc, char **argv) {
                 test_a_failed_apply_returns_its_job,
                 test_a_later_apply_inherits_untried_copies,
                 test_a_secret_returns_to_the_value_that_passed,
-                test_a_failed_apply_takes_back_the_secret_that_it_inherits,
+                test_a_failed_apply_takes_back_the_copies_with_an_untried_secret,
                 test_scale_starts_no_new_service_without_its_migration,
                 test_a_late_job_of_a_failed_apply_does_not_hold_up_scale,
                 test_a_late_job_holds_up_only_its_own_release,

@@ -84,6 +84,11 @@ static void restart_excused(Step *step, const RolloutPolicy *policy, Requests *r
         }
 }
 
+/* Is the step left to a way back if it fails, or part of one? */
+static bool is_whole(const Step *step, const RolloutPolicy *policy) {
+        return policy->on_failure == FAILURE_REVERTS_ALL || step->global.is_way_back;
+}
+
 static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const bool is_paused = policy->n_canaries > 0 && !global_is_revert(step);
@@ -93,7 +98,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         if (!is_paused && global_retry_left_down(step, policy, requests))
                 return;
         /* The record keeps both contents, so that the way back can try each on these copies. */
-        if (policy->is_deployment && left_down_count(step) > 0) {
+        if (is_whole(step, policy) && left_down_count(step) > 0) {
                 global->phase = GLOBAL_ADVANCING;
                 global_spare(step, policy, global->n_reached, global->n_reached, requests);
                 return;
@@ -184,7 +189,7 @@ static void conclude(Step *step, const RolloutPolicy *policy, Requests *requests
         }
         step->state = has_excused ? STEP_EXCUSED : STEP_DONE;
         /* A deployment succeeds despite excused copies. */
-        if (policy->is_deployment)
+        if (is_whole(step, policy))
                 global_require_pass(step);
         else if (is_down && step->global.phase == GLOBAL_ENDED)
                 global_fail_everywhere(step, policy, requests);

@@ -18,8 +18,8 @@ int global_init(Step *step, const RolloutPolicy *policy) {
         if (current->former && !unit_hash_is_valid(current->former))
                 return -EBADMSG;
         global->phase = GLOBAL_NEW;
-        global->is_way_back = policy->is_deployment &&
-                              (policy->is_take_back || policy->update->is_rollback);
+        global->is_way_back = policy->is_take_back ||
+                              (policy->update && policy->update->is_rollback);
         memcpy(global->former, current->former ? current->former : change->replaces,
                UNIT_HASH_BYTES);
         memcpy(global->content, change->replaces, UNIT_HASH_BYTES);

@@ -62,7 +62,8 @@ static void note_failure(Step *step) {
 }
 
 void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
-        if (step->global.phase != GLOBAL_ADVANCING || step->change->workload == WORKLOAD_JOB)
+        if (step->global.phase != GLOBAL_ADVANCING ||
+            step_fallback(step, policy) != FALLBACK_SERVICE)
                 return;
         if (copies_find(&step->copies, STAGE_FAILED))
                 note_failure(step);
@@ -73,7 +74,7 @@ void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests) 
 }
 
 void global_follow_failure(Step *step, const RolloutPolicy *policy, Requests *requests) {
-        if (step->global.phase != GLOBAL_ADVANCING || policy->on_failure != FAILURE_REVERTS) {
+        if (step->global.phase != GLOBAL_ADVANCING || !policy_reverts(policy)) {
                 step->state = STEP_INTERRUPTED;
                 return;
         }
@@ -86,7 +87,7 @@ void global_follow_failure(Step *step, const RolloutPolicy *policy, Requests *re
 static void revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
 
-        if (policy->on_failure != FAILURE_REVERTS || change->current->former ||
+        if (step_fallback(step, policy) != FALLBACK_SERVICE || change->current->former ||
             step->global.n_reached < step_count_machines(step))
                 return;
 
@@ -114,16 +115,13 @@ void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 return;
         }
         note_failure(step);
-        if (step->change->workload == WORKLOAD_JOB || global->phase == GLOBAL_TAKING_BACK)
+        if (step_fallback(step, policy) == FALLBACK_NONE || global->phase == GLOBAL_TAKING_BACK)
                 return;
         if (global->phase == GLOBAL_ENDED) {
                 revert_all(step, policy, requests);
                 return;
         }
-        if (policy->on_failure == FAILURE_STOPS_SERVICE && step->failure != WAIT_END_SILENT)
-                return;
-
-        global->n_kept = policy->on_failure == FAILURE_REVERTS
+        global->n_kept = step_fallback(step, policy) == FALLBACK_SERVICE
                                  ? MIN(global->n_kept, global->i_failed)
                                  : global->i_failed;
         give_back(step, policy, requests);
@@ -167,8 +165,7 @@ void global_require_pass(Step *step) {
 
 void global_fail_everywhere(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global_require_pass(step);
-        if (step->state == STEP_FAILED && step->change->trouble == TROUBLE_MAY_END &&
-            step->change->workload != WORKLOAD_JOB)
+        if (step->state == STEP_FAILED && step->change->trouble == TROUBLE_MAY_END)
                 revert_all(step, policy, requests);
 }
 

@@ -19,7 +19,7 @@
 RolloutPolicy rollout_policy(const Options *options) {
         return (RolloutPolicy){
                 .order = ROLLOUT_BY_DEPENDENCIES,
-                .on_failure = options->no_revert ? FAILURE_STOPS_SERVICE : FAILURE_REVERTS,
+                .on_failure = options->no_revert ? FAILURE_STOPS_SERVICE : FAILURE_REVERTS_SERVICE,
                 .runs = RUNS_GATE,
                 .is_update = true,
                 .no_block = options->no_block,

@@ -74,8 +74,8 @@ void run_add_progress(Run *run, StrList *list, const char *item) {
 static void note_failures(Run *run) {
         UpdateRecord *update = run->rollout.policy->update;
 
-        /* The lists of a deployment say whose new version has failed. */
-        if (!update || (run->rollout.policy->is_deployment && run->rollout.policy->is_take_back))
+        /* The lists say whose new version has failed. */
+        if (!update || run->rollout.policy->is_take_back)
                 return;
         FOREACH_STEP (step, &run->rollout) {
                 const Service *service = step->service;

@@ -185,7 +185,7 @@ static const Story stories[] = {
 
 /* The policy of apply. */
 static const RolloutPolicy apply = { .order = ROLLOUT_BY_DEPENDENCIES,
-                                     .on_failure = FAILURE_REVERTS,
+                                     .on_failure = FAILURE_REVERTS_SERVICE,
                                      .runs = RUNS_GATE,
                                      .is_update = true,
                                      .source = "infra/" };
