@@ -47,6 +47,7 @@ const AgentFeature *const agent_features[] = {
         &excluded_feature,    /* order/excluded.c: reports the units that its start stops */
         &return_feature,      /* order/return.c: starts it again once that conflict is over */
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
+        &job_former_feature,  /* units/job-former.c: skips a oneshot whose former content fails */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */
         &provisional_feature, /* health/provisional.c: times the healthy period */

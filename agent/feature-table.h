@@ -16,9 +16,9 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
         after_feature, lock_feature, note_feature, differing_feature, wait_for_feature,
         job_wait_for_feature, followers_feature, found_feature, data_check_feature,
         data_use_feature, local_data_feature, record_data_feature, restore_time_feature,
-        held_secrets_feature, hold_feature, together_feature, stop_order_feature, job_once_feature,
-        keeper_feature, triggers_feature, blocked_feature, conflicts_feature, stop_cause_feature,
-        excluded_feature, images_feature, return_feature;
+        held_secrets_feature, hold_feature, together_feature, stop_order_feature,
+        job_former_feature, job_once_feature, keeper_feature, triggers_feature, blocked_feature,
+        conflicts_feature, stop_cause_feature, excluded_feature, images_feature, return_feature;
 
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);

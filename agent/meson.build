@@ -65,6 +65,7 @@ agent = static_library('agent', [
     'units/images.c',
     'units/job-file.c',
     'units/job-runs.c',
+    'units/job-former.c',
     'units/job-once.c',
     'units/job.c',
     'units/ports.c',

@@ -322,7 +322,7 @@ static Readiness judge_copies(const Target *target) {
                                                       &copy->state);
                 else
                         is_open |= copy->queried_us == 0;
-                /* Its former content has failed, and is skipped (agent/units/job-once.c). */
+                /* Its former content has failed, and is skipped (agent/units/job-former.c). */
                 if (readiness == READINESS_ENDED && found->is_remaining_oneshot &&
                     (found->record.skips_jobs || found->record.has_returned))
                         readiness = READINESS_READY;

@@ -16,32 +16,15 @@
  *
  * A job that has returned to an earlier content (`has_run`) may be an old migration, which refuses the
  * newer schema, or may prepare each boot. So systemd runs it if it has not yet run in this boot of this
- * machine, and skips it from then on. If that run fails, the starts that failed with it are
- * repeated.
- *
- * Two kinds of units do run their former content for a request: a oneshot with RemainAfterExit=yes,
- * and a global job on a machine that joins. If that run fails, the agent has systemd skip the unit, and
- * starts it again. That start succeeds, and brings back the units that have stopped with it. Any run
- * of former content that exceeds UpdateTimeout= is stopped, and then treated in the same way.
- *
- * With RemainAfterExit=yes, the skipped unit is active in systemd, so only a restart runs it again. */
+ * machine, and skips it from then on. If that run fails, see job-former.c. */
 
-#include <inttypes.h>
-#include <stdio.h>
-
+#include "agent/units/job-once.h"
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 #include "agent/units/units.h"
-#include "lib/base/log.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
-#include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
-
-/* A link tells the next fleetd in this boot that a job has not run, or for which generation a unit is
- * skipped after its failure. */
-static const char link_prefix[] = ".once+";
-static const char link_not_run[] = "not run";
 
 /* A job's run for its present request, on this machine. */
 typedef enum OnceRun {
@@ -59,23 +42,6 @@ typedef enum OnceBoot {
         BOOT_HAS_RUN,
 } OnceBoot;
 
-/* The run of a former content. From FORMER_TO_STOP on, systemd skips the unit. */
-typedef enum OnceFormer {
-        FORMER_NONE,
-        FORMER_OTHER_RUN, /* the run in progress began before the request */
-        FORMER_RUNNING,
-        FORMER_TO_STOP,
-        FORMER_TO_START,
-        FORMER_SKIPPED,
-} OnceFormer;
-
-/* The time limit of FORMER_RUNNING. */
-typedef struct RunLimit {
-        AgentUnit *unit; /* back pointer */
-        LoopTimer timer;
-        AgentObject object;
-} RunLimit;
-
 /* The state of one unit. Its "times" are values of the counter Skipping.n_runs. */
 typedef struct Once {
         uint32_t requested; /* when its request came, or its start got under way */
@@ -83,17 +49,12 @@ typedef struct Once {
         uint32_t succeeded; /* for a job: when it last succeeded */
         OnceRun run : 3;
         OnceBoot boot : 3;
-        OnceFormer former : 3;
         bool is_noted_not_run : 1; /* its link says so */
-        bool is_excused : 1;       /* for a returned job: its present failure has been handled */
-        bool may_retry : 1;   /* a returned job has failed or lacked its file during this start */
-        bool is_starting : 1; /* systemd may have yet to start the units that it requires */
-        bool is_followed : 1; /* for a job: a unit of its update is starting */
-        bool is_new : 1;      /* it was not on this machine before its request */
-        bool is_taken_along : 1;  /* scratch of list_pulled() */
-        bool is_skipped : 1;      /* for a job: systemd skips its starts */
-        bool was_left_active : 1; /* it is active from a skipped start for an earlier request */
-        bool is_retried : 1;      /* its request has restarted it from that state */
+        bool is_starting : 1;      /* systemd may have yet to start the units that it requires */
+        bool is_followed : 1;      /* for a job: a unit of its update is starting */
+        bool is_new : 1;           /* it was not on this machine before its request */
+        bool is_taken_along : 1;   /* scratch of list_pulled() */
+        bool is_skipped : 1;       /* for a job: systemd skips its starts */
 } Once;
 
 typedef struct Skipping {
@@ -105,15 +66,18 @@ typedef struct Skipping {
 } Skipping;
 
 DEFINE_UNIT_STATE(once_of, Once, job_once_feature)
-DEFINE_UNIT_OBJECT(limit, RunLimit, job_once_feature)
 DEFINE_AGENT_STATE(skipping_of, Skipping, job_once_feature)
 
-static bool counts_as_run(const AgentUnit *job) {
-        return job->assignment.has_run && agent_unit_is_to_run(job);
+bool once_is_new(const AgentUnit *unit) {
+        return once_of(unit)->is_new;
+}
+
+bool once_is_starting(const AgentUnit *unit) {
+        return once_of(unit)->is_starting;
 }
 
 static void set_skipped(const AgentUnit *job, bool is_skipped) {
-        if (counts_as_run(job) && once_of(job)->boot == BOOT_UNKNOWN)
+        if (job_counts_as_run(job) && once_of(job)->boot == BOOT_UNKNOWN)
                 return;
         if (once_of(job)->is_skipped != is_skipped)
                 host_skip_starts(job->agent->host, job->name, is_skipped);
@@ -122,17 +86,16 @@ static void set_skipped(const AgentUnit *job, bool is_skipped) {
 
 /* A global job still runs once after a boot, so it is skipped only when its request is done. */
 static bool is_returned(const AgentUnit *job) {
-        if (once_of(job)->former >= FORMER_TO_STOP)
+        if (former_is_skipped(job))
                 return true;
-        return counts_as_run(job) && once_of(job)->boot == BOOT_HAS_RUN &&
+        return job_counts_as_run(job) && once_of(job)->boot == BOOT_HAS_RUN &&
                once_of(job)->run != ONCE_BEGUN &&
                (job->job_kind == AGENT_JOB_SINGLE || agent_unit_is_done(job));
 }
 
 /* Tells the host each time, since it can skip only a job that it has loaded. */
 static void skip_if_returned(AgentUnit *job) {
-        if ((!job->assignment.has_run && once_of(job)->former < FORMER_TO_STOP) ||
-            !agent_unit_has_content(job))
+        if ((!job->assignment.has_run && !former_is_skipped(job)) || !agent_unit_has_content(job))
                 return;
         if (job->job_kind == AGENT_JOB_NONE)
                 (void)agent_needs_read(job);
@@ -288,15 +251,6 @@ static int once_begin(AgentOp *op) {
 
         if (once->boot == BOOT_UNKNOWN)
                 once->boot = agent_unit_is_present(unit) ? BOOT_HAS_RUN : BOOT_NOT_RUN;
-        if (once->former == FORMER_TO_START && agent_step_starts(op->step))
-                once->former = FORMER_SKIPPED;
-        if (once->was_left_active && op->step == AGENT_STEP_RESTART) {
-                /* If it fails again, systemd does not bring back the units that stop with it. */
-                once->is_retried = true;
-                agent_needs_stop(unit);
-        }
-        once->was_left_active &= op->step != AGENT_STEP_RESTART && op->step != AGENT_STEP_STOP;
-        once->may_retry = false;
         once->is_new |= op->step == AGENT_STEP_LOAD && !agent_unit_is_present(unit);
         if (!agent_unit_is_to_run(unit) ||
             (!agent_step_starts(op->step) && op->step != AGENT_STEP_STOP))
@@ -322,248 +276,37 @@ static int once_begin(AgentOp *op) {
         return 0;
 }
 
-static void allow_retries(const Agent *agent) {
-        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                once_of(unit)->may_retry = true;
-}
-
-static bool has_failed(const AgentUnit *unit) {
-        return agent_unit_has_content(unit) && (streq(agent_unit_active(unit), "failed") ||
-                                                host_unit_is_restarting(agent_host_unit(unit)));
-}
-
-static void warn_of_excuse(const AgentUnit *unit, const char *what) {
-        log_unit(
-                LOG_WARNING, unit->name,
-                "%s %s, but counts as having succeeded: the units that require it start anyway. To run it again: fleetctl restart %s",
-                unit->name, what, unit->name);
-}
-
-static void limit_free(AgentUnit *unit) {
-        if (limit_of(unit))
-                timer_clear(&limit_of(unit)->timer);
-        free(limit_detach(unit));
-}
-
-/* `next` is FORMER_TO_STOP or FORMER_TO_START. */
-static void skip_former(AgentUnit *unit, OnceFormer next) {
-        Once *once = once_of(unit);
-
-        if (once->former < FORMER_TO_STOP)
-                warn_of_excuse(unit, next == FORMER_TO_STOP ? "has exceeded its UpdateTimeout="
-                                                            : "has failed");
-        agent_link_write_generation(unit, link_prefix,
-                                    next == FORMER_TO_START ? unit->assignment.generation : 0);
-        limit_free(unit);
-        once->former = next;
-        once->was_left_active = false;
-        once->boot = BOOT_HAS_RUN;
-        once->is_noted_not_run = false;
-        skip_if_returned(unit);
-        allow_retries(unit->agent);
-        agent_mark(unit);
-}
-
-static void on_limit(LoopTimer *timer) {
-        AgentUnit *unit = container_of(timer, RunLimit, timer)->unit;
-
-        /* job.c follows this run, so it is a requested one, which an earlier fleetd has started. */
-        if (unit->job_kind == AGENT_JOB_SINGLE && agent_has_job(unit))
-                return;
-        skip_former(unit, FORMER_TO_STOP);
-        agent_give_up_start(unit);
-}
-
-/* Is the unit a oneshot with a former content? If so, sets `ret_options`. */
-static bool is_former_oneshot(AgentUnit *unit, UpdateOptions *ret_options) {
-        const bool is_former = unit->assignment.has_run || unit->assignment.skips_jobs ||
-                               once_of(unit)->is_retried;
-        /* A start by hand must not leave the users of a skipped oneshot down at the next boot. */
-        const bool was_former = unit->assignment.has_returned && once_of(unit)->is_new;
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        if ((!is_former && !was_former) || unit->agent->is_closing || !agent_unit_is_to_run(unit) ||
-            !agent_unit_has_content(unit) || agent_unit_read(unit, &file) != 0)
-                return false;
-        if (unit->job_kind == AGENT_JOB_NONE && unit_runs_once(file))
-                (void)agent_needs_read(unit);
-        if (!unit->assignment.has_run && !(is_former && unit->job_kind == AGENT_JOB_GLOBAL) &&
-            !unit_is_remaining_oneshot(file))
-                return false;
-        (void)update_options_read(file, ret_options, NULL);
-        return true;
-}
-
-/* The unit has begun to run: enters FORMER_RUNNING if it is a oneshot with a former content. */
-static void watch_former(AgentUnit *unit) {
-        UpdateOptions options;
-        RunLimit *limit;
-
-        if (!is_former_oneshot(unit, &options))
-                return;
-        once_of(unit)->former = FORMER_RUNNING;
-        limit = options.timeout_ms > 0 ? malloc(sizeof(*limit)) : NULL;
-        if (!limit)
-                return;
-        *limit = (RunLimit){ .unit = unit, .timer.fn = on_limit };
-        limit_attach(unit, limit);
-        timer_set_in(unit->agent->loop, &limit->timer, options.timeout_ms * US_PER_MS);
-}
-
-/* A failure counts only after a run was seen: the state "failed" may stem from the newer content. */
-static void follow_former(AgentUnit *unit) {
-        Once *once = once_of(unit);
-        const char *active = agent_unit_active(unit);
-
-        once->was_left_active &= streq(active, "active");
-        if (once->former == FORMER_NONE && streq(active, "activating"))
-                watch_former(unit);
-        if (once->former == FORMER_RUNNING && !counts_as_run(unit) && has_failed(unit))
-                skip_former(unit, FORMER_TO_START);
-        else if (once->former < FORMER_TO_STOP &&
-                 !STREQ_ANY(active, "activating", "deactivating")) {
-                once->former = FORMER_NONE;
-                limit_free(unit);
-        }
-}
-
-static AgentStep once_filter(AgentUnit *unit, AgentStep step) {
-        const OnceFormer former = once_of(unit)->former;
-
-        if (former == FORMER_TO_STOP)
-                return AGENT_STEP_STOP;
-        if (former == FORMER_TO_START && step == AGENT_STEP_NONE && agent_unit_is_to_run(unit) &&
-            agent_unit_is_done(unit))
-                return AGENT_STEP_START;
-        /* An update tries it again. A plain start does not, since that would stop its users. */
-        if (once_of(unit)->was_left_active && unit->assignment.skips_jobs &&
-            unit->assignment.keeps == 0 && agent_unit_is_to_run(unit) &&
-            (step == AGENT_STEP_START || step == AGENT_STEP_DONE))
-                return AGENT_STEP_RESTART;
-        return step;
-}
-
-/* Returns whether the step is a start of former content that has failed, and is to be repeated. */
-static bool former_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        const Once *once = once_of(unit);
-
-        if (once->former == FORMER_TO_STOP && step == AGENT_STEP_STOP && outcome != AGENT_UNSETTLED)
-                skip_former(unit, FORMER_TO_START);
-        if (!agent_step_starts(step) || outcome != AGENT_FAILED || counts_as_run(unit))
-                return false;
-        if (once->former == FORMER_NONE && has_failed(unit))
-                watch_former(unit);
-        if (once->former == FORMER_RUNNING)
-                skip_former(unit, FORMER_TO_START);
-        return once->former == FORMER_TO_START;
-}
-
 static void note_not_run(const AgentUnit *unit, bool is_not_run) {
         if (once_of(unit)->is_noted_not_run != is_not_run)
-                agent_link_write(unit, link_prefix, is_not_run ? link_not_run : NULL);
+                agent_link_write(unit, once_link_prefix, is_not_run ? once_link_not_run : NULL);
         once_of(unit)->is_noted_not_run = is_not_run;
+}
+
+bool once_note_failed_run(AgentUnit *unit) {
+        const bool is_first = once_of(unit)->boot != BOOT_HAS_RUN;
+
+        note_not_run(unit, false);
+        once_of(unit)->boot = BOOT_HAS_RUN;
+        once_of(unit)->run = ONCE_NONE;
+        skip_if_returned(unit);
+        return is_first;
 }
 
 static void recall_link(const AgentUnit *unit) {
         Once *once = once_of(unit);
         char target[NOTE_LINK_BYTES];
 
-        if (!agent_link_read(unit, link_prefix, target))
+        if (!agent_link_read(unit, once_link_prefix, target) || !streq(target, once_link_not_run))
                 return;
-        if (streq(target, link_not_run)) {
-                once->is_noted_not_run = true;
-                if (once->boot == BOOT_UNKNOWN)
-                        once->boot = BOOT_NOT_RUN;
-        } else if (strtoull(target, NULL, 10) == unit->assignment.generation)
-                once->former = FORMER_SKIPPED;
-        else
-                agent_link_write(unit, link_prefix, NULL);
+        once->is_noted_not_run = true;
+        if (once->boot == BOOT_UNKNOWN)
+                once->boot = BOOT_NOT_RUN;
 }
 
-static bool is_active_without_run(const AgentUnit *unit) {
-        return (once_of(unit)->former >= FORMER_TO_START || once_of(unit)->was_left_active) &&
-               streq(agent_unit_active(unit), "active");
-}
-
-/* Clients must not take the skipped start for a success of the unit's commands. */
-static void once_report(const AgentUnit *unit, StateRecord *state) {
-        if (!is_active_without_run(unit))
-                return;
-        state->active = "inactive";
-        state->sub = ONESHOT_SUB_SKIPPED;
-        /* A plain start has not run it either. */
-        if (once_of(unit)->former >= FORMER_TO_START && !unit->assignment.skips_jobs &&
-            unit->assignment.keeps == 0)
-                state->why = state->why ?: "it has failed, and is skipped; a restart runs it again";
-}
-
-/* A new request ends the skipping of a former content. */
-static void reset_former(AgentUnit *unit, bool is_first_request) {
-        Once *once = once_of(unit);
-
-        once->is_retried = false;
-        once->was_left_active = is_active_without_run(unit);
-        if (once->former >= FORMER_TO_START)
-                agent_link_write(unit, link_prefix, NULL);
-        limit_free(unit);
-        once->former = FORMER_NONE;
-        if (is_first_request)
-                recall_link(unit);
-        else if (streq(agent_unit_active(unit), "activating"))
-                once->former = FORMER_OTHER_RUN;
-}
-
-/* Keeps the failure of a returned job from holding up other units. */
-static void excuse_failure(AgentUnit *job) {
-        Once *once = once_of(job);
-        const bool was_excused = once->is_excused;
-
-        once->is_excused = counts_as_run(job) && once->former < FORMER_TO_STOP && has_failed(job);
-        if (!once->is_excused || was_excused)
-                return;
-        if (once->boot != BOOT_HAS_RUN)
-                warn_of_excuse(job, "has failed");
-        once->boot = BOOT_HAS_RUN;
-        once->run = ONCE_NONE;
-        skip_if_returned(job);
-        allow_retries(job->agent);
-        /* Reopen the request, so that job.c makes systemd forget the failure. */
-        if (job->job_kind == AGENT_JOB_SINGLE && agent_unit_is_done(job)) {
-                job->done_generation = 0;
-                agent_mark(job);
-        }
-}
-
-/* Has a former content been started, but not yet been seen to run? systemd may report the failures of
- * its users first. */
-static bool is_former_starting(AgentUnit *unit) {
-        return once_of(unit)->former == FORMER_NONE && unit->op &&
-               agent_step_starts(unit->op->step) && is_former_oneshot(unit, &(UpdateOptions){ 0 });
-}
-
-/* Leaves the request open if the unit may have failed only because of a returned job. */
-static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
-        Once *once = once_of(unit);
-
+static bool once_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_FORGET)
                 note_not_run(unit, false);
-        if (former_ended(unit, step, outcome))
-                return true;
-        if (counts_as_run(unit) && (step == AGENT_STEP_UNLOAD || step == AGENT_STEP_LOAD))
-                allow_retries(unit->agent);
-        if (!agent_step_starts(step) || outcome != AGENT_FAILED || !once->is_starting ||
-            unit->assignment.has_run || has_failed(unit))
-                return false;
-        FOREACH_IN_MAP (AgentUnit, job, &unit->agent->units, node) {
-                excuse_failure(job);
-                once->may_retry |= (counts_as_run(job) && job->op) ||
-                                   (once_of(job)->former >= FORMER_RUNNING &&
-                                    once_of(job)->former < FORMER_SKIPPED) ||
-                                   (job != unit && is_former_starting(job));
-        }
-        if (once->may_retry)
-                agent_retry_later(unit);
-        return once->may_retry;
+        return false;
 }
 
 static void note_first_run(const AgentUnit *unit, const HostUnit *host_unit) {
@@ -589,9 +332,6 @@ static void once_request_done(AgentUnit *unit) {
                 once_of(unit)->since = UINT32_MAX;
         if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
                 note_success(unit);
-        if (once_of(unit)->was_left_active && agent_unit_is_to_run(unit) &&
-            agent_unit_is_done(unit))
-                skip_former(unit, FORMER_TO_START);
         note_not_run(unit, agent_assignment(unit) && !unit_name_is_template(unit->name) &&
                                    once_of(unit)->boot == BOOT_NOT_RUN);
         skip_if_returned(unit);
@@ -600,8 +340,6 @@ static void once_request_done(AgentUnit *unit) {
 static bool once_update(AgentUnit *unit) {
         if (once_of(unit)->boot == BOOT_HAS_RUN)
                 note_not_run(unit, false);
-        follow_former(unit);
-        excuse_failure(unit);
         skip_if_returned(unit);
         return true;
 }
@@ -611,8 +349,6 @@ static bool once_update(AgentUnit *unit) {
 static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         const OnceRun run = once_of(unit)->run;
 
-        follow_former(unit);
-        excuse_failure(unit);
         note_first_run(unit, host_unit);
         if (streq(host_unit->active, "activating")) {
                 end_start(unit);
@@ -629,7 +365,6 @@ static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void once_clear(AgentUnit *unit) {
-        limit_free(unit);
         set_run(unit, ONCE_NONE);
         end_start(unit);
 }
@@ -644,7 +379,8 @@ static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         skipping_of(unit->agent)->n_returned -= former->has_run;
         if (former->generation == unit->assignment.generation)
                 return;
-        reset_former(unit, former->generation == 0);
+        if (former->generation == 0)
+                recall_link(unit);
         if (once->boot == BOOT_UNKNOWN && former->generation > 0 && !former->has_run &&
             agent_unit_is_present(unit))
                 once->boot = BOOT_HAS_RUN;
@@ -664,11 +400,9 @@ const AgentFeature job_once_feature = {
         .on_assignment = once_on_assignment,
         .on_host_unit = once_on_host_unit,
         .update = once_update,
-        .filter = once_filter,
         .begin = once_begin,
         .ended = once_ended,
         .request_done = once_request_done,
-        .report = once_report,
         .close = once_clear,
         .free = once_clear,
 };

@@ -145,7 +145,7 @@ static bool has_finished(const AgentUnit *unit) {
         return agent_host_unit(unit) && agent_host_unit(unit)->has_finished && !is_unfinished(unit);
 }
 
-/* Is the request still failed? The failure of a job that a rollback has returned is job-once.c's. */
+/* Is the request still failed? The failure of a returned job is job-former.c's. */
 static bool is_failed_request(const AgentUnit *unit, uint64_t request) {
         return unit->why && unit->failure == AGENT_FAILURE_REQUEST && agent_unit_is_to_run(unit) &&
                !unit->assignment.has_run && agent_request(&unit->assignment) == request &&

@@ -375,7 +375,7 @@ static bool remove_values_for(StrList *entries, const char *service) {
         return entries->n_items < n_before;
 }
 
-/* Not a oneshot, since its users run without it (agent/units/job-once.c). */
+/* Not a oneshot, since its users run without it (agent/units/job-former.c). */
 static bool may_get_newer(const Deployment *deployment, const Unit *unit, const char *service) {
         return streq(service_name(unit->name).text, service) && is_concerned(deployment, unit) &&
                !unit_runs_once(unit->options) && !unit_is_remaining_oneshot(unit->options);

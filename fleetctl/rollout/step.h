@@ -453,7 +453,7 @@ Copy *step_copy(const Step *step, size_t i_machine);
 bool file_has_other_condition(const UnitFile *file, const UnitFile *other);
 
 /* Is it a oneshot with RemainAfterExit=yes that keeps its content, and is inactive although launched?
- * The agent leaves it so if that content has failed on a way back (agent/units/job-once.c). */
+ * The agent leaves it so if that content has failed on a way back (agent/units/job-former.c). */
 bool change_is_skipped_oneshot(const Change *change);
 
 /* Await the copies on the machines from `begin` up to `end`: with the new content, or with the former
