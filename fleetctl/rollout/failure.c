@@ -10,8 +10,11 @@
 #include "fleetctl/rollout/step.h"
 
 Fallback step_fallback(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
         /* The revert of a job would run its old version. */
-        if (step->change->workload == WORKLOAD_JOB && step->change->predecessors.n_items == 0)
+        if ((change->workload == WORKLOAD_JOB || change->former_workload == WORKLOAD_JOB) &&
+            change->predecessors.n_items == 0)
                 return FALLBACK_NONE;
         if (policy_reverts(policy))
                 return FALLBACK_SERVICE;
@@ -52,8 +55,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
         if (change->predecessors.n_items > 0)
                 return fallback == FALLBACK_SERVICE;
         if (fallback == FALLBACK_NONE || !change->current || change->kind == CHANGE_RESTART ||
-            change->kind == CHANGE_SET || change->former_workload == WORKLOAD_JOB ||
-            step->global.phase != GLOBAL_NONE)
+            change->kind == CHANGE_SET || step->global.phase != GLOBAL_NONE)
                 return false;
         /* The content is unchanged here, but an interrupted earlier command may have brought it. */
         if (change->kind != CHANGE_CONTENT)

@@ -13,6 +13,6 @@ const UnitVersion *passed_find(const UnitVersions *versions, size_t first);
 bool passed_is_open(const UnitVersions *versions, const Unit *unit);
 
 /* The content to which `unit` returns if the newest of `versions` is rejected; borrowed from these, or
- * NULL. It keeps the unit's values of secrets, unless `may_rotate` and a change of these has not passed. */
+ * NULL. It keeps the unit's values of secrets, unless `may_rotate` and these have not passed. */
 UnitFile *passed_content(Client *client, const UnitVersions *versions, const Unit *unit,
                          bool may_rotate);

@@ -274,8 +274,9 @@ static bool needs_retry(const Update *update, const Change *change) {
                 return false;
         if (strlist_has(&update->result.down, service.text))
                 return true;
-        /* Its way back would have stopped further users. */
-        if (update->result.users.n_items > 0 && change->kind == CHANGE_CONTENT)
+        /* It is not back yet, as when its way back would have stopped too many users. */
+        if (change->kind == CHANGE_CONTENT &&
+            (!update_is_retried(record) || way_back_concerns(update, change)))
                 return true;
         if (change->workload != WORKLOAD_SERVICE || !way_back_concerns(update, change))
                 return false;

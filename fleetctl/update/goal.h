@@ -44,7 +44,7 @@ struct Goal {
          * taken back if it stops halfway. */
         bool is_unattended;
 
-        GoalStage stage;
+        GoalStage stage; /* the outcome, once goal_pursue() has returned */
 };
 
 /* --- goal.c */

@@ -94,7 +94,6 @@ static const Field update_fields[] = {
         { "term", MEMBER(UpdateRecord, term) },
         { "tries", MEMBER(UpdateRecord, n_tries) },
         { "unfinished", MEMBER(UpdateRecord, unfinished) },
-        { "untried", MEMBER(UpdateRecord, progress.untried) },
         { "variables", MEMBER(UpdateRecord, values) },
 };
 const Schema update_record_schema = { SCHEMA(UpdateRecord, update_fields), "an update",

@@ -87,8 +87,6 @@ typedef struct UpdateProgress {
         uint64_t secret_before; /* the secret's last version that passed; 0 = a new secret */
         uint64_t secret_failed; /* the secret's version that is being reverted, or 0 */
         bool is_reverting;      /* UPDATE_EVENT_REVERT has happened */
-        /* "NAME VERSION BEFORE": the secrets whose rollouts this update has cut short. */
-        StrList untried;
 
         /* Where a deployment returns to if it fails. */
         uint64_t base; /* the complete release that it builds on; 0 = it has not begun */
