@@ -109,10 +109,11 @@ static void data_report(const AgentUnit *unit, StateRecord *state) {
 
         state->data_warning = host_data_warning(unit->agent->host, unit->name);
         if (missing && !active_state_is_up(state->active)) {
-                state->is_data_missing = !streq(missing, data_why_held);
+                state->is_data_missing = *missing != 0;
                 if (state->is_data_missing)
                         state->why = missing;
-                state->waits = state->waits ?: missing;
+                if (!state->waits)
+                        state->waits = state->is_data_missing ? missing : data_why_held;
         } else if (!state->waits && state_of(unit)->awaits_holder)
                 state->waits = "waits for another unit that has its data to stop";
 }

@@ -109,17 +109,15 @@ static bool is_unnamed(const Record *stored) {
         return streq(stored->public_key.name, KEY_NAME_UNKNOWN);
 }
 
-/* Why the key gets no certificate, or NULL. `stored` may be NULL. */
-static const char *key_refusal(const IssueCall *issue, const Record *stored) {
+static bool is_revoked(const IssueCall *issue, const Record *stored) {
         const KnownKey *known = key_table_find(issue->call.api->options.keys,
                                                issue->request.fingerprint);
-        const bool is_person = issue->key.kind == HOLDER_PERSON;
 
-        if ((known && known->is_revoked) || (stored && stored->public_key.revoked_s > 0))
-                return is_person ? REVOKED_PERSON_WORDS
-                               "ask an admin for a new invitation, and log in with a new key"
-                                 : REVOKED_MACHINE_WORDS
-                               "it can join again with a new key and a token";
+        return (known && known->is_revoked) || (stored && stored->public_key.revoked_s > 0);
+}
+
+/* Why else the key gets no certificate, or NULL. `stored` may be NULL. */
+static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         if (stored && stored->is_bad)
                 return "the cluster's record of this key is damaged: see 'fleetctl doctor'";
         if (stored && (stored->public_key.kind != issue->key.kind ||
@@ -127,7 +125,8 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
                 return "this key belongs to another person or machine: make a new one";
         if (stored && stored->public_key.role == ROLE_DEPLOY && !issue->request.token)
                 return "a key with the role deploy is never renewed: ask an admin for a new invitation";
-        if (!stored && is_person && (!issue->request.token || issue->is_repeated))
+        if (!stored && issue->key.kind == HOLDER_PERSON &&
+            (!issue->request.token || issue->is_repeated))
                 return "the cluster has no record of this key: ask an admin for a new invitation";
         return NULL;
 }
@@ -138,6 +137,13 @@ static int on_key(ApiCall *call, const Record *stored) {
                                          .keys_only = !issue->request.is_new };
         const char *refusal = key_refusal(issue, stored);
 
+        if (is_revoked(issue, stored))
+                return api_call_refuse(
+                        call, 410,
+                        issue->key.kind == HOLDER_PERSON ? REVOKED_PERSON_WORDS
+                                "ask an admin for a new invitation, and log in with a new key"
+                                                         : REVOKED_MACHINE_WORDS
+                                "it can join again with a new key and a token");
         if (refusal)
                 return api_call_refuse(call, 403, refusal);
         if (!stored)

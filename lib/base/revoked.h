@@ -2,8 +2,7 @@
 #pragma once
 
 /* The text that begins the error message when a client is refused because its key is revoked. etcd's
- * protocol, the API and older certificate authorities have no error code for this case, so clients of
- * all versions match the text. */
+ * protocol has no code for this case, and the machines of 2.4.0 send and match only this text. */
 
 #include "lib/base/macro.h"
 

@@ -11,12 +11,9 @@
  * already, and outlasts this daemon. An ID of 0 ends that. Returns 0 or a negative errno. */
 [[nodiscard]] int host_expect_data(Host *host, const char *name, DataExpectation expected);
 
-/* Which data the unit's start waits for, and what to do; or NULL. When this changes, the unit is
- * reported. Borrowed until control returns to the loop. */
+/* Which data the unit's start waits for, and what to do; or NULL. It is empty while a restore or a move
+ * holds the data. When this changes, the unit is reported. Borrowed until the next turn of the loop. */
 const char *host_missing_data(const Host *host, const char *name);
-
-/* That text while a restore or a move holds the data. Such a wait is no fault. */
-static const char data_why_held[] = "waits for its data, which is being moved or restored";
 
 /* Likewise, which data the unit lacks after a boot. */
 const char *host_data_warning(const Host *host, const char *name);

@@ -26,7 +26,7 @@ void run_tell(const Run *run, const char *suffix, const char *format, ...) {
                     data_file_path(arguments->data_directory, arguments->service, suffix, path),
                     text))
                 return;
-        (void)fprintf(stderr, "%s: %s\n", arguments->service, text);
+        (void)fprintf(stderr, "%s: %s\n", arguments->service, *text ? text : data_why_held);
         (void)data_file_set(arguments->data_directory, arguments->service, suffix, text);
 }
 

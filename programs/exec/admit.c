@@ -102,6 +102,8 @@ static int check_data(const Target *target, Diag *diag) {
                         &why, NULL);
         if (!manager_has_job(service))
                 (void)manager_do("stop", check);
+        if (why && !*why)
+                return diag_set(diag, -EBUSY, "%s %s", target->order.unit, data_why_held);
         return diag_set(diag, -EBUSY, "%s %s", target->order.unit,
                         why ? text_trim(why) : "waits for the check of its data: try again");
 }

@@ -11,7 +11,7 @@
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
 #include "lib/base/timespan.h"
-#include "lib/host/data.h"
+#include "lib/host/files/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "programs/exec/files.h"
 #include "programs/transfer/checks.h"
@@ -209,8 +209,7 @@ int services_hold(Job *job, Diag *diag) {
         for (size_t i = 0; !job_is_source(job) && i < job->record.n_parts; i++)
                 add_new_copy(job, &job->record.parts[i]);
         job->phase = JOB_IN_DOUBT;
-        return job_save(job, diag)
-                       ?: set_holds(job, state_path(STATE_DATA).text, data_why_held, diag);
+        return job_save(job, diag) ?: set_holds(job, state_path(STATE_DATA).text, "", diag);
 }
 
 int services_release(const Job *job, Diag *diag) {
@@ -344,7 +343,7 @@ int services_stop(Job *job, Diag *diag) {
         if (r < 0 || services.n_items == 0)
                 return r;
 
-        r = job_save(job, diag) ?: set_holds(job, DATA_DIRECTORY, data_why_held, diag);
+        r = job_save(job, diag) ?: set_holds(job, DATA_DIRECTORY, "", diag);
         r = r ?: end_commands(job, &services, diag);
         r = r ?: run_program(&restart, diag);
         if (r == -ECHILD && restart.status == SYSTEMCTL_NOT_LOADED)
@@ -358,8 +357,7 @@ int services_stop(Job *job, Diag *diag) {
 }
 
 int services_stop_durably(Job *job, Diag *diag) {
-        return services_stop(job, diag)
-                       ?: set_holds(job, state_path(STATE_DATA).text, data_why_held, diag);
+        return services_stop(job, diag) ?: set_holds(job, state_path(STATE_DATA).text, "", diag);
 }
 
 void services_revive(const Job *job) {

@@ -18,6 +18,10 @@ static const char data_file_expected[] = ".expected";
 static const char data_file_missing[] = ".missing";
 static const char data_file_boot[] = ".boot";
 
+/* A hold that a restore or a move will release is empty, and so is ".missing" then. Such a wait is no
+ * fault, and has these words. */
+static const char data_why_held[] = "waits for its data, which is being moved or restored";
+
 /* Between the runs of fleet-data: the mounts before the last start; and, empty, that it has ended that
  * start because the unit did not mount its data. */
 static const char data_file_mounts[] = ".mounts";
@@ -54,7 +58,7 @@ const char *data_file_path(const char *directory, const char *service, const cha
                                         DataExpectation *ret_expected);
 
 /* The path of a hold, in `room`. While fleet-transfer has this file for some data, no unit starts on
- * it; the content says why. It is in the folder "data" of the runtime or of the state directory. */
+ * it; a content says why. It is in the folder "data" of the runtime or of the state directory. */
 const char *data_hold_path(const char *directory, uint32_t id, char room[PATH_MAX]);
 
 /* Have systemd run `fleet-transfer plan`, by a file beside the folder (units/fleet-transfers.path). */

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "lib/base/env.h"
-#include "lib/base/revoked.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/access.h"
 #include "machine/state/hardware.h"
@@ -139,7 +138,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                              &body, diag);
         if (status == 404 && applicant->has_token)
                 guesses_count(&signer->guesses, source, env_system_us());
-        if (status == 403 && refusal_is_revocation(diag->message))
+        if (status == 410)
                 return -EKEYREVOKED;
         if (status == 412)
                 return -ENOTUNIQ;

@@ -169,8 +169,8 @@ START_TEST(test_keys_of_a_machine) {
         ask(f, "POST revocations", "{\"person\":\"m1\"}", 404, "no key to the person m1");
         ask(f, "POST revocations", "{\"machine\":\"m1\"}", 200, KEY_A);
         ask(f, "POST revocations", "{\"machine\":\"m1\"}", 200, KEY_B);
-        ask(f, "POST renewals", RENEWAL("machine", "m1", KEY_A), 403, "has been revoked");
-        ask(f, "POST redemptions", MACHINE("t1", KEY_B, "m1"), 403, "has been revoked");
+        ask(f, "POST renewals", RENEWAL("machine", "m1", KEY_A), 410, "has been revoked");
+        ask(f, "POST redemptions", MACHINE("t1", KEY_B, "m1"), 410, "has been revoked");
         ask(f, "POST renewals", RENEWAL("machine", "m2", KEY_C), 200, "");
         ask(f, "POST redemptions", MACHINE("t1", HEX("d"), "m1"), 200, "");
         fixture_free(f);
@@ -204,8 +204,8 @@ START_TEST(test_revoking_a_person_voids_invitations) {
         put_many(f, "key", 64, 70, "{\"kind\":\"person\",\"name\":\"anna\",\"role\":\"view\"}");
 
         ask(f, "POST revocations", "{\"person\":\"anna\"}", 200, "{\"invitations\":1,");
-        ask(f, "POST renewals", RENEWAL("person", "anna", KEY_A), 403, "has been revoked");
-        ask(f, "POST redemptions", PERSON("t1", KEY_A), 403, "has been revoked");
+        ask(f, "POST renewals", RENEWAL("person", "anna", KEY_A), 410, "has been revoked");
+        ask(f, "POST redemptions", PERSON("t1", KEY_A), 410, "has been revoked");
         ask(f, "POST redemptions", PERSON("t2", KEY_B), 403, "has been revoked");
         ask(f, "PUT users/anna", "{\"role\":\"view\"}", 404, "anna has no valid key or invitation");
 
