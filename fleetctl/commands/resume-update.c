@@ -78,6 +78,14 @@ static int run(Cli *cli) {
         r = update_load(&update, (uint32_t)number, term, &intent, &diag);
         if (r == 0)
                 return update_end(&update, carry_out(&update, &intent));
+        /* A result without an error pauses it. */
+        if (r == -E2BIG) {
+                if (!update.record.is_overruled)
+                        update.result.why = diag;
+                must(strlist_copy(&update.record.services, &update.result.unfinished));
+                return update_end(&update,
+                                  cli_fail_because("Cannot continue the update", r, &diag));
+        }
         /* With number 0, update_end() leaves the stored update alone, so the leader tries again. */
         update.record.number = 0;
         return update_end(&update, cli_fail_because("Cannot continue the update", r, &diag));

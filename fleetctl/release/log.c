@@ -8,7 +8,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
-#include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/release/release.h"
 #include "lib/base/collections/foreach.h"
@@ -81,9 +80,7 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
                             ?: apply(&edit) ?: put(&edit);
                 diag = edit.diag;
         }
-        if (r == -ECANCELED)
-                log->why_stopped = diag;
-        if (r < 0 && r != -EPERM && r != -ECANCELED && warns)
+        if (r < 0 && r != -EPERM && warns)
                 (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
                                log->set, diag_cause(&diag, r));
         return r;
@@ -120,58 +117,15 @@ static bool is_left_to_api(const Edit *edit) {
         return edit->log->update && edit->record.update > 0;
 }
 
-/* Sets this update's outcome. Returns EDIT_NEEDLESS if there is nothing to set. */
-static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
+static int edit_end(Edit *edit) {
         return is_left_to_api(edit) ? EDIT_NEEDLESS
-                                    : note(edit, (ReleaseNews){ .outcome = outcome });
-}
-
-/* Gives up because a later update has taken over the set. Returns -ECANCELED with a message. */
-static int give_way(Edit *edit) {
-        const ReleasesRecord *record = &edit->record;
-        const Release *latest = releases_find(record, record->to);
-        const char *set = edit->log->set;
-
-        if (!latest || latest != record->releases || record->to == edit->log->number)
-                return diag_set(&edit->diag, -ECANCELED,
-                                "another command is rolling the set %s back", set);
-        return diag_set(&edit->diag, -ECANCELED,
-                        "another command has taken over the set %s, with release %" PRIu64 " by %s",
-                        set, latest->number, latest->by ?: "an unknown user");
-}
-
-/* Another apply of the same release does not stop this one: they share the work (fleetctl/rollout). */
-static int edit_heartbeat(Edit *edit) {
-        const ReleaseLog *log = edit->log;
-        const ReleasesRecord *record = &edit->record;
-
-        if (record->to == log->number &&
-            (record->command || !log->command || record->outcome == RELEASE_COMPLETE))
-                return set_outcome(edit, RELEASE_IN_PROGRESS);
-        return give_way(edit);
-}
-
-/* Records an interrupted rollback to `number`, which stops the running update at its next heartbeat. */
-static void stop_update(ReleasesRecord *record, uint64_t number) {
-        free_text(TAKE(record->command));
-        record->to = number;
-        record->update = 0;
-        record->outcome = RELEASE_INTERRUPTED;
-}
-
-static int edit_interrupted(Edit *edit) {
-        return set_outcome(edit, RELEASE_INTERRUPTED);
-}
-
-int release_log_beat(ReleaseLog *log, Diag *diag) {
-        if (log->number > 0 && change(log, edit_heartbeat, NULL, false) == -ECANCELED)
-                return diag_set(diag, -ECANCELED, "%s", log->why_stopped.message);
-        return 0;
+                                    : note(edit, *(const ReleaseNews *)edit->argument);
 }
 
 void release_log_interrupt(ReleaseLog *log) {
         if (log->number > 0)
-                (void)change(log, edit_interrupted, NULL, false);
+                (void)change(log, edit_end, &(ReleaseNews){ .outcome = RELEASE_INTERRUPTED },
+                             false);
 }
 
 static void keep_record(Edit *edit) {
@@ -274,7 +228,7 @@ static int has_contents(Edit *edit, const Release *release, const Folder *conten
 static int add_inherited(Edit *edit, const SetRecord *undone) {
         const ReleaseLog *log = edit->log;
         ReleasesRecord *record = &edit->record;
-        int r = contents_before(log->cli->client, log->intent, undone, &edit->contents,
+        int r = contents_before(log->cli->client, log->set, log->intent, undone, &edit->contents,
                                 &edit->diag);
 
         if (r == -ENOENT || (r == 0 && edit->contents.n_units == 0))
@@ -306,18 +260,19 @@ static int begin_releases(Edit *edit) {
         return r == EDIT_NEEDLESS ? 0 : r;
 }
 
-/* An apply that changes no content adds no release. But it stops an update in progress, which would
- * otherwise go on to change units that this apply has found correct. */
+/* An apply that changes no content adds no release. But it has stopped the update in progress,
+ * and leads back to the last complete release. */
 static int edit_unchanged(Edit *edit) {
-        ReleaseLog *log = edit->log;
         const Release *complete = releases_complete(&edit->record, 0);
 
         keep_record(edit);
         if (edit->record.outcome != RELEASE_IN_PROGRESS)
                 return EDIT_NEEDLESS;
         folder_done(&edit->contents);
-        stop_update(&edit->record, complete ? complete->number : edit->record.to);
-        log->stopped_for = edit->record.to;
+        free_text(TAKE(edit->record.command));
+        edit->record.to = complete ? complete->number : edit->record.to;
+        edit->record.update = 0;
+        edit->record.outcome = RELEASE_INTERRUPTED;
         return 0;
 }
 
@@ -342,9 +297,7 @@ static int edit_apply(Edit *edit) {
                                has_other_variables(present, *variables));
         int r = 0;
 
-        log->number = log->stopped_for = 0;
-        if (log->resumes > 0 && record->to != log->resumes)
-                return give_way(edit);
+        log->number = 0;
         if (!is_open && !has_news)
                 return edit_unchanged(edit);
         if (has_news && record->n_releases == 0)
@@ -375,32 +328,12 @@ static int edit_apply(Edit *edit) {
         }
         begin_update(edit, record->releases->number);
         record->releases->outcome = RELEASE_IN_PROGRESS;
-        if (log->before.outcome == RELEASE_IN_PROGRESS && log->before.to != log->number)
-                log->stopped_for = log->number;
         return 0;
 }
 
-static void await_stop(const char *set) {
-        (void)fprintf(stderr, "Stopping the update of %s that is in progress\n", set);
-        sleep_ms((RELEASES_HEARTBEAT_S + 1) * 1000);
-}
-
-ReleaseBegin release_log_apply(ReleaseLog *log) {
-        int r = EDIT_NEEDLESS;
-
-        if (log->command && log->set && *log->set)
-                r = change(log, edit_apply, NULL, true);
-        if (r == -ECANCELED) {
-                (void)cli_fail_because("Nothing was changed", r, &log->why_stopped);
-                return RELEASE_GIVES_WAY;
-        }
-        if (r == 0 && log->stopped_for > 0 && log->resumes == 0 && !log->is_alone) {
-                await_stop(log->set);
-                return RELEASE_READS_AGAIN;
-        }
-        if (r != 0)
+void release_log_apply(ReleaseLog *log) {
+        if (log->command && log->set && *log->set && change(log, edit_apply, NULL, true) != 0)
                 log->number = 0;
-        return RELEASE_BEGINS;
 }
 
 /* --- a rollback begins --- */
@@ -408,20 +341,6 @@ ReleaseBegin release_log_apply(ReleaseLog *log) {
 static int edit_rollback(Edit *edit) {
         begin_update(edit, *(const uint64_t *)edit->argument);
         return 0;
-}
-
-static int edit_stop(Edit *edit) {
-        if (edit->record.outcome != RELEASE_IN_PROGRESS)
-                return EDIT_NEEDLESS;
-        stop_update(&edit->record, *(const uint64_t *)edit->argument);
-        return 0;
-}
-
-bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number) {
-        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) != 0)
-                return false;
-        await_stop(set);
-        return true;
 }
 
 void release_log_rollback(ReleaseLog *log, uint64_t number) {
@@ -446,11 +365,6 @@ static int edit_refused(Edit *edit) {
         return 0;
 }
 
-static int edit_end(Edit *edit) {
-        return is_left_to_api(edit) ? EDIT_NEEDLESS
-                                    : note(edit, *(const ReleaseNews *)edit->argument);
-}
-
 void release_log_end(ReleaseLog *log, const RolloutResult *result, ReleaseOutcome outcome) {
         const bool is_refused = result->error == -EREMOTEIO && !result->has_asked &&
                                 log->continues == 0;
@@ -467,8 +381,7 @@ void release_log_end(ReleaseLog *log, const RolloutResult *result, ReleaseOutcom
                 log->number = 0;
         if (outcome == RELEASE_CANARY)
                 message = release_log_advise(log, "The canaries run");
-        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_deployment(log) &&
-                 !*log->why_stopped.message)
+        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_deployment(log))
                 message = release_log_advise(log, "The update is not finished");
         if (message)
                 (void)fprintf(outcome == RELEASE_CANARY ? stdout : stderr, "%s\n", message);

@@ -14,14 +14,13 @@
 /* --- log.c. A failure to record something is only a warning, and the update continues.
  *
  * The API records the heartbeats and the outcome of a stored update in that update's transactions.
- * These functions do so only for other updates. */
+ * These functions record the outcome only for other updates. */
 
 /* Records one update in the releases of its set. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {
         const Cli *cli;       /* borrowed */
         const char *set;      /* borrowed; NULL or empty = the units have no set */
         const Intent *intent; /* borrowed */
-        uint64_t resumes;     /* see RELEASE_READS_AGAIN; or 0 */
         const char *command;  /* borrowed; as in ReleasesRecord */
         uint64_t continues;   /* the release that an earlier owner of the update began, or 0 */
         const UpdateRecord *update; /* borrowed; NULL unless the update is stored */
@@ -30,22 +29,11 @@ typedef struct ReleaseLog {
         uint64_t number;       /* the release that the update leads to; 0 = not recorded */
         bool is_new;           /* this update has added that release */
         ReleasesRecord before; /* the record as it was before this update */
-        uint64_t stopped_for;  /* the release for which this update stopped another one, or 0 */
-        Diag why_stopped;      /* empty unless a later update has stopped this one */
 } ReleaseLog;
-
-/* What an apply does next. */
-typedef enum ReleaseBegin {
-        RELEASE_BEGINS,
-        /* The command has stopped another update, which may have changed units since they were
-         * read. So the command must begin again, with `resumes` set to `stopped_for`. */
-        RELEASE_READS_AGAIN,
-        RELEASE_GIVES_WAY, /* a later update has taken over; the error has been printed */
-} ReleaseBegin;
 
 /* Record the beginning of an apply: a new release if it changes content, or else the continuation
  * of the last release. */
-ReleaseBegin release_log_apply(ReleaseLog *log);
+void release_log_apply(ReleaseLog *log);
 
 /* Record contents_before() as a complete release, with the time and author of `undone`, unless they are
  * the latest one or are no longer kept. Returns false after a warning. */
@@ -54,16 +42,8 @@ bool release_log_inherit(ReleaseLog *log, const SetRecord *undone);
 /* Do the changes need a new release? New versions of secrets, or starting a unit again, do not. */
 bool release_is_needed(const Changes *changes);
 
-/* If an update that the cluster does not store is in progress, ask it to stop for a rollback to release
- * `number`, and give it time. Returns true if there was one; then read the cluster again. */
-bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
-
 /* As release_log_apply(), for a rollback to release `number`. A rollback adds no release. */
 void release_log_rollback(ReleaseLog *log, uint64_t number);
-
-/* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one
- * has taken the set over. */
-[[nodiscard]] int release_log_beat(ReleaseLog *log, Diag *diag);
 
 /* Record that the update was interrupted. */
 void release_log_interrupt(ReleaseLog *log);
@@ -96,16 +76,11 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set);
 /* Does the record tell of a later apply than the releases do? */
 bool set_log_is_latest(const SetRecord *record, const ReleasesRecord *releases);
 
-/* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a negative
- * errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(), even after an
- * error. */
-[[nodiscard]] int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
-                                  Folder *ret_formers, Diag *diag);
-
 /* List the set's units with their contents before this apply, and without the changes in `undone`.
- * Includes the units that this apply takes into the set. Returns as set_log_formers(). */
-[[nodiscard]] int contents_before(Client *client, const Intent *intent, const SetRecord *undone,
-                                  Folder *ret_contents, Diag *diag);
+ * Includes the units that this apply takes into the set. Returns 0, or a negative errno with a
+ * message: -ENOENT if a content is no longer kept. The caller calls folder_done(). */
+[[nodiscard]] int contents_before(Client *client, const char *set, const Intent *intent,
+                                  const SetRecord *undone, Folder *ret_contents, Diag *diag);
 
 /* Before an apply that needs a release: if the record is the latest, record the contents before its
  * apply and after it as releases. Then delete it. Errors are only warnings. */

@@ -216,62 +216,18 @@ static int fail_without_release(const ReleasesRecord *record, const Options *opt
 
 /* --- the last apply, without releases --- */
 
-static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
-        for (size_t i = 0; i < record->n_changed; i++)
-                if (!snapshot_unit(cluster, record->changed[i].unit))
-                        (void)printf("%s has been destroyed since, and is not brought back.\n",
-                                     record->changed[i].unit);
-        for (size_t i = 0; i < record->created.n_items; i++)
-                if (snapshot_unit(cluster, record->created.items[i]))
-                        (void)printf(
-                                "%s was created by that apply, and stays; 'fleetctl destroy' removes it.\n",
-                                record->created.items[i]);
-        for (size_t i = 0; i < record->pruned.n_items; i++)
-                if (!snapshot_unit(cluster, record->pruned.items[i]))
-                        (void)printf(
-                                "%s was pruned by that apply; only a folder that has it brings it back.\n",
-                                record->pruned.items[i]);
-}
-
-static bool has_sibling(const Folder *folder, const char *name) {
-        const ServiceName service = service_name(name);
-
-        for (size_t i = 0; i < folder->n_units; i++)
-                if (streq(service_name(folder->units[i].name).text, service.text))
-                        return true;
-        return false;
-}
-
-/* Adds the other launched instances of the same templates, unchanged. The rollout needs them, because
- * they must be up before it stops a running instance. */
-static void want_siblings(Intent *intent) {
-        const Snapshot *cluster = &intent->cluster;
-        const size_t n_listed = intent->folder.n_units;
-
-        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
-                const UnitState *state = states_find(&cluster->states, unit->name, NULL);
-                const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
-
-                if (state && unit->options && unit_name_is_instance(unit->name) &&
-                    unit_desired(unit) == JOB_STATE_LAUNCHED && !folder_find(&listed, unit->name) &&
-                    has_sibling(&listed, unit->name))
-                        rollback_want(intent, unit, unit->options);
-        }
-}
-
-static int want_formers(Client *client, const SetRecord *record, Intent *intent, Diag *diag) {
+static int want_formers(Client *client, const char *set, const SetRecord *record, Intent *intent,
+                        Diag *diag) {
+        _cleanup_(folder_done) Folder contents = { 0 };
         int r = snapshot_read(client, NULL, &intent->cluster, diag);
 
-        if (r == 0)
-                r = set_log_formers(client, record, &intent->cluster, &intent->folder, diag);
+        r = r ?: contents_before(client, set, intent, record, &contents, diag);
         if (r < 0)
                 return r;
-
         print_destination("before the last apply",
                           &(Release){ .at_s = record->at_s, .by = record->by });
-        print_untouched(record, &intent->cluster);
-        scaled_adopt(&intent->folder, &intent->cluster, "", &(StrList){ 0 });
-        want_siblings(intent);
+        want_contents(&contents, &(StrList){ 0 }, set, intent);
+        print_names(&record->pruned, "Pruned by that apply, and not brought back:");
         return 0;
 }
 
@@ -293,7 +249,7 @@ int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag) {
                                 diag, -ENOENT,
                                 "the last apply of the set has recorded no release: leave out --exact, or name one with --release=N");
                 if (has_no_release)
-                        return want_formers(cli->client, &last, intent, diag);
+                        return want_formers(cli->client, options->set, &last, intent, diag);
                 if (r < 0 && (r != -ENOENT || record.n_releases == 0))
                         return r;
                 *diag = (Diag){ 0 };

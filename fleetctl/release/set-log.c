@@ -28,35 +28,27 @@ static int add_former(Client *client, const Unit *unit, const char *hash, Folder
                                   UNIT_HASH_SHORT, hash, unit->name, unit->name);
 }
 
-int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
-                    Folder *ret_formers, Diag *diag) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < record->n_changed; i++) {
-                const Unit *unit = snapshot_unit(cluster, record->changed[i].unit);
-
-                if (unit)
-                        r = add_former(client, unit, record->changed[i].former, ret_formers, diag);
-        }
-        folder_sort(ret_formers);
-        return r;
-}
-
-int contents_before(Client *client, const Intent *intent, const SetRecord *undone,
+int contents_before(Client *client, const char *set, const Intent *intent, const SetRecord *undone,
                     Folder *ret_contents, Diag *diag) {
         _cleanup_(folder_done) Folder formers = { 0 };
         const Page *units = &intent->cluster.units;
-        const int r = set_log_formers(client, undone, &intent->cluster, &formers, diag);
 
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < undone->n_changed; i++) {
+                const Unit *unit = snapshot_unit(&intent->cluster, undone->changed[i].unit);
+                const int r = unit ? add_former(client, unit, undone->changed[i].former, &formers,
+                                                diag)
+                                   : 0;
+
+                if (r < 0)
+                        return r;
+        }
+        folder_sort(&formers);
         FOREACH_IN_ARRAY (const FolderUnit, unit, formers.units, formers.n_units)
                 contents_add(ret_contents, unit->name, unit->file, NULL);
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && !folder_find(&formers, unit->name) &&
                     !strlist_has(&undone->created, unit->name) &&
-                    (streq_optional(unit->set, intent->set) ||
-                     changes_get(&intent->changes, unit->name)))
+                    (streq_optional(unit->set, set) || changes_get(&intent->changes, unit->name)))
                         contents_add(ret_contents, unit->name, unit->options, NULL);
         folder_sort(ret_contents);
         return 0;

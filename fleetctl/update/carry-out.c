@@ -78,23 +78,19 @@ static void end_release(Update *update, ReleaseLog *release, int code) {
 
 /* --- apply --- */
 
-static ReleaseBegin begin_apply(Update *update, ReleaseLog *release) {
+static void begin_apply(Update *update, ReleaseLog *release) {
         UpdateProgress *progress = &update->record.progress;
-        ReleaseBegin begin;
 
         if (is_pausing(update)) {
                 release->number = progress->release;
-                return RELEASE_BEGINS;
+                return;
         }
         set_log_migrate(release);
-        begin = release_log_apply(release);
-        if (begin != RELEASE_BEGINS)
-                return begin;
+        release_log_apply(release);
         if (progress->release != release->number) {
                 progress->release = release->number;
                 (void)update_save(update, &(Diag){ 0 });
         }
-        return RELEASE_BEGINS;
 }
 
 int roll_out_release(Goal *goal, Intent *intent) {
@@ -103,25 +99,14 @@ int roll_out_release(Goal *goal, Intent *intent) {
                 update->cli,
                 intent->set,
                 intent,
-                .resumes = update->resumes,
                 .command = update->record.command,
                 .continues = update->record.progress.release,
                 .update = goal->policy.update,
                 .is_alone = update->has_stopped_other,
         };
-        const ReleaseBegin begin = begin_apply(update, &release);
         int code;
 
-        if (begin == RELEASE_READS_AGAIN) {
-                update->resumes = release.stopped_for;
-                update->has_stopped_other = true;
-                return UPDATE_PLANS_AGAIN;
-        }
-        if (begin == RELEASE_GIVES_WAY) {
-                update->result = (RolloutResult){ .error = -ECANCELED, .why = release.why_stopped };
-                return EXIT_FAILED;
-        }
-
+        begin_apply(update, &release);
         goal->policy.source = intent->name;
         goal->policy.set = intent->set;
         code = roll_out(goal, intent, &release);
@@ -183,11 +168,6 @@ static int roll_out_rollback(Goal *goal, Intent *intent) {
         bool is_complete;
         int code;
 
-        if (intent->release > 0 && !update->has_stopped_other &&
-            release_log_stop_other(cli, log.set, intent->release)) {
-                update->has_stopped_other = true;
-                return UPDATE_PLANS_AGAIN;
-        }
         if (is_pausing(update))
                 log.number = intent->release;
         else if (intent->release > 0)

@@ -223,6 +223,7 @@ int update_describe(Update *update, const Intent *intent, const char *secret, Di
         UpdateDescription description = { .units = units, .secret = secret }; /* borrows */
         int r = intent ? describe_units(update, intent, &description, diag) : 0;
 
+        *update->record.description = 0;
         write_flags(&update->cli->options, &flags);
         description.flags = flags;
         r = r ?: update_description_encode(&description, &json);
@@ -366,7 +367,7 @@ int update_adopt_description(Update *update, Intent *intent) {
         int r;
 
         /* A command that joins an update has planned again, and may bring back what was destroyed. */
-        if (update->record.number == 0 || update->was_joined)
+        if (!update_is_described(&update->record) || update->was_joined)
                 return EXIT_OK;
         intent->cluster = (Snapshot){ 0 };
         intent_done(intent);
@@ -390,6 +391,9 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
         cli->client->owner = (ClientOwner){ number, term };
         update->was_joined = update->has_stopped_other = true;
         update->written_us = env_system_us();
+        if (r == 0 && !update_is_described(&update->record))
+                return diag_set(diag, -E2BIG,
+                                "it was too large to be stored; the same command finishes it");
         update_beat_while_reading(update, true);
         if (update->record.kind != UPDATE_DEPLOY)
                 r = r ?: fetch(cli->client, &update->record, &update->description, diag);
@@ -430,7 +434,8 @@ static bool is_untouched(const UpdateDescription *description, const Intent *int
 }
 
 static bool is_repeated(const UpdateRecord *record, const UpdateRecord *own) {
-        if (!streq(record->request, own->request) || record->is_outdated || record->is_overruled)
+        if (!streq(record->request, own->request) || record->is_outdated || record->is_overruled ||
+            !update_is_described(record))
                 return false;
         return record->state == UPDATE_COMPLETE ? record->n_tries > 0
                                                 : record->state != UPDATE_FAILED;

@@ -65,8 +65,7 @@ static GoalStage judge_unattended(const RolloutResult *result, const Changes *ch
 static GoalStage judge(const Goal *goal, const Changes *changes, int code) {
         const RolloutResult *result = &goal->update->result;
 
-        if (code == UPDATE_PLANS_AGAIN || update_is_handed_over(goal->update) ||
-            result->error == -ECANCELED)
+        if (update_is_handed_over(goal->update) || result->error == -ECANCELED)
                 return GOAL_STOPPED;
         if (goal->is_unattended)
                 return judge_unattended(result, changes);
@@ -89,7 +88,7 @@ static int refuse(Goal *goal, int error, const Diag *diag) {
         return EXIT_FAILED;
 }
 
-/* One round. Returns as goal_pursue(). */
+/* One round. Returns the exit code. */
 static int go_forth(Goal *goal) {
         _cleanup_(intent_done) Intent found = { 0 };
         Intent *intent = goal->planned ?: &found;

@@ -35,7 +35,7 @@ struct Goal {
         RolloutPolicy policy; /* has the scope of a failure, and what happens to jobs */
         Intent *planned;      /* borrowed; the command's only plan. If NULL, `find` makes them */
         GoalFinder find;
-        /* Calls goal_roll_out(), and records its release. Returns as carry_out_apply(). */
+        /* Calls goal_roll_out(), and records its release. Returns the exit code. */
         int (*roll_out)(Goal *goal, Intent *intent);
         GoalFinder find_way_back; /* NULL if the rollout's own reverts are all */
         /* Gives the services in `result.down` another way back. Returns whether it has. May be NULL. */
@@ -49,7 +49,7 @@ struct Goal {
 
 /* --- goal.c */
 
-/* Run the loop, and print what happens. Returns as carry_out_apply(). */
+/* Run the loop, and print what happens. Returns the exit code. */
 [[nodiscard]] int goal_pursue(Goal *goal);
 
 /* Call `find` with up-to-date states, and send heartbeats meanwhile. The caller calls intent_done(). */

@@ -80,6 +80,10 @@ static bool is_in_way_of_any(const UpdateList *list, bool (*counts)(const Update
         return false;
 }
 
+static void warn_of_no_takeover(const Diag *diag) {
+        cli_warn("the cluster cannot finish this update without fleetctl: %s", diag->message);
+}
+
 /* Returns 0, even if the update must run without being stored; or a negative errno with a message. */
 static int store(Update *update, const Intent *intent, const char *secret, Diag *diag) {
         UpdateRecord *record = &update->record;
@@ -89,14 +93,17 @@ static int store(Update *update, const Intent *intent, const char *secret, Diag 
 
         free_text(record->by);
         record->by = xstrdup(update->cli->options.by ?: client_author(client));
-        r = update_describe(update, intent, secret, diag) ?: updates_begin(client, record, diag);
+        r = update_describe(update, intent, secret, diag);
+        if (r == -E2BIG)
+                warn_of_no_takeover(diag);
+        if (r == 0 || r == -E2BIG)
+                r = updates_begin(client, record, diag);
         update->written_us = env_system_us();
         update->was_joined |= r == 0 && !was_stored && record->term > 1;
         if (r == 0 || was_stored || is_transient(r) || r == -ESTALE)
                 return r;
         if (r != -EPERM)
-                cli_warn("the cluster cannot finish this update without fleetctl: %s",
-                         diag->message);
+                warn_of_no_takeover(diag);
         *diag = (Diag){ 0 };
         return 0;
 }
@@ -201,9 +208,9 @@ void update_adapt_changes(Update *update, Changes *changes) {
 }
 
 static void on_signal(Update *update) {
-        const bool pauses = interrupt_is_by_user();
+        const bool pauses = interrupt_is_by_user() || !update_is_described(&update->record);
 
-        if (update->release && (pauses || !is_stored(update)))
+        if (update->release && pauses)
                 release_log_interrupt(update->release);
         (void)release(update, pauses ? UPDATE_EVENT_PAUSE : UPDATE_EVENT_NONE, &(Diag){ 0 });
         interrupt_release();
@@ -220,14 +227,14 @@ static int on_wait(void *userdata, Diag *diag) {
                 return 0;
         if (update_save(update, &why) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", why.message);
-        return update->release ? release_log_beat(update->release, diag) : 0;
+        return 0;
 }
 
 static void catch_signals(const Update *update, const char *advice) {
         _cleanup_(freep) char *paused = xformat(
                 "%s\nThe cluster still watches the copies that were being replaced.", advice);
 
-        if (is_stored(update))
+        if (update_is_described(&update->record))
                 interrupt_catch(paused, handed_over);
         else
                 interrupt_catch(advice, advice);
@@ -389,7 +396,9 @@ static int end_stored(Update *update, int code) {
         if (update->cli->client->owner.is_lost)
                 return follow(update);
         (void)release(update, UPDATE_EVENT_NONE, why);
-        return cli_fail("%s", handed_over);
+        return cli_fail("%s", update_is_described(&update->record)
+                                      ? handed_over
+                                      : "The same command again finishes the update.");
 }
 
 int update_end(Update *update, int code) {

@@ -6,8 +6,8 @@
  *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
  *     resume-update:  update_load() ----------+
  *
- * If the cluster is too old, the user is not an admin or the update is too large, the update is not
- * stored in the cluster. The same functions then run it in this process alone. */
+ * An update that is too large is stored without its description, so only its command can finish it. If
+ * the cluster refuses the record, too, the same functions run the update in this process alone. */
 
 #include <stdio.h>
 
@@ -27,7 +27,6 @@ typedef struct Update {
         /* Private to this folder. */
         UpdateDescription description; /* as it is stored */
         ReleaseLog *release;           /* borrowed while a release is being recorded, or NULL */
-        uint64_t resumes;              /* as in ReleaseLog */
         uint64_t written_us;
         bool has_stopped_other;
         bool was_joined;   /* another process owned the update before this one */
@@ -48,6 +47,11 @@ typedef struct Update {
 /* As update_begin(), for a secret that the services in `record.services` use. Returns 0, or a negative
  * errno with a message. */
 [[nodiscard]] int update_begin_secret(Update *update, const char *name, Diag *diag);
+
+/* Can the leader finish the update? */
+static inline bool update_is_described(const UpdateRecord *record) {
+        return record->number > 0 && (record->kind == UPDATE_DEPLOY || *record->description);
+}
 
 /* The policy for the command's flags and this update. */
 RolloutPolicy update_policy(Update *update);
@@ -136,7 +140,8 @@ void update_name_secret(Update *update, const char *secret);
 
 /* Become the owner of an update that the leader has taken over in this term. Restores the command's
  * flags and, for an apply or a rollback, compares the stored description with the cluster. Also
- * returns -ECANCELED if the term has ended. The caller calls intent_done(). */
+ * returns -ECANCELED if the term has ended, and -E2BIG without a description. The caller calls
+ * intent_done(). */
 [[nodiscard]] int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent,
                               Diag *diag);
 
@@ -151,7 +156,7 @@ void update_name_secret(Update *update, const char *secret);
 /* For the leader: carry out a deployment, or continue to take it back. */
 [[nodiscard]] int carry_out_deployment(Update *update);
 
-/* Carry out an apply or a rollback. These two may also return UPDATE_PLANS_AGAIN. */
+/* Carry out an apply or a rollback. */
 [[nodiscard]] int carry_out_apply(Update *update, Intent *intent);
 [[nodiscard]] int carry_out_rollback(Update *update, Intent *intent);
 

@@ -696,6 +696,41 @@ START_TEST(test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write
 }
 END_TEST
 
+/* Together they exceed the limit of a description. */
+static void write_large_units(void) {
+        for (unsigned i = 0; i < 6; i++) {
+                char name[32];
+                FILE *file;
+
+                (void)snprintf(name, sizeof(name), "large%u.service", i);
+                file = site_open_file(site, name);
+                (void)fputs("[Service]\nExecStart=/bin/large\n", file);
+                for (unsigned line = 0; line < 200; line++)
+                        (void)fprintf(file, "Environment=P%u=%01000u\n", line, i);
+                ck_assert_int_eq(fclose(file), 0);
+        }
+}
+
+START_TEST(test_an_update_without_a_description_pauses_and_gives_way) {
+        set_up();
+        write_large_units();
+        *shop_program(&shop, SHOP_WEB, 2) = *shop_program(&shop, SHOP_WEB, 3) = hangs;
+        begin("apply --var=TAG=2", site->folder, SHOP_WEB, 2);
+        ctl_done(&earlier);
+        ck_assert(site_await_updates(site));
+        EXPECT(0, "history --set=shop");
+        EXPECT_SAID("interrupted");
+        ck_assert(site_update_has(site, 2, "paused") && site_update_has(site, 2, "too large"));
+
+        begin("apply --var=TAG=3", site->folder, SHOP_WEB, 3);
+        EXPECT(0, "rollback --set=shop");
+        EXPECT_EARLIER(1);
+        ck_assert(site_update_has(site, 3, "another command has taken over"));
+        EXPECT_TAGS("11 11 1");
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_a_superseded_update_ends_its_release_at_once) {
         Ctl later = { 0 };
         char line[256];
@@ -759,6 +794,7 @@ int main(int argc, char **argv) {
                 test_scale_fails_if_it_cannot_stop_an_update,
                 test_a_failing_deployment_loses_its_owner_after_each_write,
                 test_an_apply_that_inherits_a_secret_loses_its_owner_after_each_write,
+                test_an_update_without_a_description_pauses_and_gives_way,
                 test_a_superseded_update_ends_its_release_at_once,
                 test_a_return_that_fails_is_announced_once,
         };
