@@ -34,6 +34,8 @@ agent = static_library('agent', [
     'moves/wait.c',
     'moves/orphan.c',
     'moves/stop-order.c',
+    'network/merge.c',
+    'network/network.c',
     'order/after.c',
     'order/assigned.c',
     'order/blocked.c',

@@ -25,6 +25,7 @@ api = static_library('api', [
     'doctor/findings.c',
     'doctor/machines.c',
     'doctor/memory.c',
+    'network/change.c', 'network/show.c',
     'doctor/monitor.c', 'doctor/moves.c', 'doctor/services.c',
     'doctor/store.c',
     'doctor/updates.c',

@@ -87,6 +87,12 @@ ROUTE("/monitor", "", HTTP_GET, ROLE_ADMIN, api_monitor, API_CLASS_DOCTOR, ROUTE
       "Show what the monitors remember", "200", .reply = { &monitor_record_schema })
 ROUTE("/monitor", "", HTTP_PUT, ROLE_ADMIN, api_monitor, API_CLASS_DOCTOR, ROUTE_FOR_ROOT, "putMonitor",
       "Replace that, unless the other monitor has", "204", .request = { &monitor_record_schema })
+ROUTE("/network", "", HTTP_GET, ROLE_VIEW, api_network_get, API_CLASS_OPERATIONS, 0, "getNetwork",
+      "Show the network between machines", "200", .reply = { &network_view_schema })
+ROUTE("/network", "", HTTP_POST, ROLE_VIEW, api_network_survey, API_CLASS_OPERATIONS, 0, "surveyNetwork",
+      "Have each machine test its tunnels", "200", .reply = { &network_survey_schema })
+ROUTE("/network", "", HTTP_PUT, ROLE_ADMIN, api_network_put, API_CLASS_OPERATIONS, 0, "putNetwork",
+      "Begin a trial of the network, or turn it on or off", "204", .request = { &network_record_schema })
 ROUTE("/new-secrets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_secret_create, API_CLASS_SECRETS, 0, "createSecret",
       "Store a value, unless the secret has another one", "200", "by", .request = BYTES, .reply = { &secret_entry_schema })
 ROUTE("/openapi", "", HTTP_GET, ROLE_VIEW, api_openapi, API_CLASS_DISCOVERY, ROUTE_LOCAL | ROUTE_NO_UNITS, "getOpenAPI",

@@ -106,7 +106,7 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
         cmd_apply, cmd_deploy, cmd_exec, cmd_run, cmd_export, cmd_history, cmd_diff, cmd_rollback,
         cmd_events, cmd_top, cmd_ui, cmd_why, cmd_help, cmd_resume_update;
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
-        cmd_secrets_key, cmd_data;
+        cmd_secrets_key, cmd_data, cmd_network;
 
 /* The commands for containers from elsewhere. */
 extern const Command cmd_import, cmd_lock;

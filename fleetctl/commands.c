@@ -53,6 +53,7 @@ const Command *const commands[] = {
         &cmd_rebalance,
         &cmd_evict,
         &cmd_remove,
+        &cmd_network,
 
         &cmd_secret,
         &cmd_secrets_key,

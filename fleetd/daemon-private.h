@@ -56,9 +56,10 @@ struct Daemon {
         Engine *engine;
         Membership *membership;
         Doctor *doctor;
-        Reboot *reboot;   /* NULL until a request first notifies this machine */
-        Answers *answers; /* NULL unless this machine has a resolver */
-        Child *reader;    /* reads the files of a reload; NULL = none is under way */
+        Reboot *reboot;         /* NULL until a request first notifies this machine */
+        Answers *answers;       /* NULL unless this machine has a resolver */
+        DaemonNetwork *network; /* NULL while the network between machines is off */
+        Child *reader;          /* reads the files of a reload; NULL = none is under way */
         void *signals[5];
 
         /* The jobs (fleetd/jobs/): owned */
@@ -120,6 +121,9 @@ void daemon_close(Daemon *daemon, int exit_code);
 
 /* Free both, and end their child processes. */
 void daemon_free_disks(Daemon *daemon);
+
+/* Append the words that identify the cluster (AgentBootRules.cluster). Returns 0 or a negative errno. */
+[[nodiscard]] int daemon_name_cluster(Daemon *daemon, Buf *out);
 
 /* Pass the agent the configured rules for booting from the schedule on disk. */
 void daemon_apply_boot_rules(Daemon *daemon);

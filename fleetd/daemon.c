@@ -104,6 +104,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_backups(daemon);
         daemon_stop_search(daemon);
         daemon_stop_updates(daemon);
+        daemon_stop_network(daemon);
         daemon->answers = answers_free(daemon->answers);
         timer_set_in(daemon->loop, &daemon->deadline,
                      store_is_connected(daemon->store) ? DAEMON_END_US : DAEMON_END_CUT_OFF_US);
@@ -328,6 +329,7 @@ static int daemon_start(Daemon *daemon) {
         daemon_start_status(daemon);
         daemon_start_address(daemon);
         daemon_start_member(daemon);
+        daemon_start_network(daemon);
         daemon_start_monitor(daemon);
         daemon_on_resolver(daemon);
         r = daemon_start_doctor(daemon);
@@ -347,6 +349,7 @@ static void daemon_done(Daemon *daemon) {
         membership_free(daemon->membership);
         doctor_free(daemon->doctor);
         reboot_free(daemon->reboot);
+        daemon_free_network(daemon);
         daemon_free_keys(daemon);
         agent_free(daemon->agent);
         daemon_free_disks(daemon);

@@ -9,7 +9,8 @@ answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'ans
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
 fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main.c', 'boot/disk.c', 'daemon.c', 'access/access.c', 'member/address.c',
-  'daemon-answers.c', 'status/doctor.c', 'access/keys.c', 'member/hardware.c', 'member/leave.c', 'member/member.c', 'status/monitor.c', 'daemon-reload.c',
+  'daemon-answers.c', 'status/doctor.c', 'access/keys.c', 'member/hardware.c', 'member/leave.c', 'member/member.c', 'member/network.c',
+  'status/monitor.c', 'daemon-reload.c',
   'status/status.c', 'store/backend.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'jobs/updates.c', 'listen.c', 'memory.c',
   'status/metrics.c',
   include_directories: root,

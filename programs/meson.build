@@ -11,6 +11,6 @@ static_program = {
   'install_dir': guard_dir,
 }
 
-foreach directory : ['certs', 'dns', 'entry', 'finish', 'forward', 'guard', 'health', 'exec', 'monitor', 'names', 'quadlet', 'data', 'secrets-key', 'store', 'admin', 'transfer']
+foreach directory : ['certs', 'dns', 'entry', 'finish', 'forward', 'guard', 'health', 'exec', 'monitor', 'names', 'net', 'quadlet', 'data', 'secrets-key', 'store', 'admin', 'transfer']
   subdir(directory)
 endforeach

@@ -44,6 +44,8 @@ install_data('wg-quick.conf', rename: 'fleet.conf', install_dir: unitdir / 'wg-q
 install_data('old-address.conf', rename: 'fleet-example.conf', install_dir: unitdir / 'address.service.d')
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
+configure_file(input: 'fleet-net.service.in', output: 'fleet-net.service', configuration: { 'net': guard_dir / 'fleet-net' },
+  install: true, install_dir: unitdir)
 install_data('fleet-host-names.service', install_dir: unitdir)
 foreach name : ['fleet-transfers.service', 'fleet-transfer@.service']
   configure_file(input: name + '.in', output: name, configuration: { 'transfer': guard_dir / 'fleet-transfer' }, install: true, install_dir: unitdir)

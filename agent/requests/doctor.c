@@ -125,13 +125,25 @@ static void doctor_delay(Doctor *doctor, uint32_t spread_ms) {
                                               (uint64_t)MIN(spread_ms, SPREAD_MAX_MS) * US_PER_MS));
 }
 
+static void tell_network(const Doctor *doctor, DoctorNetworkCause cause, const Record *record) {
+        if (doctor->source.on_network)
+                doctor->source.on_network(cause, record->mod_revision, doctor->source.userdata);
+}
+
 static void on_record(RegistryFollow *follow, const Record *record) {
         Doctor *doctor = container_of(follow, Doctor, follow);
         bool is_due;
 
+        if (record->key.kind == RECORD_NETWORK) {
+                if (record->network.stage != NETWORK_OFF)
+                        tell_network(doctor, DOCTOR_NETWORK_FOUND, record);
+                return;
+        }
         if (record->is_deleted || record->mod_revision <= doctor->asked)
                 return;
 
+        if (doctor->was_synced && streq_optional(record->doctor.notify, NETWORK_SURVEY))
+                tell_network(doctor, DOCTOR_NETWORK_SURVEY, record);
         if (record->doctor.notify && !streq(record->doctor.notify, doctor->machine))
                 return;
         if (record->doctor.notify && !record->doctor.is_quick) {
@@ -147,6 +159,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         }
         if (record->doctor.wants_memory)
                 doctor->memory_asked = doctor->asked;
+        else if (!record->doctor.is_quick)
+                tell_network(doctor, DOCTOR_NETWORK_RUN, record);
         doctor_delay(doctor, is_due ? 0 : record->doctor.spread_ms);
         doctor_answer(doctor);
 }
@@ -158,7 +172,10 @@ static void on_synced(RegistryFollow *follow) {
 int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
                const DoctorSource *source) {
         static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
-        static const RegistryFollowKey key = { .key = { .kind = RECORD_DOCTOR } };
+        static const RegistryFollowKey keys[] = {
+                { .key.kind = RECORD_DOCTOR },
+                { .key.kind = RECORD_NETWORK, .is_list_only = true },
+        };
         _cleanup_(doctor_freep) Doctor *doctor = calloc(1, sizeof(*doctor));
         int r;
 
@@ -172,7 +189,8 @@ int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
         if (!doctor->machine)
                 return -ENOMEM;
 
-        r = registry_follow_start(registry, &doctor->follow, &key, 1, &fns);
+        r = registry_follow_start(registry, &doctor->follow, keys, source->on_network ? 2 : 1,
+                                  &fns);
         if (r < 0)
                 return r;
 

@@ -13,6 +13,13 @@
 
 typedef struct Doctor Doctor;
 
+/* Why the network between machines needs attention. A daemon without one has no watch for it. */
+typedef enum DoctorNetworkCause {
+        DOCTOR_NETWORK_FOUND,  /* the store had one when the watch of checkup/ask began */
+        DOCTOR_NETWORK_SURVEY, /* there is one, and its tunnels are to be tested */
+        DOCTOR_NETWORK_RUN,    /* a doctor run tests the tunnels, if there are any */
+} DoctorNetworkCause;
+
 /* How a doctor run gets the daemon's answer. */
 typedef struct DoctorSource {
         /* Fill in every field except `asked`, `memory`, `wall_ms` and `store_version`. The caller frees
@@ -23,6 +30,8 @@ typedef struct DoctorSource {
         int (*measure)(Usages *ret_usages, void *userdata);
         /* Called if checkup/ask only tells this machine to read its reboot request (reboot.h). */
         void (*on_notify)(void *userdata);
+        /* `revision` is that of the record which has caused the call. May be NULL. */
+        void (*on_network)(DoctorNetworkCause cause, int64_t revision, void *userdata);
         void *userdata;
 } DoctorSource;
 

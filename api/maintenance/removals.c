@@ -7,6 +7,7 @@
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 
 #include "api/api-private.h"
+#include "api/network/network.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 
@@ -82,7 +83,12 @@ static int on_cluster(ApiCall *call, const Record *record) {
 
 /* DELETE */
 
+static int take_peer(ApiCall *call, const Record *record) {
+        return api_network_remove_peer(call, record, call->name);
+}
+
 static int on_member(ApiCall *call, const Record *record) {
+        const RegistryRange peers = { .key.kind = RECORD_PEER };
         const char *machine = call->name;
         const char *drain = operation_verb_to_string(OPERATION_DRAIN);
         RegistryWrite *write = &call->write;
@@ -101,7 +107,7 @@ static int on_member(ApiCall *call, const Record *record) {
         /* Even if it has no units: this tells the history that nobody expects it back. */
         registry_write_put(write, &(Record){ { RECORD_EVICT, machine },
                                              .evict.asked_s = api_call_wall_s(call) });
-        return api_call_commit(call);
+        return api_call_scan(call, (ApiScan){ peers, take_peer, api_call_commit });
 }
 
 static int read_member(ApiCall *call) {

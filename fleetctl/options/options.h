@@ -91,6 +91,8 @@ typedef struct Options {
         bool force;            /* reboot although units cannot move */
         bool cancel;           /* forget an unfinished reboot */
 
+        const char *range; /* network on: the range for containers, or NULL */
+
         /* invite, create-token, login, revoke */
         const char *role;       /* name of the role, such as "view" */
         const char *expires;    /* time span until expiry */

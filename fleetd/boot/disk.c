@@ -177,6 +177,13 @@ static int name_cluster(const Daemon *daemon, Buf *out) {
         return r;
 }
 
+int daemon_name_cluster(Daemon *daemon, Buf *out) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        const int r = *daemon->pin ? 0 : daemon_read_authority(daemon->pin, &addresses, daemon);
+
+        return r ?: name_cluster(daemon, out);
+}
+
 void daemon_apply_boot_rules(Daemon *daemon) {
         _cleanup_(buf_done) Buf cluster = buf_make(WORDS_MAX_BYTES);
         AgentBootRules rules = { .wait_us = boot_wait_us(daemon),

@@ -52,6 +52,7 @@ static uint32_t cluster_ttl_s(void *userdata) {
 static void update_available(Daemon *daemon) {
         api_set_available(daemon->api, daemon_is_available(daemon));
         daemon_update_answers(daemon);
+        daemon_update_network(daemon);
 }
 
 /* Gives the engine the lease under which it may lead; none while the store is closed. */
@@ -151,7 +152,8 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .facts = daemon->identity->facts,
                 .refused = *agent_refused(daemon->agent),
                 .found = *agent_found(daemon->agent),
-                .unhealthy = host_health_to_string(host_health(daemon->host)),
+                .unhealthy = host_health_to_string(host_health(daemon->host))
+                                     ?: daemon_network_fault(daemon),
                 .is_leaving = daemon->leave.stage >= LEAVE_HANDS_OVER,
                 .has_store = daemon->sqlite,
                 .has_authority = daemon_has_authority(daemon),
@@ -206,6 +208,7 @@ int daemon_update_member(Daemon *daemon) {
         MachineRecord record;
 
         (void)daemon_find_address(daemon);
+        daemon_update_network(daemon);
         if (!daemon->membership)
                 return 0;
 

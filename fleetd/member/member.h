@@ -2,9 +2,11 @@
 #pragma once
 
 /* This machine in the cluster: its connection to the store and its membership (member.c), the
- * address and host name by which it is known (address.c), and how it leaves (leave.c). */
+ * address and host name by which it is known (address.c), its tunnels (network.c), and how it leaves
+ * (leave.c). */
 
 #include "agent/moves/takeover.h"
+#include "agent/requests/doctor.h"
 #include "fleetd/daemon.h"
 #include "lib/store/store.h"
 #include "machine/address.h"
@@ -80,6 +82,25 @@ void daemon_check_address(Daemon *daemon);
 /* Start, and stop, watching the machine's addresses, and renewing the certificate that names them. */
 void daemon_start_address(Daemon *daemon);
 void daemon_stop_address(Daemon *daemon);
+
+/* ---- the network between machines */
+
+typedef struct DaemonNetwork DaemonNetwork;
+
+/* Take part in the network if this machine has files of it; stop that; and free what is left, after the
+ * store has closed. */
+void daemon_start_network(Daemon *daemon);
+void daemon_stop_network(Daemon *daemon);
+void daemon_free_network(Daemon *daemon);
+
+/* DoctorSource.on_network, with the daemon as its userdata. */
+void daemon_on_network(DoctorNetworkCause cause, int64_t revision, void *userdata);
+
+/* Call this when the lease, the address, the host name or the configuration may have changed. */
+void daemon_update_network(Daemon *daemon);
+
+/* As network_fault(); NULL while the network is off. */
+const char *daemon_network_fault(const Daemon *daemon);
 
 /* ---- between a termination signal and daemon_close() */
 

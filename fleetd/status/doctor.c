@@ -275,6 +275,7 @@ int daemon_start_doctor(Daemon *daemon) {
         const DoctorSource source = { .fill = on_doctor,
                                       .measure = daemon_measure,
                                       .on_notify = on_notified,
+                                      .on_network = daemon_on_network,
                                       .userdata = daemon };
 
         return doctor_new(&daemon->doctor, daemon->registry, daemon->identity->machine, &source);

@@ -13,6 +13,7 @@ static const struct {
         [FEATURE_INSPECT] = { LEVEL_3_0, "an inspection of folders" },
         [FEATURE_OTHER_SNAPSHOTS] = { LEVEL_3_0, "the snapshots of other units" },
         [FEATURE_LIMITED_ROLES] = { LEVEL_3_0, "a role that is limited to sets" },
+        [FEATURE_NETWORK] = { LEVEL_3_0, "the network between machines" },
 };
 
 const char *level_release(FeatureLevel level) {

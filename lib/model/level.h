@@ -33,6 +33,7 @@ typedef enum Feature {
         FEATURE_INSPECT,
         FEATURE_OTHER_SNAPSHOTS,
         FEATURE_LIMITED_ROLES,
+        FEATURE_NETWORK,
 } Feature;
 
 /* The first release with this level, for messages: "3.0.0". Static; only for the levels above. */

@@ -40,6 +40,7 @@ model = static_library('model', [
     'record/history.c',
     'record/machine.c',
     'record/monitor.c',
+    'record/network.c',
     'record/operation.c',
     'record/record.c',
     'record/release.c',

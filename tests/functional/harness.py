@@ -655,7 +655,7 @@ class Cluster:
             if key.startswith("data/"):  # it would bind a later unit of that name
                 self.api("DELETE", f"/fleet/v1/{key}")
         # The engine removes contents later; the times at which names were last destroyed stay, and so do tokens.
-        left = [key for key in self.records() if not key.startswith(("cluster", "machine/", "metadata/", "data/", "transfer/", "engine/", "file/", "kept/", "removed/", "release/", "releases/", "set/", "update/", "checkup/", "monitor", "report/", "progress/cluster/", "token/"))]
+        left = [key for key in self.records() if not key.startswith(("cluster", "machine/", "metadata/", "data/", "transfer/", "engine/", "file/", "kept/", "removed/", "release/", "releases/", "set/", "update/", "checkup/", "monitor", "network", "peer/", "tunnel/", "report/", "progress/cluster/", "token/"))]
         assert not left, " ".join(left)
         return True
 

@@ -24,13 +24,17 @@ typedef enum StateFile {
         STATE_DATA,         /* a folder: what programs/data has noted of the units' data */
         STATE_DATA_RECORDS, /* the records of data that name this machine */
         STATE_TRANSFERS,    /* a folder: the journals of programs/transfer */
-        STATE_KEY_TABLE,    /* roles and revoked keys */
-        STATE_CLUSTER,      /* the record `cluster` */
-        STATE_PEERS,        /* addresses of machines that may have restored the store */
-        STATE_RESTORE_PLAN, /* the plan of the last `fleetd restore` */
-        STATE_BACKUP_DUE,   /* exists from a restore or similar change until the next backup */
-        STATE_CLONE,        /* fingerprint of our key, if another machine was found with our ID */
-        STATE_HARDWARE,     /* the hardware on which this machine was last a member */
+        STATE_NETWORK,      /* a folder: what programs/net keeps while the network is on */
+        STATE_NETWORK_PLAN,
+        STATE_NETWORK_KEY,     /* the machine's ID, and WireGuard's private key */
+        STATE_NETWORK_REACHED, /* exists once a peer has answered through the tunnel */
+        STATE_KEY_TABLE,       /* roles and revoked keys */
+        STATE_CLUSTER,         /* the record `cluster` */
+        STATE_PEERS,           /* addresses of machines that may have restored the store */
+        STATE_RESTORE_PLAN,    /* the plan of the last `fleetd restore` */
+        STATE_BACKUP_DUE,      /* exists from a restore or similar change until the next backup */
+        STATE_CLONE,    /* fingerprint of our key, if another machine was found with our ID */
+        STATE_HARDWARE, /* the hardware on which this machine was last a member */
         STATE_SECRETS_KEY,
         STATE_BACKUPS,
 

@@ -21,6 +21,7 @@
 #include "lib/host/files/generated.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
+#include "lib/host/systemd/systemd.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/quadlet.h"
 
@@ -152,6 +153,17 @@ static int ask_job(HostSystemd *host, const char *method, const char *name,
         return r < 0 ? r
                      : sd_bus_call_async(host->bus, NULL, call, on_reply, host,
                                          SYSTEMD_CALL_TIMEOUT_US);
+}
+
+static int on_own_job(sd_bus_message *, void *, sd_bus_error *) {
+        return 0;
+}
+
+int host_systemd_start_own(Host *base, const char *name) {
+        const int r = host_is_ready(base) ? ask_job(systemd_of(base), "StartUnit", name, on_own_job)
+                                          : -ENOTCONN;
+
+        return r < 0 ? r : 0;
 }
 
 /* The resolver */

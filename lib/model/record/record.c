@@ -541,6 +541,10 @@ static bool is_verb(const char *text) {
         return operation_verb_from_string(text) >= 0;
 }
 
+static bool is_peer(const char *text) {
+        return peer_number(text) > 0;
+}
+
 static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_AWAITED] = { "awaited/", RECORD_HAS_MACHINE, NULL, &awaited_record_schema },
         [RECORD_DOCTOR] = { "checkup/ask", RECORD_IS_LOCAL, NULL, &doctor_record_schema },
@@ -571,8 +575,10 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_MACHINE] = { "machine/", RECORD_HAS_MACHINE, NULL, &machine_record_schema },
         [RECORD_METADATA] = { "metadata/", RECORD_HAS_MACHINE, NULL, &metadata_record_schema },
         [RECORD_MONITOR] = { "monitor", RECORD_IS_LOCAL, NULL, &monitor_record_schema },
+        [RECORD_NETWORK] = { "network", 0, NULL, &network_record_schema },
         [RECORD_OPERATION] = { "order/", RECORD_HAS_MACHINE, is_verb, &operation_record_schema },
         [RECORD_ORIGIN] = { "origin", RECORD_IS_LOCAL, NULL, &origin_record_schema },
+        [RECORD_PEER] = { "peer/", 0, is_peer, &peer_record_schema },
         [RECORD_PLACEMENT] = { "placement/", 0, unit_name_is_valid, &placement_record_schema },
         [RECORD_PROGRESS] = { "progress/", RECORD_HAS_MACHINE | RECORD_IS_LOCAL, is_verb,
                               &progress_record_schema },
@@ -596,6 +602,8 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
                               &transfer_record_schema },
         [RECORD_TRIES] = { "tries/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                            &tries_record_schema },
+        [RECORD_TUNNEL] = { "tunnel/", RECORD_HAS_MACHINE | RECORD_IS_LOCAL, NULL,
+                            &tunnel_record_schema },
         [RECORD_UNIT] = { "unit/", 0, unit_name_is_valid, &unit_record_schema },
         [RECORD_UPDATE] = { "update/", 0, secret_record_version_is_valid, &update_record_schema },
         [RECORD_VERSIONS] = { "versions/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,

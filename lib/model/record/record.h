@@ -21,6 +21,7 @@
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "lib/model/record/monitor.h"
+#include "lib/model/record/network.h"
 #include "lib/model/record/operation.h"
 #include "lib/model/record/release.h"
 #include "lib/model/record/secret.h"
@@ -229,7 +230,7 @@ typedef struct DoctorRecord {
         const char *machine; /* ID of the machine that asks */
         bool wants_memory;   /* reports must include memory usage */
         /* If set, this is not a doctor run: it only makes the machine with this ID read
-         * reboot/<machine> and the transfers. Stored as "rings". */
+         * reboot/<machine> and the transfers; or it is NETWORK_SURVEY. Stored as "rings". */
         const char *notify;
         bool is_quick;      /* a quick doctor run: only the leader, named in `notify`, answers */
         uint32_t spread_ms; /* each daemon answers after a random delay of up to this */
@@ -349,8 +350,10 @@ typedef enum RecordKind {
         RECORD_MACHINE,   /* machine/<machine> */
         RECORD_METADATA,  /* metadata/<machine> */
         RECORD_MONITOR,   /* monitor */
+        RECORD_NETWORK,   /* network */
         RECORD_OPERATION, /* order/<machine>/<verb> */
         RECORD_ORIGIN,    /* origin */
+        RECORD_PEER,      /* peer/<number> */
         RECORD_PLACEMENT, /* placement/<unit> */
         RECORD_PROGRESS,  /* progress/<machine>/<verb> */
         RECORD_REBOOT,    /* reboot/<machine> */
@@ -366,6 +369,7 @@ typedef enum RecordKind {
         RECORD_TOKEN,     /* token/<id> */
         RECORD_TRANSFER,  /* transfer/<id> */
         RECORD_TRIES,     /* tries/<unit> */
+        RECORD_TUNNEL,    /* tunnel/<machine> */
         RECORD_UNIT,      /* unit/<name> */
         RECORD_UPDATE,    /* update/<number> */
         RECORD_VERSIONS,  /* versions/<unit> */
@@ -456,6 +460,9 @@ typedef struct Record {
                 ClosedRecord closed;
                 ClusterRecord cluster;
                 MonitorRecord monitor;
+                NetworkRecord network;
+                PeerRecord peer;
+                TunnelRecord tunnel;
                 OriginRecord origin;
                 AwaitedRecord awaited;
                 VersionsRecord versions;
