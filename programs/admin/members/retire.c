@@ -17,9 +17,17 @@ constexpr uint64_t ASK_INTERVAL_US = 30 * US_PER_S;
 constexpr uint64_t ASK_US = 3 * US_PER_S;
 enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
 
+/* How far this machine is on its way out of the cluster. */
+typedef enum Standing {
+        STANDING_MEMBER,
+        STANDING_DRAINING, /* the record `cluster` lacks it, but it still has units */
+        STANDING_LISTED,   /* it has none, but etcd lists it, as when it joins again */
+        STANDING_REMOVED,
+} Standing;
+
 /* Is this machine missing from etcd's own list of members? A machine that joins again appears there
  * before the record `cluster` has it, at first only by its peer URL. */
-static bool is_unlisted(const Keeper *keeper) {
+static bool ask_is_unlisted(const Keeper *keeper) {
         char own[CLUSTER_HOST_BYTES];
 
         if (!peer_own_host(own))
@@ -36,7 +44,7 @@ static bool is_unlisted(const Keeper *keeper) {
 
 /* Asks the authority whether this machine's key is revoked. A member that was off when it was removed
  * cannot learn that from the store, which refuses it without giving a reason. */
-static bool is_refused(void) {
+static bool ask_is_refused(void) {
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
 
         return machine_ask("", ASK_US, &grant, &(Diag){ 0 }) == -EKEYREVOKED;
@@ -65,19 +73,27 @@ static void look_at_drain(Keeper *keeper) {
                 keeper->is_drained = has_moved_all(&progress);
 }
 
-static bool is_removed(const Keeper *keeper) {
-        return (rules_is_taken_out(&keeper->cluster, keeper->machine) && keeper->is_drained &&
-                is_unlisted(keeper)) ||
-               is_refused();
+static Standing ask_standing(const Keeper *keeper) {
+        Standing standing = STANDING_MEMBER;
+
+        if (rules_is_taken_out(&keeper->cluster, keeper->machine))
+                standing = keeper->is_drained ? STANDING_LISTED : STANDING_DRAINING;
+        if ((standing == STANDING_LISTED && ask_is_unlisted(keeper)) || ask_is_refused())
+                return STANDING_REMOVED;
+        return standing;
 }
 
-/* Asks the authority only if the store stays unreachable, and not while fleet is stopped. */
-static bool is_time_to_ask(Keeper *keeper, bool has_store) {
+/* A member asks the authority only now and then, while the store stays unreachable and fleet runs. */
+static bool take_turn_to_ask(Keeper *keeper, bool has_store) {
         const uint64_t now_us = env_system_us();
 
-        if (has_store || keeper->ask_after_us == 0)
-                keeper->ask_after_us = has_store ? 0 : now_us + FIRST_ASK_US;
-        if (has_store || now_us < keeper->ask_after_us)
+        if (has_store) {
+                keeper->ask_after_us = 0;
+                return false;
+        }
+        if (keeper->ask_after_us == 0)
+                keeper->ask_after_us = now_us + FIRST_ASK_US;
+        if (now_us < keeper->ask_after_us)
                 return false;
         keeper->ask_after_us = now_us + ASK_INTERVAL_US;
         return service_is_active("fleet.service");
@@ -119,27 +135,31 @@ static int retire(Setup *setup, Diag *diag) {
 
 int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
         _cleanup_(setup_close) Setup setup = { .lock_fd = -1 };
-        const bool is_taken_out = rules_is_taken_out(&keeper->cluster, keeper->machine);
         int r;
 
-        if (!is_taken_out)
+        if (!rules_is_taken_out(&keeper->cluster, keeper->machine)) {
                 keeper->is_drained = false;
-        if (!is_taken_out && !is_time_to_ask(keeper, has_store))
-                return 0;
-        if (is_taken_out && has_store)
+                if (!take_turn_to_ask(keeper, has_store))
+                        return 0;
+        } else if (has_store)
                 look_at_drain(keeper);
-        if (!is_removed(keeper)) {
-                const char *why =
-                        keeper->is_drained
-                                ? "This machine is not a member of the store yet"
-                                : "This machine was taken out of the store, and waits until it is drained";
 
-                return is_taken_out ? diag_set(diag, -EAGAIN, "%s", why) : 0;
+        switch (ask_standing(keeper)) {
+        case STANDING_MEMBER:
+                return 0;
+        case STANDING_DRAINING:
+                return diag_set(
+                        diag, -EAGAIN,
+                        "This machine was taken out of the store, and waits until it is drained");
+        case STANDING_LISTED:
+                return diag_set(diag, -EAGAIN, "This machine is not a member of the store yet");
+        case STANDING_REMOVED:
+                break;
         }
 
         /* Check again with the setup lock held: `fleetd join` may be making this machine a member. */
         r = setup_open(&setup, diag);
-        if (r < 0 || !is_removed(keeper))
+        if (r < 0 || ask_standing(keeper) != STANDING_REMOVED)
                 return r;
         (void)fputs(
                 "This machine was removed from the cluster: stopping etcd and fleet, and deleting the keys of the authorities\n",
