@@ -22,6 +22,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/metrics.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/local-http.h"
 #include "lib/base/system/spawn.h"
 #include "lib/base/system/state.h"
 #include "lib/base/system/unix-socket.h"
@@ -29,19 +30,18 @@
 
 enum {
         LOOK_MS = 2000, /* between looks at files and the proxy, and after an error of fleetd */
-        SOCKET_TIMEOUT_S = 5,
         LINE_MAX_BYTES = 256,
         METRICS_MAX_BYTES = 512 * 1024,
 };
+constexpr uint64_t SOCKET_US = 5 * US_PER_S;
 
-static const char api_socket[] = "/run/fleet.sock";
 static const char proxy_socket[] = "/run/fleet-entry-proxy/stats";
 static const char metrics_path[] = "/run/fleet-entry/metrics";
 static const char proxy_configuration[] = "/run/fleet-entry-proxy/haproxy.cfg";
 
 /* What the command has asked to wait for. */
 typedef struct Next {
-        char request[2 * LINE_MAX_BYTES];
+        char path[2 * LINE_MAX_BYTES]; /* of the request that waits for other domains */
         uint64_t due_us;
 } Next;
 
@@ -52,8 +52,8 @@ typedef enum Answer {
 } Answer;
 
 /* Returns a connection on which the request has been sent, or -1. */
-static int ask(const char *path, const char *request) {
-        const int fd = unix_socket_connect(path, (uint64_t)SOCKET_TIMEOUT_S * US_PER_S);
+static int ask_proxy(const char *request) {
+        const int fd = unix_socket_connect(proxy_socket, SOCKET_US);
 
         if (fd < 0)
                 return -1;
@@ -89,7 +89,7 @@ static bool is_failing(const char *row) {
 
 static uint64_t add_servers(uint64_t sum) {
         _cleanup_(freep) char *row = NULL;
-        const int fd = ask(proxy_socket, "show servers state\n");
+        const int fd = ask_proxy("show servers state\n");
         size_t n_allocated = 0;
         FILE *rows;
 
@@ -128,7 +128,7 @@ static void copy_counters(void) {
         _cleanup_(buf_done) Buf requests = buf_make(METRICS_MAX_BYTES),
                                 errors = buf_make(METRICS_MAX_BYTES);
         _cleanup_(freep) char *row = NULL;
-        const int fd = ask(proxy_socket, "show table entry-domains\n");
+        const int fd = ask_proxy("show table entry-domains\n");
         FILE *rows = fd < 0 ? NULL : fdopen(fd, "r");
         size_t n_allocated = 0;
         int r = 0;
@@ -157,13 +157,11 @@ static uint64_t look(bool with_proxy) {
 /* --- waiting --- */
 
 static Answer read_answer(int fd) {
-        char line[sizeof("HTTP/1.1 200")] = "";
+        const int status = local_http_receive(fd, NULL);
 
-        if (recv(fd, line, sizeof(line) - 1, MSG_WAITALL) < 0)
-                return ANSWER_ERROR;
-        if (streq(line, "HTTP/1.1 200"))
+        if (status == 200)
                 return ANSWER_CHANGED;
-        return streq(line, "HTTP/1.1 204") ? ANSWER_UNCHANGED : ANSWER_ERROR;
+        return status == 204 ? ANSWER_UNCHANGED : ANSWER_ERROR;
 }
 
 static void wait_for_work(const Next *next, bool with_proxy, uint64_t seen) {
@@ -173,9 +171,9 @@ static void wait_for_work(const Next *next, bool with_proxy, uint64_t seen) {
         for (uint64_t now_us; (now_us = env_system_us()) < next->due_us;) {
                 const uint64_t left_ms = (next->due_us - now_us) / US_PER_MS + 1;
 
-                /* After an error, one turn passes without a request: poll() ignores -1. */
+                /* After an error, one turn passes without a request: poll() ignores a negative fd. */
                 if (fd < 0 && answer != ANSWER_ERROR)
-                        fd = ask(api_socket, next->request);
+                        fd = local_http_send(&(LocalRequest){ "GET", next->path, SOCKET_US });
                 answer = ANSWER_UNCHANGED;
                 if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1,
                          (int)MIN(left_ms, (uint64_t)LOOK_MS)) > 0) {
@@ -200,8 +198,7 @@ static int read_next(const char *path, Next *ret_next) {
         blank = strchr(line, ' ');
         if (!blank)
                 return -EBADMSG;
-        (void)snprintf(ret_next->request, sizeof(ret_next->request),
-                       "GET /fleet/v1/domains?after=%.*s HTTP/1.1\r\nHost: fleet\r\n\r\n",
+        (void)snprintf(ret_next->path, sizeof(ret_next->path), "domains?after=%.*s",
                        (int)(blank - line), line);
         ret_next->due_us = env_system_us() + strtoull(blank + 1, NULL, 10) * US_PER_S;
         return 0;

@@ -9,8 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/retry.h"
-#include "lib/base/system/file.h"
-#include "lib/base/system/unix-socket.h"
+#include "lib/base/system/local-http.h"
 
 enum {
         RETRY_MS = 250,
@@ -18,41 +17,11 @@ enum {
 };
 constexpr uint64_t CALL_US = 60 * US_PER_S;
 
-/* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
-static int converse(const char *socket_path, const char *method, const char *path, const char *json,
-                    uint64_t timeout_us, Buf *reply) {
-        _cleanup_(fd_closep) int fd = unix_socket_connect(socket_path, timeout_us);
-
-        if (fd < 0)
-                return fd;
-        if (dprintf(fd,
-                    "%s /fleet/v1/%s HTTP/1.0\r\nHost: localhost\r\n"
-                    "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
-                    method, path, strlen(json), json) < 0)
-                return -errno;
-        return buf_append_fd(reply, fd);
-}
-
-static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
-        const char *end = reply->data ? strstr(reply->data, "\r\n\r\n") : NULL;
+static int explain(int status, const Buf *body, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
-        int status = 0, code;
-        size_t n_bytes;
+        int code;
 
-        if (end && begins_with(reply->data, "HTTP/1."))
-                status = (int)strtol(reply->data + strcspn(reply->data, " "), NULL, 10);
-        if (status < 200 || status > 599)
-                return diag_set(diag, -ECONNRESET, "fleetd has closed the connection");
-        end += 4;
-        n_bytes = reply->n_bytes - (size_t)(end - reply->data);
-        if (body) {
-                buf_clear(body);
-                if (buf_append(body, end, n_bytes) < 0)
-                        return diag_set(diag, -ENOBUFS, "the reply of fleetd is too long");
-        }
-        if (status < 300)
-                return status;
-        if (error_decode(end, n_bytes, &code, &message) == 0 && *message)
+        if (error_decode(body->data ?: "", body->n_bytes, &code, &message) == 0 && *message)
                 return diag_set(diag, status, "%s", message);
         return diag_set(diag, status, "fleetd answers with status %d", status);
 }
@@ -94,12 +63,13 @@ int local_call(const char *method, const char *path, const char *json, uint64_t 
 
         if (must_stay_stopped())
                 return diag_set(diag, -ECONNREFUSED, "fleet.service is stopped on this machine");
-        r = converse(socket_path, method, path, json ? json : "", timeout_us, &reply);
-        if (r == -EAGAIN)
-                r = -ETIMEDOUT;
+        body = body ?: &reply;
+        r = local_http_call(&(LocalRequest){ method, path, timeout_us, json, socket_path }, body);
+        if (r == -ECONNRESET)
+                return diag_set(diag, r, "fleetd has closed the connection");
         if (r < 0)
                 return diag_set(diag, r, "cannot ask fleetd at %s: %s", socket_path, strerror(-r));
-        return read_reply(&reply, body, diag);
+        return r < 300 ? r : explain(r, body, diag);
 }
 
 static int error_of(int status) {
