@@ -24,6 +24,7 @@ typedef struct Target {
         uint64_t version;     /* to pin; 0 = none, which only a container can do without */
         uint64_t replaces;    /* the version that has failed, if this is a revert; else 0 */
         uint64_t skips;       /* for a revert: the version before that one, or 0 */
+        const StrList *kept;  /* for a revert: the services that get `replaces` again; or NULL */
         StrList *left;        /* collects units skipped as newer than a restored store; or NULL */
         const UnitFile *file; /* for find_version(): the unit's present content */
 } Target;
@@ -144,6 +145,8 @@ static void want(Folder *folder, const Unit *unit, Target target, Pins *current)
 
         must(unit_file_copy(unit->options, &file));
         target.file = unit->options;
+        if (target.kept && strlist_has(target.kept, service_name(unit->name).text))
+                target = (Target){ target.name, target.replaces, .file = target.file };
         if (current)
                 must(pins_set(current, file, NULL));
         else if (target.replaces == 0 || is_reverted(unit, &target))
@@ -191,6 +194,8 @@ typedef struct SecretGoal {
         const char *name;
         CurrentRecord current; /* when this process began */
         StrList left;          /* as in Target */
+        StrList kept;          /* likewise */
+        StrList tried;         /* the services that have been in `kept` */
         bool is_reverted;      /* the former version is current again */
 } SecretGoal;
 
@@ -245,9 +250,35 @@ static int find_way_back(Goal *goal, Intent *ret_intent, Diag *diag) {
         const UpdateProgress *progress = &goal->update->record.progress;
         const int r = self->is_reverted ? 0 : revert_secret(self, diag);
         const Target target = { self->name, progress->secret_before, progress->secret_failed,
-                                self->current.former };
+                                self->current.former, &self->kept };
 
         return r ?: find_changes(goal->update->cli->client, target, ret_intent, diag);
+}
+
+/* The former value may have been revoked. So a service that fails with it gets the new one again,
+ * unless it has failed with that by itself; and the former one if that fails, too. */
+static bool redirect(Goal *goal) {
+        SecretGoal *self = container_of(goal, SecretGoal, goal);
+        const UpdateRecord *record = &goal->update->record;
+        const StrList *down = &goal->update->result.down;
+        bool has_changed = false;
+
+        FOREACH_IN_ARRAY (char *, service, down->items, down->n_items) {
+                if (strlist_has(&self->kept, *service))
+                        strlist_remove(&self->kept, *service);
+                else if (record->progress.secret_before == 0 || record->number == 0 ||
+                         update_blames(record, *service) || strlist_has(&self->tried, *service))
+                        continue;
+                else {
+                        xstrlist_add(&self->kept, *service);
+                        xstrlist_add(&self->tried, *service);
+                        (void)printf(
+                                "%s fails with the former value, so it gets the new one again.\n",
+                                *service);
+                }
+                has_changed = true;
+        }
+        return has_changed;
 }
 
 /* A new secret is removed again: its only users are containers that used podman's secret before. */
@@ -262,6 +293,9 @@ static int report_revert(const SecretGoal *self) {
         if (r < 0)
                 return update_fail(update, "The secret was not removed again", r, &diag);
         (void)fflush(stdout);
+        FOREACH_IN_ARRAY (char *, service, self->kept.items, self->kept.n_items)
+                cli_warn("%s keeps the new value. Set that again once the failure is repaired",
+                         *service);
         return cli_fail("A unit has failed with the new value, so the secret %s %s.%s", self->name,
                         is_new ? "was removed again" : "has its former value again",
                         all_run ? "" : " Not all units run as they did before.");
@@ -303,11 +337,14 @@ static int pursue(Update *update, const char *name, CurrentRecord current, bool 
             (policy_reverts(&self.goal.policy) && (current.former > 0 || is_new))) {
                 self.goal.policy.on_failure = FAILURE_REVERTS_ALL;
                 self.goal.find_way_back = find_way_back;
+                self.goal.redirect = redirect;
         }
         update_watch(update,
                      "Not all units have the new value yet. The same command again continues.");
         code = report(&self, goal_pursue(&self.goal));
         strlist_done(&self.left);
+        strlist_done(&self.kept);
+        strlist_done(&self.tried);
         return code;
 }
 

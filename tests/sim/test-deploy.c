@@ -345,6 +345,36 @@ START_TEST(test_a_secret_returns_to_the_value_that_passed) {
 }
 END_TEST
 
+static void await_output(const char *text) {
+        while (!earlier.output.data || !strstr(earlier.output.data, text))
+                ck_assert_msg(!ctl_wait(&earlier, 1), "%.3000s", earlier.output.data);
+}
+
+/* The worker fails with the new value after web has passed, and web's former value is revoked. */
+START_TEST(test_a_service_keeps_a_secret_whose_former_value_fails) {
+        set_up();
+        append_to("worker@.container", "[Unit]\nAfter=web@1.service web@2.service\n");
+        EXPECT(0, "apply %s", site->folder);
+        site_write_file(site, "second", "2");
+        *shop_program(&shop, SHOP_WORKER, 1) = crashes;
+        begin("secret set key", path_of("second"), SHOP_WORKER, 1);
+        await_output("gets its former content back");
+        shop_repair(&shop);
+        *shop_program(&shop, SHOP_WEB, 1) = crashes;
+        await_output("so it gets the new one again");
+        shop_repair(&shop);
+        EXPECT_EARLIER(1);
+        EXPECT_SAID("web@.container keeps the new value");
+        for (unsigned i = 0; i < SHOP_INSTANCES; i++) {
+                ck_assert_uint_eq(secret_of(SHOP_WEB, i), 2);
+                ck_assert_uint_eq(secret_of(SHOP_WORKER, i), 1);
+        }
+        ck_assert_int_eq(shop_set_secret(&shop, 2), 0);
+        expect_secret(2);
+        site_done(site);
+}
+END_TEST
+
 START_TEST(test_a_failed_apply_takes_back_the_copies_with_an_untried_secret) {
         static const ShopPart failing[] = { SHOP_MIGRATE, SHOP_WEB };
 
@@ -778,6 +808,7 @@ int main(int argc, char **argv) {
                 test_a_failed_apply_returns_its_job,
                 test_a_later_apply_inherits_untried_copies,
                 test_a_secret_returns_to_the_value_that_passed,
+                test_a_service_keeps_a_secret_whose_former_value_fails,
                 test_a_failed_apply_takes_back_the_copies_with_an_untried_secret,
                 test_scale_starts_no_new_service_without_its_migration,
                 test_a_late_job_of_a_failed_apply_does_not_hold_up_scale,
