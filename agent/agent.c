@@ -186,7 +186,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         else if (agent_adopt_state(unit, record)) {
                 agent_provisional_adopt(unit, &record->state);
                 agent_announce_adopt(unit, &record->state);
-                agent_stop_note_adopt(unit, &record->state);
+                agent_mark_adopt(unit, &record->state);
+                agent_needs_adopt(unit, &record->state);
         }
 }
 

@@ -19,7 +19,8 @@ const AgentFeature *const agent_features[] = {
         &stop_order_feature,   /* moves/stop-order.c: until the units ordered after it are down */
         &wait_feature,         /* moves/wait.c: ends the waits of moves when they are not needed */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
-        &stop_note_feature,    /* units/stop-note.c: until the unit it stopped with is back */
+        &mark_feature,         /* order/mark.c: notes that fleet owes it a start */
+        &due_feature,          /* order/due.c: until the units that it has stopped with are back */
         &triggers_feature,     /* moves/triggers.c: until its socket or path has stopped */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
@@ -42,11 +43,9 @@ const AgentFeature *const agent_features[] = {
         &announce_feature,  /* units/announce.c: until clients have turned elsewhere */
 
         /* Features that observe the unit */
-        &keeper_feature,      /* moves/keeper.c: wakes the units that have stayed for it */
-        &stop_cause_feature,  /* units/stop-cause.c: notes why it goes down */
-        &excluded_feature,    /* order/excluded.c: reports the units that its start stops */
-        &return_feature,      /* order/return.c: starts it again once that conflict is over */
-        &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
+        &keeper_feature,         /* moves/keeper.c: wakes the units that have stayed for it */
+        &awaited_update_feature, /* order/awaited-update.c: watches a job's update */
+        &pod_feature,            /* units/dependencies.c: starts a pod's containers after it */
         &job_former_feature,  /* units/job-former.c: skips a oneshot whose former content fails */
         &job_once_feature,    /* units/job-once.c: keeps a unit's start from repeating a job */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */

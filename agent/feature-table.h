@@ -11,17 +11,20 @@ extern const AgentFeature *const agent_features[];
 /* Each is defined in the file that feature-table.c names beside it. */
 extern const AgentFeature announce_feature, boot_feature, deadline_feature, predecessor_feature,
         handover_feature, wait_feature, dependencies_feature, silence_feature, templates_feature,
-        ports_feature, unstarted_feature, socket_feature, stop_note_feature, timer_feature,
-        job_feature, pod_feature, tries_feature, provisional_feature, check_wait_feature,
-        after_feature, lock_feature, note_feature, differing_feature, wait_for_feature,
-        job_wait_for_feature, followers_feature, found_feature, data_check_feature,
-        data_use_feature, local_data_feature, record_data_feature, restore_time_feature,
-        held_secrets_feature, hold_feature, together_feature, stop_order_feature,
-        job_former_feature, job_once_feature, keeper_feature, triggers_feature, blocked_feature,
-        conflicts_feature, stop_cause_feature, excluded_feature, images_feature, return_feature;
+        ports_feature, unstarted_feature, socket_feature, mark_feature, timer_feature, job_feature,
+        pod_feature, tries_feature, provisional_feature, check_wait_feature, after_feature,
+        lock_feature, note_feature, differing_feature, wait_for_feature, job_wait_for_feature,
+        followers_feature, found_feature, data_check_feature, data_use_feature, local_data_feature,
+        record_data_feature, restore_time_feature, held_secrets_feature, hold_feature,
+        together_feature, stop_order_feature, job_former_feature, job_once_feature, keeper_feature,
+        triggers_feature, blocked_feature, conflicts_feature, due_feature, awaited_update_feature,
+        images_feature;
 
 /* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
+
+/* Has the unit yet to be up for the healthy period of its last request? */
+bool agent_owes_period(const AgentUnit *unit);
 
 /* Is the unit up, with its healthy period still to be completed? */
 bool agent_is_provisional(const AgentUnit *unit);
@@ -35,8 +38,8 @@ bool agent_awaits_ports(const AgentUnit *unit);
 /* Ask the kernel again about those ports. */
 void agent_renew_ports(AgentUnit *unit);
 
-/* The step is about to stop another unit. In an update, list those that stop with it (excluded.c). */
-void agent_excluded_watch_stop(AgentOp *op);
+/* Take note of the state that an earlier run of the daemon has reported (order/mark.c). */
+void agent_mark_adopt(AgentUnit *unit, const StateRecord *state);
 
 /* Is the unit's start part of the batch that order/together.c is gathering or sending? */
 bool agent_is_gathered(const AgentUnit *unit);
@@ -44,6 +47,9 @@ bool agent_is_gathered(const AgentUnit *unit);
 /* Will systemd get the start of `unit` in the same batch as that of `other`, if `other` passes the
  * filters now? With a NULL `other`, any batch counts. */
 bool agent_starts_with(const AgentUnit *unit, const AgentUnit *other);
+
+/* Is its request that of an update, or one that the machine carries out by itself, as after a boot? */
+bool agent_is_by_update(const AgentUnit *unit);
 
 /* What order/conflicts.c knows about a start. */
 typedef enum AgentConflict {
@@ -55,7 +61,10 @@ typedef enum AgentConflict {
 /* Returns what is known of the unit's start. One that has begun has no conflict. */
 AgentConflict agent_conflict_of_start(const AgentUnit *unit);
 
-/* The same, and asks systemd if that is unknown. The unit is marked when the answer comes. */
+/* DUE_RUN or DUE_CONFLICT if the unit's start waits for what it would stop; else DUE_NONE. */
+DueState agent_conflict_state(const AgentUnit *unit);
+
+/* Like agent_conflict_of_start(), and asks systemd if that is unknown. The answer marks the unit. */
 AgentConflict agent_check_start(AgentUnit *unit);
 
 /* Is the unit down, and does its own WaitFor= delay its start, or is it about to? Then returns the

@@ -139,6 +139,8 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
                   streq(situation->hash, assignment->file);
         is_done = situation->done_generation == assignment->generation &&
                   (situation->is_failed || !situation->is_reload_open);
+        if (is_done && is_same && situation->is_due)
+                return when_free(situation, AGENT_STEP_START);
         if (is_done && (is_same || (situation->is_failed && !has_lost_file(situation))))
                 return AGENT_STEP_NONE;
 

@@ -61,6 +61,7 @@ typedef struct AgentSituation {
         bool is_lacking;
         bool is_restart_due; /* a requested restart is outstanding: restart the unit if it runs, even
                                 while it is still starting */
+        bool is_due;         /* it is down, and is to start although its request is done */
         bool must_prepare;   /* it has secrets or is a Quadlet unit, and is not prepared yet */
         bool is_outdated;    /* its file now generates a service other than the loaded one */
         bool is_reload_open; /* a reload was interrupted, so `hash` does not say what runs */

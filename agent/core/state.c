@@ -154,8 +154,7 @@ static bool state_has_restarts(const StateRecord *state) {
                                state->facts.result == UNIT_RESULT_NONE);
 }
 
-/* The current state; its strings are borrowed. */
-static StateRecord unit_state(const AgentUnit *unit) {
+StateRecord agent_current_state(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         AgentEndpoint endpoint;
         StateRecord state = {
@@ -277,8 +276,6 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
         if (state->is_stopped)
                 host_adopt_stop(unit->agent->host, unit->name);
-        if (stop_cause_lasts(state->stop_cause) || state->stop_cause == STOP_CAUSE_PENDING)
-                unit->stop_cause = STOP_CAUSE_OUTSIDE;
         free(TAKE(unit->why));
         if (state->why && !state->is_data_missing && !state->is_observed)
                 unit->why = strdup(state->why);
@@ -338,7 +335,7 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
                 return true;
         }
 
-        state = unit_state(unit);
+        state = agent_current_state(unit);
         unit->sent_digest = state_digest(&state);
         unit->sent_generation = state.generation;
         if (is_stored(unit, unit->sent_digest))
@@ -376,7 +373,7 @@ static bool report_has_only_facts(const AgentUnit *unit, const HostUnit *host_un
 
         if (!host_unit || !host_unit->facts || (unit_uses(unit) & AGENT_USES_NO_STATE))
                 return false;
-        state = unit_state(unit);
+        state = agent_current_state(unit);
         difference = state_digest(&state) ^ unit->digest;
         return difference != 0 && difference >> DIGEST_FACTS_BITS == 0;
 }
@@ -388,7 +385,7 @@ static bool report_has_stop(const AgentUnit *unit, const HostUnit *host_unit) {
         if (!host_unit || !host_unit->was_stopped || host_unit->has_job ||
             agent_unit_is_running(unit))
                 return false;
-        state = unit_state(unit);
+        state = agent_current_state(unit);
         return state.is_stopped && (state_digest(&state) ^ unit->digest) >> DIGEST_FACTS_BITS != 0;
 }
 
@@ -431,13 +428,13 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         uint64_t middle_us = is_in_progress ? unit->state_since_us + unit_timeout_us(unit) : 0;
         uint64_t pace_us = unit_paced_us(unit, host_unit);
 
-        if (is_last_report(unit->agent))
+        if (is_last_report(unit->agent) || unit->is_hurried)
                 return 0;
         if (awaits_restart_decision(unit, host_unit))
                 return loop_now_us(unit->agent->loop) + STATE_TIMEOUT_US;
         /* Withdraw an endpoint at once, because clients are still sent to it. The pace limits how often
          * it is announced again. */
-        if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
+        if (unit->is_announced && !unit->op && agent_current_state(unit).endpoint == 0)
                 return 0;
         /* The unit's first content is still being fetched, so there is nothing to report yet. */
         if (agent_awaits_first_content(unit))
@@ -445,7 +442,8 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         /* Report at once that a container's request is open again: a rollout waits for a pod and then
          * for its containers, and must not see their old results. */
         if (unit->generation > 0 && unit->generation == unit->assignment.generation &&
-            quadlet_kind(unit->name) == QUADLET_CONTAINER && unit_state(unit).generation == 0)
+            quadlet_kind(unit->name) == QUADLET_CONTAINER &&
+            agent_current_state(unit).generation == 0)
                 return 0;
         return middle_us > pace_us ? middle_us : pace_us;
 }
@@ -493,8 +491,10 @@ static uint64_t states_fill(Agent *agent) {
                         unit->report = AGENT_REPORT_SENT;
                         pace_take(&unit->pace, now_us, STATE_UNIT_INTERVAL_US, STATE_UNIT_BURST);
                         list_append(&agent->states_sent, node);
-                } else
+                } else {
+                        unit->is_hurried = false;
                         unit_collect(unit);
+                }
         }
 
         agent->is_report_full = report_is_full(agent, n_ops_max);
@@ -507,6 +507,7 @@ static void state_ended(AgentUnit *unit, int status, int64_t revision) {
         bool is_again = unit->report == AGENT_REPORT_STALE || status != 0;
 
         unit->report = AGENT_REPORT_IDLE;
+        unit->is_hurried &= is_again;
         if (status == 0) {
                 unit->state_revision = unit->sent_digest ? revision : 0;
                 unit->state_lease = agent->sent_lease;
@@ -685,7 +686,7 @@ static DumpUnit unit_dump(const AgentUnit *unit) {
         };
 
         if (dump.has_state)
-                dump.state = unit_state(unit);
+                dump.state = agent_current_state(unit);
         dump.is_to_publish = dump.has_state ? !is_stored(unit, state_digest(&dump.state))
                                             : dump.is_published;
         return dump;

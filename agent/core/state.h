@@ -5,6 +5,9 @@
 
 #include "agent/core/unit.h"
 
+/* The unit's state as it would be reported now; its strings are borrowed. */
+StateRecord agent_current_state(const AgentUnit *unit);
+
 /* Write the due states if the pace allows, there is a lease, and no write is in progress. */
 void agent_write_states(Agent *agent);
 

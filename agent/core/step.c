@@ -422,6 +422,13 @@ static bool must_force_stop(const AgentUnit *unit) {
         return unit->is_replaced || unit->agent->stay == AGENT_EMPTIES;
 }
 
+/* Even if this unit is down, use a restart: it also restarts the units that need it. */
+bool agent_op_restarts(const AgentOp *op) {
+        return op->step == AGENT_STEP_RESTART ||
+               (op->step == AGENT_STEP_START && op->unit->is_restarted_here &&
+                op->restart > op->unit->restarted);
+}
+
 static int op_begin(AgentUnit *unit, AgentOp *op) {
         Host *host = unit->agent->host;
 
@@ -447,9 +454,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
         case AGENT_STEP_START:
         case AGENT_STEP_RESTART:
                 unit->reached = op->desired;
-                /* Even if this unit is down, use a restart: it also restarts the units that need it. */
-                if (op->step == AGENT_STEP_RESTART ||
-                    (unit->is_restarted_here && op->restart > unit->restarted))
+                if (agent_op_restarts(op))
                         return host_unit_restart(host, &op->request, unit->name, agent_op_on_host);
                 return host_unit_start(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_STOP:

@@ -44,6 +44,9 @@ void agent_begin(AgentUnit *unit, AgentStep step);
  * or HOST_E_LACK, with the reason in `why`; or a negative errno. */
 void agent_op_on_content(AgentOp *op, int status, const char *why);
 
+/* Does the step ask systemd for a restart? */
+bool agent_op_restarts(const AgentOp *op);
+
 /* The callback of op->request. */
 void agent_op_on_host(HostRequest *request, int status, const char *why);
 

@@ -67,6 +67,17 @@ void agent_mark_work(AgentUnit *unit) {
         list_append_once(&unit->agent->to_work, &unit->work_node);
 }
 
+static void list_prepend(List *list, ListNode *node) {
+        ListNode *first = list_first(list);
+
+        if (!first) {
+                list_append(list, node);
+                return;
+        }
+        *node = (ListNode){ .prev = first->prev, .next = first };
+        node->prev->next = first->prev = node;
+}
+
 void agent_mark_state(AgentUnit *unit) {
         Agent *agent = unit->agent;
 
@@ -75,8 +86,16 @@ void agent_mark_state(AgentUnit *unit) {
                 unit->state_since_us = loop_now_us(agent->loop) + 1;
         if (unit->report != AGENT_REPORT_IDLE)
                 unit->report = AGENT_REPORT_STALE;
-        else
+        else if (unit->is_hurried) {
+                list_remove(&unit->state_node);
+                list_prepend(&agent->states_due, &unit->state_node);
+        } else
                 list_append_once(&agent->states_due, &unit->state_node);
+}
+
+void agent_hurry_state(AgentUnit *unit) {
+        unit->is_hurried = true;
+        agent_mark_state(unit);
 }
 
 void agent_mark(AgentUnit *unit) {
@@ -176,6 +195,14 @@ const char *agent_unit_active(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
         return host_unit ? host_unit->active : "";
+}
+
+bool agent_unit_is_up(const AgentUnit *unit) {
+        return agent_progress(agent_unit_active(unit)) > 0;
+}
+
+bool agent_unit_is_trigger(const AgentUnit *unit) {
+        return STREQ_ANY(strrchr(unit->name, '.'), ".path", ".socket", ".timer");
 }
 
 bool agent_unit_is_running(const AgentUnit *unit) {

@@ -125,7 +125,6 @@ struct AgentUnit {
         AgentJobKind job_kind : 2;
         AgentFailure failure : 2;
         AgentOrigin origin : 2;
-        StopCause stop_cause : 3;
 
         /* About the assignment. Several can be true at once: an update may be prepared, then found to
          * need a restart, and then stop the unit. */
@@ -144,12 +143,13 @@ struct AgentUnit {
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool is_replaced : 1; /* it was let go for a copy elsewhere that does not wait for its stop */
         bool may_start : 1;   /* we gave up waiting for a start that may still happen */
+        bool is_due : 1;      /* it is down, and is to start although its request is done */
         bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
         bool may_run_old : 1; /* a socket may have started it just before its file changed */
-        bool was_up : 1;      /* for `stop_cause`: it was starting or up when last seen */
         bool repeats_run : 1; /* the job's run repeats one that failed, or that began elsewhere */
 
-        /* About its endpoint */
+        /* About its reports */
+        bool is_hurried : 1;      /* see agent_hurry_state() */
         bool is_announced : 1;    /* the store may have the endpoint */
         bool sent_announced : 1;  /* the report in flight writes the endpoint */
         uint32_t successor_group; /* ScheduleRecord.trial_group of the copy that replaces it */
@@ -251,6 +251,9 @@ void agent_mark_work(AgentUnit *unit);
 /* Include the unit's state in the next report if it differs from the store. */
 void agent_mark_state(AgentUnit *unit);
 
+/* The same, and the store gets it no later than any state that changes afterwards. */
+void agent_hurry_state(AgentUnit *unit);
+
 /* agent_mark_work() and agent_mark_state(), for one unit or for all. */
 void agent_mark(AgentUnit *unit);
 void agent_mark_all(Agent *agent);
@@ -300,6 +303,12 @@ uint32_t agent_hash_mark(const char *hash);
 
 /* Its ActiveState, or "" if that is unknown. */
 const char *agent_unit_active(const AgentUnit *unit);
+
+/* Is it starting or up (agent_progress())? */
+bool agent_unit_is_up(const AgentUnit *unit);
+
+/* Is it a socket, path or timer? */
+bool agent_unit_is_trigger(const AgentUnit *unit);
 
 /* May it have processes (agent_is_running())? */
 bool agent_unit_is_running(const AgentUnit *unit);

@@ -117,6 +117,7 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .is_reload_open = host_unit && host_unit->is_reload_open,
                 .must_restart = unit->must_restart,
                 .is_restart_due = unit->assignment.restart > unit->restarted,
+                .is_due = unit->is_due,
                 .is_let_go = unit->move == AGENT_MOVE_OVER || empties,
                 .is_barred = unit->bar != AGENT_BAR_NONE,
                 .must_stop = unit->bar == AGENT_BAR_STOP || unit->may_start,

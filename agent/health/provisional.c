@@ -38,6 +38,10 @@ static bool is_up(const AgentUnit *unit) {
         return active_state_is_up(agent_unit_active(unit));
 }
 
+bool agent_owes_period(const AgentUnit *unit) {
+        return state_of(unit)->owes_period;
+}
+
 bool agent_is_provisional(const AgentUnit *unit) {
         return state_of(unit)->owes_period && is_up(unit);
 }

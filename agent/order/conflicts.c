@@ -6,19 +6,20 @@
  * `fleetctl start` and `restart` end such a run, as systemctl does. An update waits for it, and so does
  * any start that the agent repeats by itself. A running unit keeps its process meanwhile, since its
  * stop is the first half of a restart (hold.c). Its new content may add the dependency, so that is read
- * if any run is in progress.
+ * if any run is in progress. The start of a due unit also waits for a service that it would stop.
  *
  *   ASKING --no conflict--> CLEAR, until the step begins
  *     |  \--only other runs--> READING --> ASKING
  *     \--a conflict--> WAITING, and asks again every second: the end of a run may not be reported */
 
 #include "agent/core/step.h"
+#include "agent/feature-table.h"
 #include "agent/order/assigned.h"
-#include "agent/order/excluded.h"
 #include "lib/base/log.h"
 #include "lib/model/readiness.h"
 
 constexpr uint64_t ASK_AGAIN_US = US_PER_S;
+constexpr uint64_t ASK_LATER_US = 5 * US_PER_S; /* about a service, which may never end */
 
 typedef enum Stage {
         STAGE_ASKING,
@@ -31,6 +32,7 @@ typedef enum Stage {
 typedef struct Check {
         AgentUnit *unit;
         Stage stage;
+        bool is_run;   /* what it waits for; otherwise that is a service */
         bool was_up;   /* when the check began */
         uint64_t runs; /* digest_runs() when it last asked */
         HostConflictQuery query;
@@ -74,7 +76,12 @@ static void note_run(Check *check, const char *run) {
         wait_for_format_conflict(run, text);
         if (check->stage == STAGE_WAITING && streq_optional(check->text, text))
                 return;
-        log_unit(LOG_INFO, check->unit->name, "%s %s", check->unit->name, text);
+        if (check->is_run)
+                log_unit(LOG_INFO, check->unit->name, "%s %s", check->unit->name, text);
+        else
+                log_unit(LOG_WARNING, check->unit->name,
+                         "%s stays down, since its start would stop %s (Conflicts=)",
+                         check->unit->name, run);
         free(check->text);
         check->text = strdup(text);
         set_stage(check, STAGE_WAITING);
@@ -94,6 +101,7 @@ static void on_answer(HostConflictQuery *query, const HostConflict *answer) {
         Check *check = container_of(query, Check, query);
         int r = answer->status;
 
+        check->is_run = answer->is_run;
         if (answer->run)
                 note_run(check, answer->run);
         else if (r == 0 && answer->has_runs && !check->assigned.is_read &&
@@ -104,7 +112,18 @@ static void on_answer(HostConflictQuery *query, const HostConflict *answer) {
                 agent_mark_work(check->unit);
         }
         if (answer->run || r < 0)
-                timer_set_in(check->unit->agent->loop, &check->again, ASK_AGAIN_US);
+                timer_set_in(check->unit->agent->loop, &check->again,
+                             answer->run && !answer->is_run ? ASK_LATER_US : ASK_AGAIN_US);
+}
+
+bool agent_is_by_update(const AgentUnit *unit) {
+        const ScheduleRecord *assignment = agent_assignment(unit);
+        const Agent *agent = unit->agent;
+
+        return assignment &&
+               (assignment->update > 0 || assignment->awaits_runs || unit->repeats_run ||
+                unit->is_due || agent->recall ||
+                (agent->earlier_lease == 0 && unit->assignment_revision <= agent->first_revision));
 }
 
 /* Stands for the jobs that are running or queued; 0 if there are none. A job in the present batch does
@@ -113,8 +132,8 @@ static uint64_t digest_runs(const Agent *agent) {
         uint64_t sum = 0;
 
         FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
-                if (excluded_is_run(unit) && !agent_is_gathered(unit))
-                        sum += excluded_mark(unit);
+                if (unit->op && unit->op->request.goes_last && !agent_is_gathered(unit))
+                        sum += agent_hash_mark(unit->name);
         return sum;
 }
 
@@ -124,6 +143,7 @@ static bool ask(Check *check) {
         int r;
 
         check->runs = digest_runs(agent);
+        check->query.finds_service = check->unit->is_due;
         check->query.file = check->assigned.file;
         r = host_find_conflict(agent->host, &check->query);
         if (r == 0)
@@ -144,6 +164,8 @@ static void on_again(LoopTimer *timer) {
 static bool must_check(const AgentUnit *unit, AgentStep step) {
         const ScheduleRecord *assignment = agent_assignment(unit);
 
+        if (unit->is_due)
+                return agent_step_starts(step);
         if (!assignment || !agent_assignment_starts(assignment) || unit->bar != AGENT_BAR_NONE)
                 return false;
         if (*was_done_of(unit))
@@ -151,8 +173,7 @@ static bool must_check(const AgentUnit *unit, AgentStep step) {
         if (assignment->update > 0 || assignment->awaits_runs)
                 return agent_step_starts(step) || step == AGENT_STEP_STOP;
         /* A boot has many oneshots and many starts, so only the jobs of fleet count then. */
-        return agent_step_starts(step) && excluded_is_by_update(unit) &&
-               digest_runs(unit->agent) != 0;
+        return agent_step_starts(step) && agent_is_by_update(unit) && digest_runs(unit->agent) != 0;
 }
 
 /* A run may have begun while another feature deferred the step. One that is not fleet's shows only in
@@ -201,6 +222,12 @@ AgentConflict agent_conflict_of_start(const AgentUnit *unit) {
         return check->stage == STAGE_CLEAR ? AGENT_CONFLICT_NONE : AGENT_CONFLICT_FOUND;
 }
 
+DueState agent_conflict_state(const AgentUnit *unit) {
+        if (!check_of(unit) || check_of(unit)->stage != STAGE_WAITING)
+                return DUE_NONE;
+        return check_of(unit)->is_run ? DUE_RUN : DUE_CONFLICT;
+}
+
 AgentConflict agent_check_start(AgentUnit *unit) {
         (void)conflicts_filter(unit, AGENT_STEP_START);
         return agent_conflict_of_start(unit);
@@ -220,11 +247,14 @@ static void note_done(AgentUnit *unit) {
 
 static int conflicts_begin(AgentOp *op) {
         check_free(op->unit);
+        op->request.goes_last = op->unit->job_kind != AGENT_JOB_NONE &&
+                                agent_step_starts(op->step) && agent_is_by_update(op->unit);
         return 0;
 }
 
 static void conflicts_report(const AgentUnit *unit, StateRecord *state) {
-        if (state->waits || !check_of(unit) || check_of(unit)->stage != STAGE_WAITING)
+        if (state->waits || !check_of(unit) || check_of(unit)->stage != STAGE_WAITING ||
+            !check_of(unit)->is_run)
                 return;
         state->waits = check_of(unit)->text;
         state->wait_cause = state->waits ? WAIT_CAUSE_CONFLICT : WAIT_CAUSE_NONE;

@@ -9,11 +9,6 @@
  * has failed because it was missing, the unit is started again. Only its file says that a unit has an
  * alias, so a start that lacks an unknown name waits for all units that are being loaded.
  *
- * When systemd stops a unit, it stops those that need it. For an update, systemd starts them again
- * (agent/order/hold.c). Where systemd does not, as after the stop of a socket or a failed load,
- * this file starts them, after the unit that they need. Until then their last request counts as
- * open in their reports, so that the next run of the daemon starts them if this one cannot.
- *
  * A socket, path or timer needs its service, and all that this needs: without these, it fails for good
  * when it is triggered.
  *
@@ -28,7 +23,6 @@
 #include "lib/base/text.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/oneshot.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
@@ -43,7 +37,6 @@ typedef struct AgentNeeds {
         StrList indirect; /* what the units in `names` need in turn; a trigger has these in `names` */
         const char *awaited; /* borrowed from these: the unit that the start waits for; or NULL */
         const char *missing; /* borrowed from these: a unit that the last start lacked */
-        bool is_to_return;   /* it stops with a unit that is restarted, so start it again too */
         bool lacks_alias;    /* its start waits for the units that are being loaded */
         bool is_visited;     /* scratch of a search */
         char text[AGENT_WAIT_TEXT_BYTES];
@@ -57,6 +50,8 @@ typedef struct Dependencies {
 } Dependencies;
 
 DEFINE_AGENT_STATE(dependencies_of, Dependencies, dependencies_feature)
+/* The host reads no relations of a unit that is down: HOST_NEEDS as an earlier run has reported it. */
+DEFINE_UNIT_STATE(reported_of, char *, dependencies_feature)
 DEFINE_UNIT_OBJECT(needs, AgentNeeds, dependencies_feature)
 
 static void needs_free(AgentUnit *unit) {
@@ -70,6 +65,11 @@ static void needs_free(AgentUnit *unit) {
         free(needs);
 }
 
+/* Only systemd knows the needs that come from mounts, drop-ins and units which are not fleet's. */
+static const char *related_of(const AgentUnit *unit) {
+        return host_unit_related(agent_host_unit(unit), HOST_NEEDS) ?: *reported_of(unit);
+}
+
 static void resolve_aliases(const Host *host, StrList *names) {
         for (size_t i = 0; i < names->n_items; i++) {
                 char *name = host_resolve_alias(host, names->items[i]);
@@ -79,10 +79,6 @@ static void resolve_aliases(const Host *host, StrList *names) {
                         names->items[i] = name;
                 }
         }
-}
-
-static bool is_trigger(const AgentUnit *unit) {
-        return STREQ_ANY(strrchr(unit->name, '.'), ".path", ".socket", ".timer");
 }
 
 /* Adds the new names that the unit of this name needs, if fleet has its file here. */
@@ -102,7 +98,8 @@ static void add_needs_of(const AgentNeeds *needs, const char *name, StrList *lis
 
 /* The lists grow while they are read. */
 static void read_indirect(AgentNeeds *needs, const UnitFile *file) {
-        StrList *list = is_trigger(needs->unit) ? &needs->names.to_start : &needs->indirect;
+        StrList *list = agent_unit_is_trigger(needs->unit) ? &needs->names.to_start
+                                                           : &needs->indirect;
         _cleanup_(freep) char *activated = NULL;
 
         /* The template of a socket with Accept=yes is not among the names. */
@@ -148,7 +145,7 @@ bool agent_needs_read(AgentUnit *unit) {
 
         unit->job_kind = job_kind;
         if (file && unit_needs(file, unit->name, &names) == 0 &&
-            (is_trigger(unit) || !unit_needs_nothing(&names)))
+            (agent_unit_is_trigger(unit) || !unit_needs_nothing(&names) || related_of(unit)))
                 needs = malloc(sizeof(*needs));
         if (!needs) {
                 unit_needs_done(&names);
@@ -258,7 +255,6 @@ static void dependencies_adopt(AgentUnit *unit) {
 
 static void needs_begin_again(AgentNeeds *needs) {
         needs->missing = NULL;
-        needs->is_to_return = false;
         needs->unit->done_generation = 0;
         agent_mark(needs->unit);
 }
@@ -286,17 +282,12 @@ static void needs_loaded(const AgentUnit *other) {
 
 /* Stopping together */
 
-static bool is_up(const AgentUnit *unit) {
-        return agent_progress(agent_unit_active(unit)) > 0;
-}
-
 /* Has systemd stopped the unit, or has it failed? */
-static bool has_gone_down(const AgentUnit *unit, bool or_failed) {
+static bool has_gone_down(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
-        if (!host_unit || is_up(unit) || unit->op || !agent_unit_is_done(unit))
-                return false;
-        return unit->why || streq(host_unit->active, "failed") ? or_failed : host_unit->was_stopped;
+        return host_unit && !unit->op && agent_unit_is_done(unit) &&
+               (unit->why || streq(host_unit->active, "failed") || host_unit->was_stopped);
 }
 
 static void read_adopted(Agent *agent) {
@@ -308,7 +299,8 @@ static void read_adopted(Agent *agent) {
                 if (!needs_of(unit) &&
                     (agent_unit_is_to_run(unit) ||
                      unit->assignment_state == AGENT_ASSIGNMENT_NONE) &&
-                    (is_up(unit) || has_gone_down(unit, true)))
+                    (agent_unit_is_up(unit) || has_gone_down(unit) ||
+                     unit->assignment.exclusive_s > 0))
                         (void)agent_needs_read(unit);
         }
 }
@@ -345,27 +337,9 @@ static void needs_read_all(Agent *agent) {
                 link_stops(agent);
 }
 
-void agent_needs_stop(const AgentUnit *other) {
-        if (!agent_assignment(other) || !agent_assignment_starts(&other->assignment))
-                return;
-
-        needs_read_all(other->agent);
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (needs->is_to_return || needs->unit == other ||
-                    !agent_unit_is_to_run(needs->unit) || !is_up(needs->unit) ||
-                    !unit_needs_stop_with(&needs->names, other->name))
-                        continue;
-                needs->is_to_return = true;
-                agent_mark_state(needs->unit);
-                agent_needs_stop(needs->unit);
-        }
-}
-
-/* systemd also knows the needs that lead through units which are not fleet's. */
-static bool returns_with(const AgentNeeds *needs, const AgentUnit *other) {
+static bool stops_with(const AgentNeeds *needs, const AgentUnit *other) {
         return unit_needs_stop_with(&needs->names, other->name) ||
-               text_has_word(host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS),
-                             other->name);
+               text_has_word(related_of(needs->unit), other->name);
 }
 
 static void begin_search(Agent *agent) {
@@ -379,7 +353,8 @@ static bool visit_from(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
         bool is_any = false;
 
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (needs->is_visited || !returns_with(needs, other) || !is_up(needs->unit))
+                if (needs->is_visited || !stops_with(needs, other) ||
+                    !agent_unit_is_up(needs->unit))
                         continue;
                 needs->is_visited = true;
                 is_any |= visit(needs->unit, data);
@@ -394,119 +369,54 @@ bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
         return visit_from(other, visit, data);
 }
 
-/* Is it up, or will systemd start it as part of a restart? */
-static bool is_returning(const AgentUnit *unit) {
-        return is_up(unit) || (agent_host_unit(unit) && agent_host_unit(unit)->has_job);
-}
+/* The units that one needs */
 
-/* Has the update of `other` settled the jobs that the unit requires, or has systemd just run them for
- * a start that has failed? */
-static bool has_had_its_jobs(const AgentUnit *unit, const AgentUnit *other) {
-        return other->assignment.follows_job || other->assignment.skips_jobs ||
-               streq(agent_unit_active(unit), "failed");
-}
+static void add_units(const Agent *agent, const StrList *names, StrList *found) {
+        FOREACH_IN_ARRAY (char *, name, names->items, names->n_items) {
+                _cleanup_(freep) char *resolved = host_resolve_alias(agent->host, *name);
+                const AgentUnit *other = agent_find_meant(agent, resolved ?: *name);
 
-/* `other` was started: starts the units that stopped with it again, or with `may_start` false, gives up
- * on them. */
-static void needs_started(const AgentUnit *other, bool may_start) {
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (!needs->is_to_return || !returns_with(needs, other))
-                        continue;
-                needs->is_to_return = false;
-                if (may_start && agent_unit_is_to_run(needs->unit) &&
-                    (!is_returning(needs->unit) || needs->unit->why)) {
-                        needs->unit->skips_jobs |= has_had_its_jobs(needs->unit, other);
-                        needs_begin_again(needs);
-                } else
-                        needs_started(needs->unit, may_start);
-                agent_mark_state(needs->unit);
+                if (other)
+                        (void)strlist_add_once(found, other->name);
         }
 }
 
-/* Then the update's client decides on the unit, whose content may have been rejected. */
-static bool is_watched_by(const AgentUnit *unit, uint32_t update) {
-        return unit->assignment.update == update && unit->assignment.healthy_ms > 0;
-}
+/* Reads the files, because the needs of units that are down may not be known. */
+void agent_list_needed(const AgentUnit *unit, StrList *ret_names) {
+        if (unit->agent->stats.n_locks > 0)
+                needs_read_all(unit->agent);
+        (void)strlist_add(ret_names, unit->name);
+        for (size_t i = 0; i < ret_names->n_items; i++) {
+                const AgentUnit *next = agent_find(unit->agent, ret_names->items[i]);
+                _cleanup_(unit_needs_done) UnitNeeds names = { 0 };
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
-static bool is_oneshot(const AgentUnit *unit, bool (*is_of_kind)(const UnitFile *file)) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        return agent_unit_read(unit, &file) == 0 && is_of_kind(file);
-}
-
-static bool is_finished_job(const AgentUnit *unit) {
-        return agent_unit_is_to_run(unit) && !unit->why &&
-               !streq(agent_unit_active(unit), "failed") && is_oneshot(unit, unit_runs_once);
-}
-
-static bool stays_down(const AgentUnit *other) {
-        return !is_up(other) && !(needs_of(other) && needs_of(other)->is_to_return) &&
-               !is_finished_job(other);
-}
-
-/* Would its start pull in a unit that is down, such as one that an admin has stopped? Only systemd
- * knows the mounts of RequiresMountsFor=. */
-static bool lacks_another(const AgentNeeds *needs) {
-        const char *related = host_unit_related(agent_host_unit(needs->unit), HOST_NEEDS);
-
-        for (size_t i = 0; i < needs->names.to_start.n_items; i++) {
-                const AgentUnit *other = agent_find_meant(needs->unit->agent,
-                                                          needs->names.to_start.items[i]);
-
-                if (other && stays_down(other))
-                        return true;
-        }
-        FOREACH_IN_MAP (const AgentUnit, other, &needs->unit->agent->units, node)
-                if (agent_unit_has_type(other, ".mount") && text_has_word(related, other->name) &&
-                    stays_down(other))
-                        return true;
-        return false;
-}
-
-/* Marks the services that went down with `other` (stop-cause.c), as by BindsTo=. `request` is the
- * assignment that has started it again. */
-static void needs_mark_gone(const AgentUnit *other, const ScheduleRecord *request) {
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                AgentUnit *unit = needs->unit;
-
-                if (needs->is_to_return || !agent_unit_is_to_run(unit) ||
-                    unit->job_kind != AGENT_JOB_NONE || is_watched_by(unit, request->update) ||
-                    !has_gone_down(unit, request->skips_jobs) ||
-                    unit->stop_cause != STOP_CAUSE_NEED || is_returning(unit) ||
-                    !returns_with(needs, other))
+                if (agent_unit_read(next, &file) < 0 || unit_needs(file, next->name, &names) < 0)
                         continue;
-                /* A oneshot may be a migration. */
-                if (lacks_another(needs) || is_oneshot(unit, unit_is_remaining_oneshot))
-                        continue;
-                needs->is_to_return = true;
-                unit->skips_jobs = true;
-                needs_mark_gone(unit, request);
+                add_units(unit->agent, &names.to_start, ret_names);
+                add_units(unit->agent, &(agent_needs_names(next) ?: &names)->part_of, ret_names);
+                if (related_of(next))
+                        FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node)
+                                if (text_has_word(related_of(next), other->name))
+                                        (void)strlist_add_once(ret_names, other->name);
         }
 }
 
-/* An update knows only the units that it changes, so it would leave those that need them down. */
-static void return_after_update(const AgentUnit *other) {
-        if (!agent_assignment(other) || other->assignment.update == 0 || other->why ||
-            !is_up(other))
-                return;
-        needs_read_all(other->agent);
-        needs_mark_gone(other, &other->assignment);
-        needs_started(other, true);
+bool agent_needs(const AgentUnit *unit, const AgentUnit *other) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        agent_list_needed(unit, &names);
+        return unit != other && strlist_has(&names, other->name);
 }
 
-/* The request of `other` has ended: the units that are still up have not stopped with it. */
-static void dependencies_request_done(AgentUnit *other) {
-        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
-                if (!needs->is_to_return || !is_up(needs->unit) ||
-                    !unit_needs_stop_with(&needs->names, other->name))
-                        continue;
-                needs->is_to_return = false;
-                agent_mark_state(needs->unit);
-                /* The agent will not start this unit, so resume the units that need it. Not after a
-                 * failure: their start would pull in the failed unit again. */
-                needs_started(needs->unit, !other->why);
-        }
-        return_after_update(other);
+AgentUnit *agent_find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other)) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        agent_list_needed(unit, &names);
+        for (size_t i = 1; i < names.n_items; i++)
+                if (counts(agent_find(unit->agent, names.items[i])))
+                        return agent_find(unit->agent, names.items[i]);
+        return NULL;
 }
 
 /* Pods. podman's generator adds no Wants= for a pod's containers here: it never sees them together. */
@@ -519,7 +429,7 @@ bool agent_is_in_pod(const AgentUnit *unit, const AgentUnit *pod) {
 
 static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !agent_unit_is_to_run(unit) ||
-            is_up(unit) || unit->op || !agent_unit_is_done(unit))
+            agent_unit_is_up(unit) || unit->op || !agent_unit_is_done(unit))
                 return;
         if (!needs_of(unit))
                 (void)agent_needs_read(unit);
@@ -561,7 +471,7 @@ const AgentUnit *agent_needs_next(Agent *agent, const AgentUnit *unit) {
 
 bool agent_needs_is_trigger(const AgentUnit *trigger, const AgentUnit *service) {
         needs_read_all(trigger->agent);
-        return is_trigger(trigger) && needs_of(trigger) &&
+        return agent_unit_is_trigger(trigger) && needs_of(trigger) &&
                unit_is_among(&needs_of(trigger)->names.to_start, service->name);
 }
 
@@ -580,19 +490,23 @@ static void dependencies_on_assignment(AgentUnit *unit, const ScheduleRecord *) 
         needs_loaded(unit);
 }
 
-static int dependencies_begin(AgentOp *op) {
-        if (op->step == AGENT_STEP_STOP)
-                agent_needs_stop(op->unit);
-        return 0;
+void agent_needs_adopt(AgentUnit *unit, const StateRecord *state) {
+        if (state->relations.needs && !*reported_of(unit))
+                *reported_of(unit) = strdup(state->relations.needs);
 }
 
-static bool dependencies_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+static bool dependencies_update(AgentUnit *unit) {
+        if (!agent_unit_is_up(unit))
+                return true;
+        free(TAKE(*reported_of(unit)));
+        return needs_of(unit) || !related_of(unit) || agent_needs_read(unit);
+}
+
+static bool dependencies_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_LOAD || step == AGENT_STEP_INSTALL || step == AGENT_STEP_PREPARE)
                 needs_loaded(unit);
         else if (step == AGENT_STEP_FORGET)
                 needs_free(unit);
-        else if (agent_step_starts(step) && outcome == AGENT_SUCCEEDED)
-                needs_started(unit, true);
         return step == AGENT_STEP_START && unit->op->status == HOST_E_LOAD && await_alias(unit);
 }
 
@@ -601,8 +515,12 @@ static void dependencies_report(const AgentUnit *unit, StateRecord *state) {
 
         if (needs && needs->awaited && !state->waits)
                 state->waits = needs->text;
-        if (needs && needs->is_to_return && agent_unit_is_to_run(unit))
-                state->generation = 0;
+        state->relations.needs = state->relations.needs ?: *reported_of(unit);
+}
+
+static void dependencies_free(AgentUnit *unit) {
+        needs_free(unit);
+        free(TAKE(*reported_of(unit)));
 }
 
 static unsigned dependencies_uses(const AgentUnit *unit) {
@@ -610,14 +528,14 @@ static unsigned dependencies_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature dependencies_feature = {
+        .unit_bytes = sizeof(char *),
         .agent_bytes = sizeof(Dependencies),
         .on_assignment = dependencies_on_assignment,
         .adopt = dependencies_adopt,
+        .update = dependencies_update,
         .filter = dependencies_filter,
-        .begin = dependencies_begin,
         .ended = dependencies_ended,
-        .request_done = dependencies_request_done,
         .report = dependencies_report,
         .uses = dependencies_uses,
-        .free = needs_free,
+        .free = dependencies_free,
 };

@@ -401,6 +401,11 @@ bool agent_exclusive_has_lapsed(const AgentUnit *unit) {
         return deadline_of(unit->agent)->has_lapsed && is_guarded(unit);
 }
 
+bool agent_has_lapsed(const AgentUnit *unit) {
+        return agent_assignment(unit) && (agent_unit_is_to_run(unit) || agent_unit_is_done(unit)) &&
+               agent_exclusive_has_lapsed(unit);
+}
+
 bool agent_exclusive_is_ready(const AgentUnit *unit) {
         return !assignment_is_exclusive(unit) ||
                (!must_await_lock(unit) &&

@@ -195,11 +195,7 @@ static int former_begin(AgentOp *op) {
 
         if (former->run == FORMER_TO_START && agent_step_starts(op->step))
                 former->run = FORMER_SKIPPED;
-        if (former->was_left_active && op->step == AGENT_STEP_RESTART) {
-                /* If it fails again, systemd does not bring back the units that stop with it. */
-                former->is_retried = true;
-                agent_needs_stop(op->unit);
-        }
+        former->is_retried |= former->was_left_active && op->step == AGENT_STEP_RESTART;
         former->was_left_active &= op->step != AGENT_STEP_RESTART && op->step != AGENT_STEP_STOP;
         former->may_retry = false;
         return 0;

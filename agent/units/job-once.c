@@ -136,7 +136,6 @@ static void decide_on_jobs(const Agent *agent) {
         skipping->has_followed &= skipping->n_starting > 0;
 }
 
-/* Spares other units agent_needs_read(), which forgets that they are to be started again. */
 static bool is_job(AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 

@@ -11,7 +11,10 @@
  * or another unit has started. So would this one when a move is taken back.
  *
  * A second link, whose name begins with a dot, has the generation of the last restart that has stopped
- * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one. */
+ * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one.
+ *
+ * A third names the request whose stop is in progress. If no daemon has seen that stop end, it is
+ * repeated, so that the host can tell an exit status such as 143 from a failure. */
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -25,6 +28,7 @@
 #include "lib/base/system/file.h"
 
 static const char restart_prefix[] = ".";
+static const char stopping_prefix[] = ".stopping=";
 
 static const char *const marks[] = {
         [NOTE_PLAIN] = "",
@@ -196,7 +200,31 @@ static void note_describe(const AgentUnit *unit, AgentSituation *situation) {
         situation->is_begun = note.request == agent_request(&unit->assignment);
 }
 
-static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
+static bool is_to_stay_down(const AgentUnit *unit) {
+        return agent_assignment(unit) && !agent_assignment_starts(&unit->assignment);
+}
+
+static AgentStep note_filter(AgentUnit *unit, AgentStep step) {
+        if (step != AGENT_STEP_DONE || !is_to_stay_down(unit) ||
+            !streq(agent_unit_active(unit), "failed") ||
+            !agent_link_has_generation(unit, stopping_prefix, agent_request(&unit->assignment)))
+                return step;
+        host_adopt_stop(unit->agent->host, unit->name);
+        return AGENT_STEP_STOP;
+}
+
+static int note_begin(AgentOp *op) {
+        if (op->step == AGENT_STEP_STOP && is_to_stay_down(op->unit) &&
+            agent_unit_is_running(op->unit))
+                agent_link_write_generation(op->unit, stopping_prefix,
+                                            agent_request(&op->unit->assignment));
+        return 0;
+}
+
+static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        if (outcome != AGENT_UNSETTLED &&
+            (step == AGENT_STEP_STOP || step == AGENT_STEP_DONE || step == AGENT_STEP_FORGET))
+                agent_link_write(unit, stopping_prefix, NULL);
         if (step == AGENT_STEP_FORGET)
                 agent_link_write(unit, restart_prefix, NULL);
         return false;
@@ -207,5 +235,7 @@ const AgentFeature note_feature = {
         .on_host_unit = note_on_host_unit,
         .adopt = note_adopt,
         .describe = note_describe,
+        .filter = note_filter,
+        .begin = note_begin,
         .ended = note_ended,
 };

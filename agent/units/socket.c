@@ -115,9 +115,8 @@ static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
 
 void agent_socket_resume(const AgentUnit *service) {
         FOREACH_IN_MAP (AgentUnit, unit, &service->agent->units, node) {
-                if (!STREQ_ANY(strrchr(unit->name, '.'), ".socket", ".path", ".timer") ||
-                    !streq(agent_unit_active(unit), "failed") || unit->why ||
-                    !agent_needs_read(unit) ||
+                if (!agent_unit_is_trigger(unit) || !streq(agent_unit_active(unit), "failed") ||
+                    unit->why || !agent_needs_read(unit) ||
                     (agent_socket_service(unit) != service &&
                      !agent_needs_is_trigger(unit, service)))
                         continue;
@@ -135,15 +134,11 @@ static int socket_begin(AgentOp *op) {
         r = find_service(unit, &service);
         if (r < 0 || !service)
                 return r < 0 ? r : -ENOENT;
-        /* dependencies.c returns the units that need it only if it is started again. */
-        if (!agent_assignment(service) || !agent_assignment_starts(&service->assignment))
-                agent_excluded_watch_stop(op);
         r = host_unit_stop(unit->agent->host, &op->request, service->name, agent_op_on_host);
         if (r < 0)
                 return r;
 
         state_of(unit)->has_stopped_service = state_of(service)->awaits_socket = true;
-        agent_needs_stop(service);
         agent_mark_state(service);
         return 1;
 }

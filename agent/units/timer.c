@@ -175,14 +175,23 @@ static void run_pause(AgentTimer *timer) {
                 stamp_reset(timer);
 }
 
+static bool is_barred(const AgentUnit *unit) {
+        return unit->bar != AGENT_BAR_NONE;
+}
+
+/* Does it need an Exclusive unit that may not run now, or that was stopped before this fleetd began? */
+static bool needs_barred(const AgentUnit *service, bool is_adopted) {
+        return (service->agent->stats.n_locks > 0 && agent_find_needed(service, is_barred)) ||
+               (is_adopted && agent_find_needed(service, agent_has_lapsed));
+}
+
 static void pause_check(AgentTimer *timer) {
         AgentUnit *unit = timer->runs.unit;
         const AgentUnit *service = service_of(timer);
 
-        if (service &&
-            (service->bar != AGENT_BAR_NONE ||
-             (timer->was_found && agent_exclusive_has_lapsed(service)) ||
-             (timer->phase != TIMER_LOCAL && agent_needs_barred(service, timer->was_found))))
+        if (service && (service->bar != AGENT_BAR_NONE ||
+                        (timer->was_found && agent_exclusive_has_lapsed(service)) ||
+                        (timer->phase != TIMER_LOCAL && needs_barred(service, timer->was_found))))
                 run_pause(timer);
         timer->was_found = false;
         /* Mark the start as not done, so that this fleetd or the next starts the timer again. */
@@ -423,12 +432,19 @@ static bool timer_update(AgentUnit *unit) {
         return true;
 }
 
+/* Is it Exclusive, and yet to come back? Until then, a start that pulls it in would fail. */
+static bool is_pending(const AgentUnit *unit) {
+        return is_barred(unit) ||
+               (agent_assignment(unit) && unit->assignment.exclusive_s > 0 && !unit->why &&
+                (!agent_unit_is_done(unit) || !agent_exclusive_is_ready(unit)));
+}
+
 static bool service_is_back(const AgentTimer *timer) {
         const AgentUnit *service = service_of(timer);
 
         return !service || (service->bar == AGENT_BAR_NONE && agent_exclusive_is_ready(service) &&
                             (!agent_assignment(service) || service->done_generation > 0) &&
-                            !agent_needs_pending(service));
+                            !agent_find_needed(service, is_pending));
 }
 
 /* Prepares the stamp for a start. Returns false if the start must wait. */

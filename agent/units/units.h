@@ -8,8 +8,18 @@
 
 /* dependencies.c */
 
-/* `other` is about to be stopped. If it will start again, note the units that systemd stops with it. */
-void agent_needs_stop(const AgentUnit *other);
+/* List the unit, and then the units of fleet that it needs, directly or not. Without memory, some are
+ * missing. */
+void agent_list_needed(const AgentUnit *unit, StrList *ret_names);
+
+/* Is `other` among the needed ones? */
+bool agent_needs(const AgentUnit *unit, const AgentUnit *other);
+
+/* Returns the first needed one that `counts` accepts, or NULL. */
+AgentUnit *agent_find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other));
+
+/* Take note of the state that an earlier run of the daemon has reported for the unit. */
+void agent_needs_adopt(AgentUnit *unit, const StateRecord *state);
 
 /* Call `visit` once for each unit that is up, and that systemd would stop with `other`, directly or
  * indirectly. Returns whether any call has returned true. */
@@ -67,6 +77,9 @@ bool agent_exclusive_is_ready(const AgentUnit *unit);
  * guard, or by an earlier fleetd that then unloaded it? */
 bool agent_exclusive_has_lapsed(const AgentUnit *unit);
 
+/* The same, unless a user has asked for its stop since. */
+bool agent_has_lapsed(const AgentUnit *unit);
+
 /* The lease was lost: stop the Exclusive units here at once. */
 void agent_exclusive_lost(Agent *agent);
 
@@ -87,7 +100,7 @@ bool agent_job_is_under_way(const AgentUnit *unit);
 
 /* request-note.c */
 
-enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };
+enum { NOTE_LINK_BYTES = 320 /* the target of a link, with its NUL */ };
 
 /* Read or replace the symbolic link <prefix><unit> in AgentOptions.requests_path. Reading returns
  * whether it exists. A NULL target removes it. */
@@ -147,21 +160,6 @@ void agent_socket_resume(const AgentUnit *service);
 
 /* The service of this socket, or NULL if fleet has none here or is out of memory. */
 AgentUnit *agent_socket_service(const AgentUnit *unit);
-
-/* stop-note.c */
-
-/* Returns a unit that this one needs, directly or not, and that `counts` accepts; or NULL. */
-AgentUnit *agent_find_needed(const AgentUnit *unit, bool (*counts)(const AgentUnit *other));
-
-/* Does the unit need an Exclusive one, directly or not, that may not run here now? With `is_adopted`,
- * one counts too that was stopped before this fleetd began. */
-bool agent_needs_barred(const AgentUnit *unit, bool is_adopted);
-
-/* Does it need an Exclusive one that has yet to come back? */
-bool agent_needs_pending(const AgentUnit *unit);
-
-/* Take note of the state that an earlier run of the daemon has reported for the unit. */
-void agent_stop_note_adopt(AgentUnit *unit, const StateRecord *state);
 
 /* templates.c */
 

@@ -150,6 +150,11 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state,
                 *ret_why = state->is_stale ? why_stale : state->waits;
                 return *ret_why ? WAIT_HELD_UP : WAIT_PENDING;
         }
+        /* A unit that was taken down for another one is judged when its next start has a result. */
+        if (due_is_pending(state->due.state) && !state->is_stale && !state->is_provisional) {
+                *ret_why = state->due.state == DUE_REQUEST ? due_to_text(DUE_REQUEST) : NULL;
+                return *ret_why ? WAIT_HELD_UP : WAIT_PENDING;
+        }
         if (state->why) {
                 *ret_why = state->why;
                 return WAIT_FAILED;

@@ -55,7 +55,6 @@ struct HostRequest {
          * host by Conflicts=, also indirectly, this is called before their stops are reported. It must
          * not cancel the request. */
         void (*on_conflict)(HostRequest *request, const StrList *stopped);
-        bool reports_stop; /* likewise: call that for the units that a plain stop takes along, too */
         /* Likewise: queue it after this turn's other starts, so that it wins any conflict. */
         bool goes_last;
         Host *host;              /* borrowed; NULL while idle */
@@ -292,6 +291,7 @@ void host_release(Host *host, const char *name, HostRelease how);
 typedef struct HostConflict {
         int status;      /* 0 or a negative errno */
         const char *run; /* borrowed: the unit that would be stopped, or NULL */
+        bool is_run;     /* that is a run; otherwise it was found by `finds_service` */
         bool has_runs;   /* some run may be in progress on the machine */
 } HostConflict;
 
@@ -302,9 +302,10 @@ struct HostConflictQuery {
         const UnitFile *file; /* the content that it gets before that start, or NULL */
         /* It must not cancel another query. */
         void (*done)(HostConflictQuery *query, const HostConflict *answer);
-        bool finds_service; /* look for a service or a unit of the host that is up, and is no run */
+        bool finds_service; /* also look for any service or unit of the host that is up */
         ListNode node;      /* in a list of the backend, while the query is pending */
         char *run;          /* owned by the backend */
+        bool is_run;        /* set by the backend */
 };
 
 /* Ask which run a start or restart of the unit would end now, because of Conflicts=. A run is that of a

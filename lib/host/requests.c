@@ -199,7 +199,6 @@ static int host_submit(Host *host, HostRequest *request, HostVerb verb, const ch
         op->queue = queue;
         *request = (HostRequest){ .done = done,
                                   .on_conflict = request->on_conflict,
-                                  .reports_stop = request->reports_stop,
                                   .goes_last = request->goes_last,
                                   .host = host,
                                   .op = op,

@@ -1,6 +1,5 @@
 model = static_library('model', [
     'cluster-ttl.c',
-    'due.c',
     'dump.c',
     'facts.c',
     'health.c',
@@ -16,6 +15,7 @@ model = static_library('model', [
     'entity/stays.c',
     'usage.c',
     'entity/access.c',
+    'entity/due.c',
     'entity/endpoint.c',
     'entity/entity.c',
     'entity/event.c',

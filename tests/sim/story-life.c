@@ -57,6 +57,8 @@ bool story_ends_along(const Story *story, StoryUnit *unit, size_t machine) {
 
 void story_life_begin(Story *story) {
         story->life.is_on = true;
+        for (size_t i = 0; i < story->options.n_machines; i++)
+                sim_keep_requests(&story->sim, i);
         if (story->options.n_units >= FIRST + SPECIALS)
                 set_kinds(story);
         story_journals_begin(story);

@@ -14,7 +14,7 @@
  *   JOBS --no oneshot has one--> TIMERS --none is running--> no conflicts
  *     \---------------------------\--> UNITS, for one query after the other
  *
- * A query with `finds_service` looks for a service in place of a run, so its round begins at UNITS. */
+ * A query with `finds_service` looks for a service, too, so its round begins at UNITS. */
 
 #include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/state.h"
@@ -75,7 +75,8 @@ static void end_round(HostSystemd *host, int status) {
                 HostConflictQuery *query = container_of(node, HostConflictQuery, node);
                 _cleanup_(freep) char *run = TAKE(query->run);
 
-                query->done(query, &(HostConflict){ status, status < 0 ? NULL : run, has_runs });
+                query->done(query, &(HostConflict){ status, status < 0 ? NULL : run, query->is_run,
+                                                    has_runs });
         }
         loop_defer(host->base.loop, &host->flush);
 }
@@ -211,9 +212,9 @@ static void end_query(SystemdConflicts *conflicts) {
 }
 
 static bool is_sought(const HostSystemd *host, const char *name, sd_bus_message *properties) {
-        if (!host->conflicts->current->finds_service)
-                return is_run(properties);
-        return !is_run(properties) && !is_down(properties) &&
+        if (is_run(properties))
+                return true;
+        return host->conflicts->current->finds_service && !is_down(properties) &&
                (streq_optional(strrchr(name, '.'), ".service") ||
                 host_entry_find(&host->base, name));
 }
@@ -240,8 +241,9 @@ static int take_unit(HostSystemd *host, sd_bus_message *properties) {
         if (conflicts->effect == EFFECT_RESTART)
                 return add_for_start(conflicts, properties) ?: add_dependents(reached, properties);
         if (!is_sought(host, name, properties))
-                return is_run(properties) ? 0 : add_dependents(reached, properties);
+                return add_dependents(reached, properties);
 
+        conflicts->current->is_run = is_run(properties);
         conflicts->current->run = strdup(name);
         if (!conflicts->current->run)
                 return -ENOMEM;

@@ -236,12 +236,8 @@ static HostVerb job_verb(const SystemdOp *op) {
 }
 
 static bool lists_transaction(SystemdOp *op) {
-        const HostRequest *request = op->base.request;
-
-        if (!request->on_conflict || systemd_of_op(op)->lacks_enqueue)
-                return false;
-        return job_verb(op) == HOST_VERB_STOP ? request->reports_stop
-                                              : job_verb(op) != HOST_VERB_RELOAD;
+        return op->base.request->on_conflict && !systemd_of_op(op)->lacks_enqueue &&
+               job_verb(op) != HOST_VERB_STOP && job_verb(op) != HOST_VERB_RELOAD;
 }
 
 static int compose_job(SystemdOp *op, sd_bus_message **ret_call) {

@@ -122,7 +122,7 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
         return relations->needs || relations->after || relations->before;
 }
 
-/* Why a unit is down, as far as its machine has seen (agent/units/stop-cause.c). */
+/* Why a unit is down, for clients of 2.4.0; a later machine derives it from DueRecord. */
 typedef enum StopCause {
         STOP_CAUSE_UNKNOWN,
         STOP_CAUSE_NEED,     /* a unit of fleet that it needs has taken it down */

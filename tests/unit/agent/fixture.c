@@ -52,3 +52,11 @@ void expect_state(Sim *sim, const char *unit, const char *text) {
         ck_assert_msg(strstr(sim_state(sim, 0, unit), text), "%s: no %s in %s", unit, text,
                       sim_state(sim, 0, unit));
 }
+
+void set_up_lasting(Sim *sim) {
+        set_up(sim);
+        sim_stop(sim, 0);
+        sim_keep_requests(sim, 0);
+        sim_start(sim, 0);
+        rig_run_ms(&sim->rig, STEP_MS);
+}

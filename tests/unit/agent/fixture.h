@@ -11,6 +11,9 @@ enum { STEP_MS = 1000 }; /* enough for a few steps and a report */
 /* Set up a machine that is a member of the cluster. */
 void set_up(Sim *sim);
 
+/* The same, with a folder for the notes that one fleetd leaves to the next. */
+void set_up_lasting(Sim *sim);
+
 /* Write a row of its schedule, and give it time to act. */
 void set_row(Sim *sim, const char *unit, const char *text, JobState desired, uint64_t generation);
 

@@ -228,7 +228,7 @@ START_TEST(test_returns_after_a_crash) {
         for (size_t i = 0; i < ELEMENTSOF(delays_ms); i++) {
                 Sim sim;
 
-                set_up(&sim);
+                set_up_lasting(&sim);
                 set_row(&sim, "app.service", "[X-Fake]\nStopDelayMs=100\n", JOB_STATE_LAUNCHED, 1);
                 set_row(&sim, "sidekick.service", sidekick, JOB_STATE_LAUNCHED, 1);
                 sim_set_row(&sim, 0, "app.service", "[X-Fake]\nStartDelayMs=200\n",
@@ -406,7 +406,7 @@ START_TEST(test_return_waits_for_the_lock) {
         sim_wait_state(&sim, 0, "app.service", NULL, 2 * SIM_TTL_S * STEP_MS);
         rig_set(&sim.rig, "hold/app.service", "damaged");
         sim_start(&sim, 0);
-        sim_wait_state(&sim, 0, "part.service", "a unit that it needs", 30 * STEP_MS);
+        sim_wait_state(&sim, 0, "part.service", "\"due\":\"request\"", 30 * STEP_MS);
         rig_remove(&sim.rig, "hold/app.service");
         sim_wait_copies(&sim, "sidekick.service", 1, 30 * STEP_MS);
         sim_wait_copies(&sim, "part.service", 1, STEP_MS);
