@@ -7,6 +7,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
 #include "lib/unit/unit-name.h"
 
 const char instances_option[] = "Instances";
@@ -52,9 +53,9 @@ size_t instances_number(const char *template, const char *name) {
 }
 
 static int add_count(const char *template, const char *count, StrList *ret_names, Diag *diag) {
-        unsigned long n = strtoul(count, NULL, 10);
+        uint64_t n;
 
-        if (n > INSTANCES_MAX)
+        if (number_parse_within(count, 0, INSTANCES_MAX, &n) < 0)
                 return diag_set(
                         diag, -EINVAL,
                         "%s=: the maximum is %d. For one instance of that name, add a link to the template",

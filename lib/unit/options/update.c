@@ -6,6 +6,7 @@
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/number.h"
 #include "lib/base/timespan.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/domain.h"
@@ -104,12 +105,11 @@ size_t update_count_parallel(size_t n_parallel, size_t n_copies) {
 
 static int read_parallel(const UnitFile *file, UpdateOptions *options, Diag *diag) {
         const char *value = unit_file_get_last(file, "X-Fleet", "UpdateParallel");
-        unsigned long n;
+        uint64_t n;
 
         if (!value)
                 return 0;
-        n = value[strspn(value, "0123456789")] == '\0' ? strtoul(value, NULL, 10) : 0;
-        if (n == 0 || n > PARALLEL_MAX)
+        if (number_parse_within(value, 1, PARALLEL_MAX, &n) < 0)
                 return diag_set(diag, -EINVAL, "UpdateParallel= must be a number from 1 to %d",
                                 PARALLEL_MAX);
         options->n_parallel = (uint32_t)n;

@@ -6,6 +6,7 @@
 
 #include "lib/base/config-text.h"
 #include "lib/base/env.h"
+#include "lib/base/number.h"
 #include "lib/base/text.h"
 #include "lib/pki/key.h"
 #include "programs/admin/pki/machine.h"
@@ -49,15 +50,13 @@ static int settings_check(const AuthoritySettings *settings, Diag *diag) {
 
 static int on_setting(ConfigAssignment *assignment, void *userdata, Diag *diag) {
         AuthoritySettings *settings = userdata;
-        char *end;
-
         if (streq(assignment->key, "host"))
                 return strlist_add_once(&settings->hosts, assignment->value);
         for (PkiKind kind = 0; kind < _PKI_KIND_MAX; kind++) {
                 if (!streq(assignment->key, lifetime_keys[kind]))
                         continue;
-                settings->lifetime_s[kind] = strtoull(assignment->value, &end, 10);
-                if (*end)
+                if (number_parse_within(assignment->value, 0, UINT64_MAX,
+                                        &settings->lifetime_s[kind]) < 0)
                         return diag_set(diag, -EINVAL, "%s must be a number of seconds",
                                         assignment->key);
         }
