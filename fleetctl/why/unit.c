@@ -113,6 +113,10 @@ static void add_reported(Story *story) {
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));
         if (verdict->why && verdict->kind != STATE_WAITING)
                 lines_add(lines, "Cause", "%s", verdict->why);
+        if (state->due.state != DUE_NONE)
+                lines_add(lines, "Due", "for %s%s: %s", state->due.cause ?: "another unit",
+                          lines_since(lines, (uint64_t)state->due.since_s * 1000),
+                          due_to_text(state->due.state));
         if (state->data_warning && *state->data_warning)
                 lines_add(lines, "Warning", "%s", state->data_warning);
         if (state->is_stale)
@@ -435,6 +439,10 @@ static void advise_reported(Story *story) {
 
         if (story->activated && unit_result_is_failure(story->activated->facts.result))
                 lines_add(lines, "Try", "fleetctl why %s", evidence->activated);
+        if (story->state->due.cause && story->state->due.state != DUE_FAILED)
+                lines_add(lines, "Try", "fleetctl why %s", story->state->due.cause);
+        if (story->state->due.state != DUE_NONE)
+                lines_add(lines, "Try", "fleetctl stop %s, to keep it down", story->name);
         if (kind == STATE_WAITING)
                 advise_waiting(story);
         else if (kind == STATE_STOPPED)

@@ -2,8 +2,11 @@
 
 /* list-units: a row for each unit on each machine, with the state that systemd reports there. */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 
 static void append_hash(Cell *cell, const void *row) {
         listing_append_hash(cell, ((const UnitState *)row)->hash);
@@ -27,12 +30,26 @@ static const Column columns[] = {
         { "why", COLUMN_TEXT(UnitState, why) },
 };
 
+static int explain_due(Client *, Page *page, Diag *) {
+        FOREACH_IN_ARRAY (UnitState, state, page->states, page->n_states) {
+                const char *why = state->why;
+
+                if (state->due.state == DUE_NONE)
+                        continue;
+                state->why = xformat("it is due for %s: %s%s%s", state->due.cause ?: "another unit",
+                                     due_to_text(state->due.state), why ? "; " : "", why ?: "");
+                free_text(why);
+        }
+        return 0;
+}
+
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_STATES,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = filter_init_units,
+                .explain = explain_due,
                 .has_local = true,
         };
 

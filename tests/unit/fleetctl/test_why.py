@@ -135,6 +135,12 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.state("a.service", M1, "inactive", "dead", why="waits for db.service, which has failed", waitCause="other")
         self.says("a", "a.service: waiting on m1", "Waits: for db.service, which has failed", "Try: fleetctl why db.service", "can still run it")
 
+    def test_why_a_unit_is_due(self):
+        self.place("a.service", M1, PLAIN)
+        self.state("a.service", M1, "inactive", "dead", due="need", dueFor="db.service", hadPassed=True)
+        self.says("a", "Due: for db.service: it waits for a unit that it needs", "Try: fleetctl why db.service", "Try: fleetctl stop a.service")
+        self.assertIn("it is due for db.service: it waits", self.run_raw("list-units", "--fields=why", "a.service").stdout)
+
     def test_why_of_a_timer_and_its_job(self):
         self.place("b.timer", M1, "[Timer]\nOnCalendar=daily\n")
         self.cluster.add("b.service", "[Service]\nType=oneshot\nExecStart=/bin/false\n", "loaded")
