@@ -27,6 +27,7 @@ api = static_library('api', [
     'doctor/memory.c',
     'network/change.c', 'network/show.c',
     'doctor/monitor.c', 'doctor/moves.c', 'doctor/services.c',
+    'doctor/network.c',
     'doctor/store.c',
     'doctor/updates.c',
     'doctor/view.c',

@@ -457,7 +457,7 @@ static void check_by_leader(Findings *findings, const DoctorView *view) {
         findings_add(findings, NULL, NULL, "fleetctl doctor without --quick checks these, too");
         findings_end(
                 findings,
-                "whether units run and daemons answer; clocks, access, backups, records, ports");
+                "whether units run and daemons answer; clocks, access, the network, backups, records, ports");
 }
 
 int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome) {
@@ -505,6 +505,7 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         check_clocks(&findings, view);
         check_versions(&findings, view);
         check_access(&findings, view);
+        check_network(&findings, view);
         check_backups(&findings, view);
         check_data_backups(&findings, view);
         check_units(&findings, view, units);

@@ -44,6 +44,12 @@ typedef struct Label {
 } Label;
 Label findings_label(const char *hostname, const char *address);
 
+/* The names of machines, with commas. Beyond DOCTOR_NAMES_MAX they are counted. */
+typedef struct NameList {
+        char text[1024];
+} NameList;
+NameList findings_list(const DoctorMachine *const *machines, size_t n_machines);
+
 /* Give each machine of the view its name. Returns 0 or -ENOMEM. */
 [[nodiscard]] int findings_name_machines(DoctorView *view);
 
@@ -58,6 +64,9 @@ const char *check_remedy_unmoved(const DoctorView *view);
 
 /* access.c: access.conf, certificates, and an open store. Adds no check if none of these exists. */
 void check_access(Findings *findings, const DoctorView *view);
+
+/* network.c: the tunnels between the machines. Adds no check while the network is off. */
+void check_network(Findings *findings, const DoctorView *view);
 
 /* backups.c: the store's backups. Adds no check if there is nothing to tell apart or to find. */
 void check_backups(Findings *findings, const DoctorView *view);

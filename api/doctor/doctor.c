@@ -3,8 +3,8 @@
 /* GET doctor: checks the whole cluster (docs/reference/api.md).
  *
  *   ask the store for its status --> ask the daemons (checkup/ask) --> read all records, at one
- *   revision, page by page --> wait until every machine has answered, or the time is up --> ask the
- *   members of a replicated store --> check
+ *   revision, page by page --> wait until every machine has answered, or the time is up --> wait
+ *   likewise for the survey of the network --> ask the members of a replicated store --> check
  *
  * In a large cluster the daemons spread their answers over time, and the doctor pauses after each
  * read to spare the store. A quick run reads only the kinds of records of which there are few, and
@@ -93,6 +93,7 @@ static void doctor_done(ApiCall *call) {
 
 static int doctor_read(ApiCall *call);
 static int doctor_poll_answers(ApiCall *call);
+static int doctor_poll_tunnels(ApiCall *call);
 static int doctor_ask(DoctorCall *doctor);
 
 static uint64_t wall_ms(const DoctorCall *doctor) {
@@ -118,6 +119,8 @@ static void on_tick(LoopTimer *timer) {
         if (doctor->i_kind < _RECORD_KIND_MAX)
                 (void)snprintf(text, sizeof(text), "%zu records read, now at %s", doctor->n_read,
                                record_format(doctor_view_kind(doctor->i_kind))->word);
+        else if (doctor->next == doctor_poll_tunnels)
+                (void)snprintf(text, sizeof(text), "the machines test their tunnels");
         else
                 (void)snprintf(text, sizeof(text), "%zu machines have yet to answer",
                                doctor_view_count_silent(&doctor->view));
@@ -202,6 +205,29 @@ static int doctor_rest(DoctorCall *doctor, uint64_t least_us, ApiStep next) {
         return 0;
 }
 
+/* The survey of the network, which takes longer than the answers if a tunnel is broken */
+
+static int on_tunnels(ApiCall *call) {
+        DoctorCall *doctor = doctor_of(call);
+
+        if (!doctor_view_awaits_survey(&doctor->view) ||
+            loop_now_us(api_call_loop(call)) >= doctor->until_us + DOCTOR_SURVEY_US)
+                return doctor_finish(call);
+        return doctor_rest(doctor, DOCTOR_POLL_US, doctor_poll_tunnels);
+}
+
+static int take_tunnel(ApiCall *call, const Record *record) {
+        return doctor_apply_tunnel(&doctor_of(call)->view, record);
+}
+
+static int doctor_poll_tunnels(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_TUNNEL, .limit = STORE_PAGE_KEYS };
+
+        if (!doctor_view_awaits_survey(&doctor_of(call)->view))
+                return doctor_finish(call);
+        return api_call_scan(call, (ApiScan){ range, take_tunnel, on_tunnels });
+}
+
 /* The daemons' answers */
 
 static int on_answers(ApiCall *call, const RegistryPage *page) {
@@ -217,7 +243,7 @@ static int on_answers(ApiCall *call, const RegistryPage *page) {
                 doctor->until_us = MAX(doctor->until_us,
                                        now_us + view->machines.n_nodes * ANSWER_US);
         if (doctor_view_count_silent(view) == 0 || view->asked == 0 || now_us >= doctor->until_us)
-                return doctor_finish(call);
+                return doctor_poll_tunnels(call);
         return doctor_rest(doctor, DOCTOR_POLL_US + view->spread_us / 16, doctor_poll_answers);
 }
 

@@ -31,6 +31,8 @@ enum {
 constexpr uint64_t DOCTOR_SKEW_US = 1000 * US_PER_MS;
 /* How long to wait for the daemons' answers. */
 constexpr uint64_t DOCTOR_TIMEOUT_US = 2000 * US_PER_MS;
+constexpr uint64_t DOCTOR_SURVEY_US = 5 *
+                                      US_PER_S; /* fleet-net may end one survey, and take another */
 constexpr uint64_t DOCTOR_POLL_US = 100 * US_PER_MS; /* how often to poll for them */
 
 /* A daemon's answer. */
@@ -53,6 +55,8 @@ struct DoctorMachine {
         size_t n_singles;     /* its assignments of units whose placement names it (not global) */
         size_t n_misfits;     /* how many of n_singles stay although they do not fit here */
         size_t n_answers;     /* answers with its ID from daemons that are in the cluster */
+        TunnelRecord tunnel;  /* owned: the latest report of its fleet-net; or zeroed */
+        bool is_peer;         /* the others know its key for the network */
         bool is_present;      /* it has a record */
         bool is_bad;          /* ...which does not parse */
         bool is_drained;
@@ -159,6 +163,7 @@ typedef struct DoctorView {
         TransferList moves;   /* the moves of data that have ended with a `why` */
         DataList diverged;    /* those that list a diverged copy */
         DataList moved;       /* the records of their data */
+        NetworkPlan plan;     /* owned: only the network and its peers */
         HashMap answers;
         const DoctorMachine *first_machine; /* head of the sorted list; set by doctor_check() */
         const DoctorAnswer *first_answer;   /* likewise */
@@ -248,6 +253,14 @@ bool doctor_kind_is_quick(RecordKind kind);
 
 /* How many of the machines that were asked have not answered. */
 size_t doctor_view_count_silent(const DoctorView *view);
+
+/* network.c: store a record of that kind. A tunnel/ replaces an earlier one. Return 0 or -ENOMEM. */
+[[nodiscard]] int doctor_apply_network(DoctorView *view, const Record *record);
+[[nodiscard]] int doctor_apply_peer(DoctorView *view, const Record *record);
+[[nodiscard]] int doctor_apply_tunnel(DoctorView *view, const Record *record);
+
+/* network.c: has a daemon answered whose fleet-net has yet to report on its tunnels? */
+bool doctor_view_awaits_survey(const DoctorView *view);
 
 /* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error.
  * Returns 0 or -ENOMEM. */

@@ -165,3 +165,16 @@ Label findings_label(const char *hostname, const char *address) {
                        address ? " (" : "", address ?: "", address ? ")" : "");
         return label;
 }
+
+NameList findings_list(const DoctorMachine *const *machines, size_t n_machines) {
+        NameList list = { "" };
+        size_t n = 0;
+
+        for (size_t i = 0; i < n_machines && i < DOCTOR_NAMES_MAX && n < sizeof(list.text); i++)
+                n += (size_t)snprintf(list.text + n, sizeof(list.text) - n, "%s%s",
+                                      i > 0 ? ", " : "", machines[i]->name.text);
+        if (n_machines > DOCTOR_NAMES_MAX && n < sizeof(list.text))
+                (void)snprintf(list.text + n, sizeof(list.text) - n, " and %zu more",
+                               n_machines - DOCTOR_NAMES_MAX);
+        return list;
+}

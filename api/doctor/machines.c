@@ -207,25 +207,18 @@ static void report_address(Findings *findings, const DoctorMachine *const *machi
         static const char remedy[] =
                 "set public_ip in /etc/fleet/fleet.conf of each to an address that the others reach, then run 'systemctl reload fleet' there";
         const char *address = address_of(machines[0]);
-        char names[1024] = "";
-        size_t n = 0;
+        const NameList names = findings_list(machines, n_machines);
 
-        for (size_t i = 0; i < n_machines && i < DOCTOR_NAMES_MAX && n < sizeof(names); i++)
-                n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", i > 0 ? ", " : "",
-                                      machines[i]->name.text);
-        if (n_machines > DOCTOR_NAMES_MAX && n < sizeof(names))
-                (void)snprintf(names + n, sizeof(names) - n, " and %zu more",
-                               n_machines - DOCTOR_NAMES_MAX);
         if (*address)
                 findings_add(
                         findings, address, remedy,
                         "%zu machines have this address, so that fleetctl ssh, status and journal cannot tell them apart: %s",
-                        n_machines, names);
+                        n_machines, names.text);
         else
                 findings_add(
                         findings, NULL, remedy,
                         "no address is known of %s: fleetctl ssh, status and journal do not get there",
-                        names);
+                        names.text);
 }
 
 static void check_addresses(Findings *findings, const DoctorView *view) {

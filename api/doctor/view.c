@@ -46,8 +46,10 @@ void doctor_view_done(DoctorView *view) {
         }
         FOREACH_IN_MAP (DoctorAnswer, answer, &view->answers, node)
                 report_record_done(&answer->report);
-        FOREACH_IN_MAP (DoctorMachine, machine, &view->machines, node)
+        FOREACH_IN_MAP (DoctorMachine, machine, &view->machines, node) {
                 machine_record_done(&machine->record);
+                tunnel_record_done(&machine->tunnel);
+        }
         FOREACH_IN_MAP (DoctorUnit, unit, &view->units, node) {
                 unit_record_done(&unit->record);
                 placement_record_done(&unit->placement);
@@ -76,6 +78,7 @@ void doctor_view_done(DoctorView *view) {
         transfer_list_done(&view->moves);
         data_list_done(&view->diverged);
         data_list_done(&view->moved);
+        network_plan_done(&view->plan);
         strlist_done(&view->expiring);
         strlist_done(&view->revoked);
         strlist_done(&view->admitted);
@@ -557,7 +560,8 @@ static const struct {
         { RECORD_AWAITED, apply_awaited },     { RECORD_RELEASES, apply_releases },
         { RECORD_VERSIONS, apply_versions },   { RECORD_KEY, apply_key },
         { RECORD_UPDATE, apply_update },       { RECORD_TRANSFER, apply_transfer },
-        { RECORD_DATA, apply_data },
+        { RECORD_DATA, apply_data },           { RECORD_NETWORK, doctor_apply_network },
+        { RECORD_PEER, doctor_apply_peer },    { RECORD_TUNNEL, doctor_apply_tunnel },
 };
 
 /* The index of a kind in `readers`, or ELEMENTSOF(readers) if it is not there. */

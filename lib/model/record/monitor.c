@@ -10,7 +10,7 @@ static const FieldWord kinds[_FINDING_KIND_MAX] = {
         [FINDING_SERVICE] = "service",   [FINDING_UPDATE] = "update",
         [FINDING_BACKUP] = "backup",     [FINDING_CERTIFICATE] = "certificate",
         [FINDING_ENTRY] = "entry",       [FINDING_MORE] = "more",
-        [FINDING_TOGETHER] = "together",
+        [FINDING_TOGETHER] = "together", [FINDING_NETWORK] = "network",
 };
 const FieldWords finding_kind_words = { kinds, _FINDING_KIND_MAX };
 

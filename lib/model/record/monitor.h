@@ -18,6 +18,7 @@ typedef enum FindingKind {
         FINDING_BACKUP,
         FINDING_CERTIFICATE,
         FINDING_ENTRY,
+        FINDING_NETWORK,
         FINDING_MORE,     /* a check has more findings than it lists */
         FINDING_TOGETHER, /* the two monitors share a machine, although there is another */
         _FINDING_KIND_MAX,
