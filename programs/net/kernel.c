@@ -212,6 +212,23 @@ bool kernel_has_table(uint8_t family, const char *name) {
         return ask(NETLINK_NETFILTER, &request.head, NULL, NULL) == 0;
 }
 
+static int take_generation(struct nlmsghdr *message, void *userdata) {
+        get_attribute(message, sizeof(struct nfgenmsg), NFTA_GEN_ID, userdata, sizeof(uint32_t));
+        return 0;
+}
+
+uint32_t kernel_tables_generation(void) {
+        const struct {
+                struct nlmsghdr head;
+                struct nfgenmsg body;
+        } request = { { sizeof(request), NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETGEN,
+                        NLM_F_REQUEST | NLM_F_ACK } };
+        uint32_t generation = 0;
+
+        (void)ask(NETLINK_NETFILTER, &request.head, take_generation, &generation);
+        return ntohl(generation);
+}
+
 /* The first attribute of each of these messages names the table. */
 static bool is_deletion(const struct nlmsghdr *message) {
         const int type = NFNL_MSG_TYPE(message->nlmsg_type);

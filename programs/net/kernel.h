@@ -24,6 +24,9 @@
 /* Does nftables have this table? `family` is one of NFPROTO_*. */
 bool kernel_has_table(uint8_t family, const char *name);
 
+/* A number that changes with each change of nftables, also by iptables-nft; 0 if it is not known. */
+uint32_t kernel_tables_generation(void);
+
 /* Open a non-blocking socket that is readable after a change of links, addresses, routes or rules; or
  * of nftables. Returns it, or an error. */
 [[nodiscard]] int kernel_watch_routes(void);

@@ -8,6 +8,7 @@
 #include "programs/net/pass.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -16,12 +17,14 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/state.h"
 #include "programs/net/apply.h"
+#include "programs/net/firewall.h"
 #include "programs/net/kernel.h"
 #include "programs/net/probe.h"
 #include "programs/net/run.h"
 #include "programs/net/tunnel.h"
 
 static const char applied_path[] = NETWORK_DIRECTORY "/applied";
+static const char firewall_path[] = NETWORK_DIRECTORY "/firewall"; /* the rules that have passed */
 static const char survey_path[] = NETWORK_DIRECTORY "/" PASS_SURVEY_NAME;
 
 typedef struct Pass {
@@ -183,6 +186,22 @@ static void apply(Pass *pass) {
         (void)note(pass, save_applied(setup), &diag);
 }
 
+/* A monitor asks for a survey three times a minute, and other programs log each new device. So rules
+ * that have passed are not tried again. */
+static int check_firewall(const Pass *pass, Diag *diag) {
+        char generation[16];
+        int r;
+
+        if (pass->scope != NET_ALL || !pass->facts.has_tunnel)
+                return 0;
+        (void)snprintf(generation, sizeof(generation), "%u", kernel_tables_generation());
+        if (!(pass->flags & PASS_FIRST) && file_has_text(firewall_path, generation))
+                return 0;
+        (void)unlink(firewall_path);
+        r = firewall_check(diag);
+        return r ?: file_write(firewall_path, generation, strlen(generation), 0644);
+}
+
 /* ---- surveys */
 
 static bool has_peers(const NetworkPlan *plan) {
@@ -267,6 +286,7 @@ static PassOutcome bring_up(Pass *pass) {
         consider_survey(pass);
         prepare(pass);
         apply(pass);
+        (void)note(pass, check_firewall(pass, &diag), &diag);
         begin_survey(pass);
         if (network->stage == NETWORK_TRIAL)
                 (void)note(pass, kernel_list_routes(&routes), &diag);
@@ -290,6 +310,7 @@ int net_take_down(Diag *diag) {
         _cleanup_(fd_closep) const int lock = lock_survey(LOCK_EX);
 
         (void)unlink(applied_path);
+        (void)unlink(firewall_path);
         (void)unlink(survey_path);
         return net_apply_nothing(diag) ?: state_remove(STATE_NETWORK, diag);
 }

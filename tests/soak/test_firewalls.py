@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian 13's firewalld and ufw with the files that fleet installs, and what `join` and `doctor` say about closed ports.
+"""Debian 13's firewalld and ufw with the files that fleet installs, and what `join`, `doctor` and `network on` say about closed ports.
 Run: tests/functional/run --tests tests/soak test_firewalls"""
 
 import os
+import re
 import subprocess
 import unittest
 from unittest import mock
@@ -58,6 +59,41 @@ class Firewalls(unittest.TestCase):
         for machine in m1, m2, m3:
             wait_for(lambda machine=machine: machine.fleetctl("doctor").ok(), 30)
             sh(m3, f"bash -c ': </dev/tcp/{machine.address}/4443'")
+
+    def test_the_network_cuts_no_traffic_that_a_firewall_has_admitted(self):
+        m1, m2, m3 = machines = self.cluster.machines
+        self.cluster.lab.call("wireguard").ok()
+        address, token = join_arguments(fleetd(m3, "init").ok())
+        for machine in m1, m2:
+            fleetd(machine, "join", address, token).ok()
+        for machine in machines:
+            sh(machine, "echo here >/srv/index.html; busybox httpd -p 8080 -h /srv")
+        # As if firewalld had read its files before fleet was installed. Both open the port for eth0 only.
+        sh(m1, """sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf
+            mkdir /root/new; cd /usr/lib/firewalld; mv zones/fleet.xml policies/fleet-network.xml /root/new
+            firewall-offline-cmd --zone=work --add-interface=eth0; firewall-offline-cmd --zone=work --add-port=8080/tcp
+            systemctl start firewalld; firewall-cmd --state
+            mv /root/new/fleet.xml zones; mv /root/new/fleet-network.xml policies""")
+        sh(m2, "ufw logging off; ufw allow in on eth0 to any port 8080; ufw --force enable")
+
+        def assert_flows():
+            for machine in machines:
+                self.assertEqual(sh(machine, "curl -sSm 10 " + " ".join(f"{other.address}:8080" for other in machines)), "here\n" * 3)
+
+        assert_flows()
+        refused = m3.fleetctl("network", "on")
+        self.assertEqual(refused.rc, 1, refused)
+        assert_flows()
+        for machine, firewall in (m1, "firewalld"), (m2, "ufw"):
+            sh(machine, re.search(rf"{machine.name}: its firewall blocks input and forwarding.* With {firewall}, run '(.*?)'", refused.err)[1])
+        m3.fleetctl("network", "on").ok()
+        assert_flows()
+
+        sh(m1, "firewall-cmd --reload; firewall-cmd --complete-reload; systemctl restart firewalld; firewall-cmd --state")
+        sh(m2, "ufw reload")
+        assert_flows()
+        wait_for(lambda: m3.fleetctl("doctor").ok(), 30)
+        self.assertNotIn("flushed", m3.fleetctl("doctor").out)
 
     def test_a_closed_port_is_named(self):
         m1, m2, m3 = self.cluster.machines
