@@ -47,6 +47,8 @@ Suggests:       python3-acme >= 2.1
 Suggests:       restic
 Suggests:       rsync
 Suggests:       podman >= 4.4
+Suggests:       nftables
+Suggests:       wireguard-tools
 
 %description
 You submit ordinary unit files, and fleet picks a machine for each and has
@@ -108,11 +110,15 @@ if [ $1 -eq 0 ] && [ -e %{_sharedstatedir}/fleet/pki/etcd.env ]; then
         "'fleetctl remove' for it." >&2
 fi
 %systemd_preun %{enabled_units} fleet-authority.service fleet-members.service
+%systemd_preun fleet-net.service
+if [ $1 -eq 0 ] && [ -e %{_sharedstatedir}/fleet/network ]; then
+    %{_prefix}/lib/fleet/fleet-net down || :
+fi
 
 # An upgrade touches no unit. fleet-guard.service keeps running, because Exclusive units would stop with it. So does
 # fleet-etcd.service: an upgrade of several members at once would cost the quorum.
 %postun
-%systemd_postun_with_restart fleet-dns.service fleet-authority.service fleet-health.service fleet-members.service fleet-names.service fleet.service
+%systemd_postun_with_restart fleet-dns.service fleet-authority.service fleet-health.service fleet-members.service fleet-names.service fleet-net.service fleet.service
 
 %pre selinux
 %selinux_relabel_pre -s %{selinuxtype}
@@ -138,10 +144,13 @@ fi
 %{_libdir}/fleet/
 %endif
 %{_datadir}/fleet/
+%{_prefix}/lib/firewalld/policies/fleet-network.xml
 %{_prefix}/lib/firewalld/services/fleet.xml
 %{_prefix}/lib/firewalld/services/fleet-containers.xml
 %{_prefix}/lib/firewalld/services/fleet-entry.xml
+%{_prefix}/lib/firewalld/services/fleet-network.xml
 %{_prefix}/lib/firewalld/services/fleet-store.xml
+%{_prefix}/lib/firewalld/zones/fleet.xml
 %{_unitdir}/fleet*.service
 %{_unitdir}/fleet*.socket
 %{_unitdir}/address.service.d/

@@ -52,5 +52,5 @@ class Rpm(FreshTest):
         wait_for(lambda: len(store.active_services(UNITS)) == len(UNITS), what="all units run on the last machine")
 
         self.assertIn(WARNING, sh(store, f"{RPM} -e fleet"))
-        sh(store, f"{RPM} -i /tmp/fleet-2*.rpm; systemctl enable --now fleet")
+        sh(store, f"{RPM} -i /tmp/fleet-[0-9]*.rpm; systemctl enable --now fleet")
         self.cluster.wait_active(*UNITS, timeout_s=30)
