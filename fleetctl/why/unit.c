@@ -111,7 +111,8 @@ static void add_reported(Story *story) {
         lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
                   lines_machine(lines, story->machine),
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));
-        if (verdict->why && verdict->kind != STATE_WAITING)
+        if (verdict->why && verdict->kind != STATE_WAITING &&
+            (state->due.state == DUE_NONE || verdict->health == GROUP_FAILING))
                 lines_add(lines, "Cause", "%s", verdict->why);
         if (state->due.state != DUE_NONE)
                 lines_add(lines, "Due", "for %s%s: %s", state->due.cause ?: "another unit",

@@ -138,7 +138,8 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
     def test_why_a_unit_is_due(self):
         self.place("a.service", M1, PLAIN)
         self.state("a.service", M1, "inactive", "dead", due="need", dueFor="db.service", hadPassed=True)
-        self.says("a", "Due: for db.service: it waits for a unit that it needs", "Try: fleetctl why db.service", "Try: fleetctl stop a.service")
+        self.says("a", "Due: for db.service: it waits for a unit that it needs, which has failed or left the machine", "Try: fleetctl why db.service",
+                  "fleetctl stop a.service, to keep it down")
         self.assertIn("it is due for db.service: it waits", self.run_raw("list-units", "--fields=why", "a.service").stdout)
 
     def test_why_of_a_timer_and_its_job(self):
