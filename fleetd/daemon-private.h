@@ -122,7 +122,7 @@ void daemon_close(Daemon *daemon, int exit_code);
 /* Free both, and end their child processes. */
 void daemon_free_disks(Daemon *daemon);
 
-/* Append the words that identify the cluster (AgentBootRules.cluster). Returns 0 or a negative errno. */
+/* Append the words that identify the cluster (AgentBootRules.cluster). Returns 0 or an error. */
 [[nodiscard]] int daemon_name_cluster(Daemon *daemon, Buf *out);
 
 /* Pass the agent the configured rules for booting from the schedule on disk. */

@@ -6,6 +6,7 @@
 
 #include "lib/model/record/network.h"
 
+/* Their folder, which exists only while the network does. */
 #define NETWORK_DIRECTORY   "/run/fleet/net"
 #define NETWORK_PLAN_NAME   "plan"   /* a NetworkPlan, by fleetd */
 #define NETWORK_REPORT_NAME "report" /* a TunnelRecord, by fleet-net */

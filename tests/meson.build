@@ -28,7 +28,7 @@ stride = '-DCASE_STRIDE=@0@'.format(get_option('b_sanitize') == 'none' ? 1 : 11)
 #   twice   `scripts/test all` also runs it with gcc, as for a test that measures glibc's allocator, which the sanitizers replace
 foreach directory : ['fakes', 'sim', 'unit/base', 'unit/loop', 'unit/pki', 'unit/backup', 'unit/unit', 'unit/model', 'unit/store', 'unit/grpc', 'unit/etcd',
                      'unit/builtin', 'unit/fakes', 'unit/serve', 'unit/registry', 'unit/host', 'unit/http', 'unit/agent', 'unit/engine',
-                     'unit/api', 'unit/fleetd', 'unit/fleetctl', 'unit/docs', 'unit/entry', 'unit/monitor', 'unit/runner', 'contract', 'fuzz', 'lint']
+                     'unit/api', 'unit/fleetd', 'unit/fleetctl', 'unit/docs', 'unit/entry', 'unit/monitor', 'unit/net', 'unit/runner', 'contract', 'fuzz', 'lint']
   if fs.is_file(directory / 'meson.build')
     subdir(directory)
   endif

@@ -315,6 +315,8 @@ int network_set_member(Network *network, const NetworkMember *member) {
                 network->lease = member->lease;
                 network->report_state = REPORT_OUTDATED;
                 network->may_outbid = true;
+                network_survey(network,
+                               0); /* the records may have moved to a store with other revisions */
         }
         mark(network);
         if (text_copy(member->hostname, &hostname) < 0)

@@ -111,7 +111,7 @@ static int list_ports(const Daemon *daemon, ClearPorts *ports) {
 
 void daemon_update_network(Daemon *daemon) {
         const char *address = daemon_address(daemon);
-        NetworkMember member = { .lease = daemon_lease(daemon),
+        NetworkMember member = { .lease = daemon_why_closed(daemon) ? 0 : daemon_lease(daemon),
                                  .hostname = daemon->identity->hostname };
         int r;
 
@@ -172,15 +172,16 @@ static void begin(Daemon *daemon) {
 }
 
 void daemon_start_network(Daemon *daemon) {
-        if (!daemon->config->systemd_user && (access(NETWORK_DIRECTORY, F_OK) == 0 ||
-                                              access(state_path(STATE_NETWORK).text, F_OK) == 0))
+        if (!daemon->config->systemd_user && !daemon->hardware.has_changed &&
+            (access(NETWORK_DIRECTORY, F_OK) == 0 ||
+             access(state_path(STATE_NETWORK).text, F_OK) == 0))
                 begin(daemon);
 }
 
 void daemon_on_network(DoctorNetworkCause cause, int64_t revision, void *userdata) {
         Daemon *daemon = userdata;
 
-        if (daemon->is_closing)
+        if (daemon->is_closing || daemon->hardware.has_changed)
                 return;
         if (!daemon->network && cause != DOCTOR_NETWORK_RUN)
                 begin(daemon);

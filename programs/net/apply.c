@@ -63,23 +63,38 @@ static int remove_peers(const StrList *former, const StrList *next, Diag *diag) 
         return net_run((const char *const *)words.items, NULL, NULL, diag);
 }
 
+/* While wg replaces a peer's allowed addresses, packets to it fail. So ask before replacing all. */
+static bool has_peers(const StrList *peers, const NetKey *public) {
+        _cleanup_(buf_done) Buf key = buf_make(NET_TEXT_MAX_BYTES),
+                                keys = buf_make(NET_TEXT_MAX_BYTES);
+
+        return net_run((const char *[]){ "wg", "show", NETWORK_LINK, "public-key", NULL }, NULL,
+                       &key, NULL) == 0 &&
+               begins_with(key.data, public->text) &&
+               net_run((const char *[]){ "wg", "show", NETWORK_LINK, "peers", NULL }, NULL, &keys,
+                       NULL) == 0 &&
+               net_peers_match(peers, keys.data);
+}
+
 int net_apply_peers(const NetSetup *former, const NetSetup *next, NetScope scope,
-                    const NetKey *private, Diag *diag) {
+                    const NetKeys *keys, Diag *diag) {
         const StrList *before = &former->lines[NET_PEERS], *after = &next->lines[NET_PEERS];
-        const char *verb = scope == NET_ALL ? "syncconf" : "addconf";
         _cleanup_(buf_done) Buf input = buf_make(NET_TEXT_MAX_BYTES);
         int r;
 
+        if (scope == NET_ALL && has_peers(before, &keys->public))
+                scope = NET_CHANGES;
         if (scope == NET_ALL)
-                r = buf_printf(&input, "[Interface]\nPrivateKey=%s\nListenPort=%d\n", private->text,
-                               NETWORK_PORT);
+                r = buf_printf(&input, "[Interface]\nPrivateKey=%s\nListenPort=%d\n",
+                               keys->private.text, NETWORK_PORT);
         else
                 r = remove_peers(before, after, diag);
         r = r ?: net_peer_sections(before, after, scope, &input);
         if (r < 0 || input.n_bytes == 0)
                 return r;
-        return net_run((const char *[]){ "wg", verb, NETWORK_LINK, "/dev/stdin", NULL }, input.data,
-                       NULL, diag);
+        return net_run((const char *[]){ "wg", scope == NET_ALL ? "syncconf" : "addconf",
+                                         NETWORK_LINK, "/dev/stdin", NULL },
+                       input.data, NULL, diag);
 }
 
 /* ---- routes and rules */

@@ -12,7 +12,7 @@
 /* Each applies its part of `next`, where `former` is what was applied before. */
 [[nodiscard]] int net_apply_table(const NetSetup *next, Diag *diag);
 [[nodiscard]] int net_apply_peers(const NetSetup *former, const NetSetup *next, NetScope scope,
-                                  const NetKey *private, Diag *diag);
+                                  const NetKeys *keys, Diag *diag);
 [[nodiscard]] int net_apply_routes(const NetSetup *former, const NetSetup *next, NetScope scope,
                                    Diag *diag);
 

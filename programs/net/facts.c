@@ -6,6 +6,7 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "lib/base/system/file.h"
 #include "machine/address.h"
@@ -39,6 +40,7 @@ int net_facts_find(const NetworkPlan *plan, NetFacts *facts) {
         const char *interface;
         struct ifaddrs *all;
 
+        facts->lacks_ipv6 = access("/proc/net/if_inet6", F_OK) < 0;
         if (parsed.n_items == 0)
                 return 0;
         if (getifaddrs(&all) < 0)

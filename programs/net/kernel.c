@@ -72,7 +72,7 @@ static int ask(int protocol, const struct nlmsghdr *request, Take take, void *us
 
         if (fd < 0 || !bytes)
                 return fd < 0 ? fd : -ENOMEM;
-        /* With this, the kernel leaves out other tables, which on a router may have a million routes. */
+        /* The kernel then leaves out other tables, which on a router may have a million routes. */
         (void)setsockopt(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, &(int){ 1 }, sizeof(int));
         if (send(fd, request, request->nlmsg_len, 0) < 0)
                 return -errno;
@@ -95,7 +95,7 @@ static int ask(int protocol, const struct nlmsghdr *request, Take take, void *us
         }
 }
 
-/* `table` is 0 for all. A table that never had a route, and a family that the kernel lacks, are empty. */
+/* `table` is 0 for all. A table or a family that the kernel lacks is empty. */
 static int dump(uint16_t type, uint8_t family, uint32_t table, Take take, void *userdata) {
         struct {
                 struct nlmsghdr head;

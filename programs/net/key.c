@@ -14,8 +14,10 @@ enum { TEXT_MAX_BYTES = 4096 };
 
 static bool take(char *text, NetKey *ret_key) {
         text = text_trim(text);
+        if (!network_key_is_valid(text))
+                return false;
         (void)snprintf(ret_key->text, sizeof(ret_key->text), "%s", text);
-        return network_key_is_valid(text);
+        return true;
 }
 
 static int ask_wg(const char *verb, const char *input, NetKey *ret_key, Diag *diag) {

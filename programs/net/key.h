@@ -11,6 +11,11 @@ typedef struct NetKey {
         char text[48];
 } NetKey;
 
+/* Both parts. */
+typedef struct NetKeys {
+        NetKey private, public;
+} NetKeys;
+
 /* Read the private key. Makes a new one if it is missing, damaged, or from a machine with another ID,
  * of which this one is a clone. Returns 0, 1 if it is new, or a negative errno with a message. */
 [[nodiscard]] int net_key_load(NetKey *ret_private, Diag *diag);

@@ -10,7 +10,11 @@
 
 enum { SSH_PORT = 22 };
 
-const uint16_t listeners_common[2][2] = { { 2379, 2380 }, { 4443, 4445 } };
+const uint16_t listeners_common[3][2] = {
+        { 2379, 2380 }, /* etcd, and the built-in store */
+        { 4379, 4380 }, /* fleet-etcd.service */
+        { 4443, 4445 }, /* the API, the authority, and moves of data */
+};
 
 typedef struct Listener {
         uint16_t port;

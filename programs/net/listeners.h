@@ -10,7 +10,7 @@
 bool listeners_is_common(const NetworkPlan *plan, uint32_t port);
 
 /* The first and last port of the ranges that are common in every cluster. */
-extern const uint16_t listeners_common[2][2];
+extern const uint16_t listeners_common[3][2];
 
 /* Add the ports of SSH, the API and the store's etcd to the empty list. `sockets` is the output of
  * `ss -Hltnp`, and `activated` has the property Listen of the socket units for SSH. A server that does

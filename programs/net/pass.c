@@ -8,6 +8,8 @@
 #include "programs/net/pass.h"
 
 #include <fcntl.h>
+#include <net/if.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -16,12 +18,15 @@
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/state.h"
+#include "machine/state/hardware.h"
 #include "programs/net/apply.h"
 #include "programs/net/firewall.h"
 #include "programs/net/kernel.h"
 #include "programs/net/probe.h"
 #include "programs/net/run.h"
 #include "programs/net/tunnel.h"
+
+enum { SURVEY_PAUSE_MS = 2000 };
 
 static const char applied_path[] = NETWORK_DIRECTORY "/applied";
 static const char firewall_path[] = NETWORK_DIRECTORY "/firewall"; /* the rules that have passed */
@@ -35,7 +40,8 @@ typedef struct Pass {
         TunnelRecord survey; /* the last survey */
         int survey_lock;     /* held if this pass is to begin a survey; else -1 */
         NetFacts facts;
-        NetKey private, public;
+        NetKeys keys;
+        bool has_keys; /* without them, a tunnel that works stays as it is */
         ClearPorts ports;
         NetSetup applied, setup;
         Diag fault; /* the first one */
@@ -86,18 +92,28 @@ static int check_programs(Diag *diag) {
         return text ? diag_set(diag, -ENOENT, "it lacks %s", text) : -ENOMEM;
 }
 
+/* With the key of its original, a clone would draw that machine's traffic to itself. fleetd writes no
+ * plan on a machine that it takes for one. */
+static int check_hardware(const NetworkPlan *plan, Diag *diag) {
+        if (access(NETWORK_PLAN_PATH, F_OK) == 0 ||
+            hardware_compare("", plan->machine) == HARDWARE_SAME)
+                return 0;
+        return diag_set(diag, -EPERM,
+                        "its disk is from other hardware, and fleetd has yet to accept that");
+}
+
 static int open_tunnel(Pass *pass, Diag *diag) {
-        const int is_link_new = check_programs(diag) ?: net_apply_link(diag);
-        const int is_key_new = is_link_new < 0 ? is_link_new : net_key_load(&pass->private, diag);
+        const int is_link_new = check_programs(diag) ?: check_hardware(&pass->plan, diag) ?: net_apply_link(diag);
+        const int is_key_new = is_link_new < 0 ? is_link_new
+                                               : net_key_load(&pass->keys.private, diag);
 
         if (is_key_new < 0)
                 return is_key_new;
         if (is_link_new || is_key_new || !pass->former.key)
                 pass->scope = NET_ALL;
-        if (pass->scope == NET_ALL)
-                return net_key_derive(&pass->private, &pass->public, diag);
-        memcpy(pass->public.text, pass->former.key, strlen(pass->former.key) + 1);
-        return 0;
+        return pass->scope == NET_ALL
+                       ? net_key_derive(&pass->keys.private, &pass->keys.public, diag)
+                       : 0;
 }
 
 static int check_address(const Pass *pass, Diag *diag) {
@@ -125,7 +141,11 @@ static void prepare(Pass *pass) {
         ClearPorts *known = &pass->former.ports;
         Diag diag = { 0 };
 
-        pass->facts.has_tunnel = note(pass, open_tunnel(pass, &diag), &diag) == 0;
+        if (pass->former.key)
+                memcpy(pass->keys.public.text, pass->former.key, strlen(pass->former.key) + 1);
+        pass->has_keys = note(pass, open_tunnel(pass, &diag), &diag) == 0;
+        pass->facts.has_tunnel = pass->has_keys ||
+                                 (pass->former.key && if_nametoindex(NETWORK_LINK) > 0);
         (void)note(pass, check_address(pass, &diag), &diag);
         (void)note(pass, net_facts_find(&pass->plan, &pass->facts), &diag);
         if (pass->scope == NET_ALL &&
@@ -176,12 +196,13 @@ static void apply(Pass *pass) {
                 return;
 
         apply_table(pass);
-        if (pass->facts.has_tunnel) {
-                (void)note(pass, net_apply_peers(applied, setup, scope, &pass->private, &diag),
-                           &diag);
-                if (!net_link_has(network_plan_mtu(&pass->plan), pass->facts.local))
-                        scope = NET_ALL;
-        }
+        /* The next pass must not take the peers for applied. */
+        if (!pass->has_keys ||
+            note(pass, net_apply_peers(applied, setup, scope, &pass->keys, &diag), &diag) < 0)
+                strlist_done(&pass->setup.lines[NET_PEERS]);
+        if (pass->facts.has_tunnel &&
+            !net_link_has(network_plan_mtu(&pass->plan), pass->facts.local))
+                scope = NET_ALL;
         (void)note(pass, net_apply_routes(applied, setup, scope, &diag), &diag);
         (void)note(pass, save_applied(setup), &diag);
 }
@@ -246,8 +267,10 @@ static void begin_survey(const Pass *pass) {
                 return;
         if (pass->facts.has_tunnel)
                 r = net_probe(&pass->plan, &pass->facts, &survey);
-        if (r > 0)
-                (void)state_write(STATE_NETWORK_REACHED, "", NULL);
+        /* A machine that stays isolated begins the next survey at once. */
+        if (r > 0 && state_write(STATE_NETWORK_REACHED, "", NULL) < 0)
+                (void)poll(NULL, 0, SURVEY_PAUSE_MS);
+        (void)flock(pass->survey_lock, LOCK_UN);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot test the tunnels: %s", strerror(-r));
         if (r >= 0 && (pass->facts.has_tunnel || survey.asked != pass->survey.asked) &&
@@ -296,7 +319,7 @@ static PassOutcome bring_up(Pass *pass) {
                 (void)state_write(STATE_NETWORK_REACHED, "", NULL);
 
         record.asked = pass->plan.asked > 0 ? record.asked : 0;
-        record.key = pass->facts.has_tunnel ? pass->public.text : NULL;
+        record.key = pass->facts.has_tunnel ? pass->keys.public.text : NULL;
         record.mtu = pass->facts.mtu;
         record.ports = pass->facts.ports;
         record.routes = routes;

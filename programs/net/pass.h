@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* One pass makes the kernel match the plan, and writes the report. It remembers nothing but its files. */
+/* One pass makes the kernel match the plan, and writes the report. Only its files outlast it. */
 
 #include "machine/network.h"
 

@@ -143,6 +143,17 @@ int net_peer_sections(const StrList *former, const StrList *next, NetScope scope
         return r;
 }
 
+bool net_peers_match(const StrList *peers, const char *keys) {
+        size_t n_keys = 0;
+
+        for (size_t n; *keys; keys += n + (keys[n] == '\n'), n_keys++) {
+                n = strcspn(keys, "\n");
+                if (!has_start(peers, keys, n))
+                        return false;
+        }
+        return n_keys == peers->n_items;
+}
+
 int net_peer_removals(const StrList *former, const StrList *next, StrList *words) {
         int r = 0;
 

@@ -9,6 +9,7 @@
 
 #define NET_TABLE_NAME "fleet" /* of nftables, in the family inet */
 
+/* What fleet takes of the kernel's routing, and the limit on a command's input or output. */
 enum {
         NET_ROUTE_TABLE = 4446,
         NET_RULE_FIRST = 4400, /* the priorities of the rules */
@@ -22,7 +23,7 @@ typedef enum NetPart {
          * "address ..", "route ..", "rule ..". A route's `src` comes last. */
         NET_IPV4,
         NET_IPV6,
-        /* "KEY ENDPOINT ADDRESS/LENGTH", and then the first address of its block in network 0, if any. */
+        /* "KEY ENDPOINT ADDRESS/LENGTH", and perhaps the first address of its block in network 0. */
         NET_PEERS,
         NET_TABLE, /* the body of the table, for nft(8) */
         _NET_PART_MAX,
@@ -62,6 +63,9 @@ typedef enum NetScope {
 /* Append the [Peer] sections of wg(8) for the peers that are new or changed. */
 [[nodiscard]] int net_peer_sections(const StrList *former, const StrList *next, NetScope scope,
                                     Buf *out);
+
+/* Does `keys`, which has one on each line, have those of these peers and no other? */
+bool net_peers_match(const StrList *peers, const char *keys);
 
 /* Append the arguments of `wg set` that remove the peers which are gone. */
 [[nodiscard]] int net_peer_removals(const StrList *former, const StrList *next, StrList *words);

@@ -181,9 +181,9 @@ static void add_source_rules(const Generator *g) {
         }
 }
 
-/* The protocols are named, since rp_filter also checks ARP, which has none. TCP needs a port: the kernel
- * has none when it looks for the route of an ICMP error, and a connection outside the tunnel would never
- * learn the MTU of its path. */
+/* The protocols are named, since rp_filter also checks ARP, which has none. TCP needs a port: the
+ * kernel has none when it looks for the route of an ICMP error, and a connection outside the tunnel
+ * would never learn the MTU of its path. */
 static void add_rules(const Generator *g) {
         RULE(g, RULE_END, "nop");
         if (is_own_family(g))
@@ -201,6 +201,8 @@ static void add_rules(const Generator *g) {
 }
 
 static bool is_in_use(const Generator *g) {
+        if (g->family == NET_IPV6 && g->facts->lacks_ipv6)
+                return false;
         FOREACH_IN_ARRAY (const PeerRecord, peer, g->plan->peers, g->plan->n_peers)
                 if (is_routed(g, peer))
                         return true;
@@ -235,8 +237,8 @@ static void add_table(const Generator *g) {
         if (g->facts->is_behind_nat)
                 ADD(g, "oifname " NETWORK_LINK " %s saddr %s %s saddr set %s", ip, local, ip,
                     public);
-        /* No rule can match these ports. The mention of `ct` makes the kernel reassemble fragments before
-         * it routes them: they have no ports either, so rp_filter would drop those of the tunnel. */
+        /* No rule can match these ports. With `ct`, the kernel reassembles fragments before it routes
+         * them: they have no ports, so rp_filter would drop those of the tunnel. */
         ADD(g, "tcp sport 65535 tcp dport 65535 ct state new oifname != { lo, " NETWORK_LINK
                " } drop");
         ADD(g, "}");

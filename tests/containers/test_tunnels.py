@@ -106,6 +106,7 @@ class Tunnels(TunnelTest):
         self.assertIn(b"a-marker", frames)
 
         second.exec("ip", "route", "add", "10.33.0.0/24", "dev", "eth0").ok()
+        self.assertIn("machine m2 routes a part of 10.32.0.0/12", first.fleetctl("network", "on", "--range=10.32.0.0/12").err)
         self.assertEqual(self.network_on(), "The network is on: 3 machines, range 10.48.0.0/12, MTU 1420\n")
         self.assertRegex(first.fleetctl("network").ok(), rf"m3\t+{PUBLIC}\t+\d+\t+ok\n")
         for machine in self.machines:
@@ -143,7 +144,9 @@ class Tunnels(TunnelTest):
             third.exec("sh", "-c", harm).ok()
             wait_for(lambda: sorted(kernel_of(third).splitlines()) == sorted(before.splitlines()), what=f"the repair after {harm}")
         self.assert_private([first, third], timeout_s=20)
+        third.exec("wg", "set", "fleet0", "peer", peers_of(third).pop(), "remove").ok()  # no event tells of this, so it takes a survey
         self.assertEqual(self.network()["machines"]["m3"]["repaired"], 1)
+        self.assertEqual(len(peers_of(third)), 2)
 
         # Without fleet-net, nothing is repaired.
         before = kernel_of(second)
@@ -176,6 +179,16 @@ class Tunnels(TunnelTest):
         third.power_on()
         self.assert_private(self.machines, timeout_s=20)
 
+        # A clone must not come up with the key of its original.
+        hardware = self.cluster.lab.call("hardware", "m3").ok().strip()
+        self.cluster.lab.call("hardware", "m3", "0c1f1a2b-1111-4222-8333-444455556666").ok()
+        self.addCleanup(third.power_off)
+        self.addCleanup(self.cluster.lab.call, "hardware", "m3", hardware)
+        third.power_off()
+        third.power_on()
+        self.assertNotIn("fleet0", third.exec("ip", "link").ok())
+        self.assertIn(f"unreachable {first.address}", third.exec("ip", "route", "show", "table", "4446").ok())
+
     def test_machines_come_change_and_go(self):
         first, second, third = self.machines
         self.network_on()
@@ -191,6 +204,7 @@ class Tunnels(TunnelTest):
         # Without a tunnel, it is not reached in the clear, and gets no units.
         fourth.exec("mv", "/usr/bin/wg", "/usr/bin/wg.away").ok()
         self.cluster.configure(fourth)
+        fourth.exec("sh", "-ec", "sed -i /^public_ip/d /etc/fleet/fleet.conf; systemctl restart fleet").ok()
         wait_for(lambda: "m4" in self.network()["machines"] and "it lacks wg" in trouble(), what="it is unhealthy")
         wait_for(lambda: "unreachable 10.77.1.14" in kernel_of(first), what="the others know it")
         self.assertNotEqual(get(first, fourth.address, "large").rc, 0)
@@ -206,7 +220,7 @@ class Tunnels(TunnelTest):
         self.assert_private([first, fourth])
 
         fourth.exec("sh", "-ec", f"""ip address delete {fourth.address}/16 dev eth0; ip address add 10.77.1.24/16 dev eth0
-            ip route add default via 10.77.0.254; sed -i /^public_ip/d /etc/fleet/fleet.conf; systemctl restart fleet""").ok()
+            ip route add default via 10.77.0.254""").ok()
         fourth.address = "10.77.1.24"
         wait_for(lambda: "10.77.1.24" in kernel_of(first) and "10.77.1.14" not in kernel_of(first), what="its new address is known")
         self.assert_private([first, fourth], timeout_s=20)
@@ -216,8 +230,33 @@ class Tunnels(TunnelTest):
         fourth.end_daemon()
         self.cluster.wait_for_machines(self.machines)
         self.assert_private([first, fourth])
-        first.fleetctl("remove", fourth.id).ok()
+        first.fleetctl("remove", "m4").ok()
         wait_for(lambda: now["key"] not in peers_of(first) | peers_of(second), what="its key is gone")
         self.assertNotEqual(get(fourth, first.address, "large", timeout_s=1).rc, 0)
         fourth.exec("/usr/lib/fleet/fleet-net", "down").ok()
         self.assert_no_trace(fourth)
+
+
+class TunnelsOverIPv6(TunnelTest):
+    n_machines = 2
+
+    def test_machines_with_ipv6_addresses(self):
+        first, second = self.machines
+        for number, machine in enumerate(self.machines, 1):
+            serve(machine)
+            machine.exec("ip", "address", "add", f"fd77::{number}/64", "dev", "eth0", "nodad").ok()
+        first.configure("public_ip=fd77::1", ttl_s=self.ttl_s)
+        wait_for(lambda: "addresses of one family" in first.fleetctl("network", "on").err, what="the refusal")
+        second.configure("public_ip=fd77::2", ttl_s=self.ttl_s)
+        self.assertIn("range 172.16.0.0/12", wait_for(lambda: self.network_on("--range=172.16.0.0/12")))
+        first.exec("ip", "neighbour", "flush", "all").ok()
+        with capture(self.cluster.lab) as frames:
+            self.assertRegex(get(first, "[fd77::2]", "cgi-bin/who?a-marker").ok(), "fd77::1.* a-marker")
+            self.assertEqual(get(second, "[fd77::1]", "large").ok(), LARGE)
+        self.assertNotIn(b"a-marker", frames)
+
+        second.exec("sh", "-ec", "systemctl stop fleet-net; ip link delete fleet0").ok()
+        self.assertNotEqual(get(second, "[fd77::1]", "large").rc, 0)
+        self.assertIn("SSH-2.0", greeting(first, "fd77::2"))
+        first.fleetctl("network", "off").ok()
+        self.assertNotIn("44", first.exec("ip", "-6", "rule").ok() + second.exec("ip", "-6", "rule").ok())

@@ -59,10 +59,10 @@ LIMITED = {
 # Refused to all of them, also for their own units.
 REFUSED = """
     beginUpdate cancelRebalance cancelTransfer changeMetadata checkRemoval checkRenewal createSecret createToken deleteSet destroyUnit
-    discardAccess drain endReboot evict forgetData forgetMachine getBackup getBackupSecret getDrain getFile getLocalMemory getMonitor getRebalance
+    discardAccess drain endReboot evict forgetData forgetMachine getBackup getBackupSecret getDrain getFile getLocalMemory getMonitor getNetwork getRebalance
     getReboot getSecret getTransfer listDrains listKeys listLocalUnits listMembers listReboots listTokens listTransfers putBackupTimes putFile putMonitor
-    putReleases putSet putUpdate rebalance reboot redeemToken reencryptSecret removeMember removeSecret replaceCluster reportTransfer
-    requestTransfer revertSecret revoke revokeToken runDoctor setRole setSecret undrain
+    putNetwork putReleases putSet putUpdate rebalance reboot redeemToken reencryptSecret removeMember removeSecret replaceCluster reportTransfer
+    requestTransfer revertSecret revoke revokeToken runDoctor setRole setSecret surveyNetwork undrain
 """.split()
 
 

@@ -110,6 +110,10 @@ class OpenApi(JoinedTest):
             self.ask("GET", "/" + target)
         for target in (f"reboots/{own}", f"drains/{own}", "rebalance/preview", "removals/0123", "members/0123"):
             self.ask("DELETE", "/" + target)
+        self.ask("PUT", "/network", {"stage": "trial"})
+        asked = self.ask("POST", "/network").body["asked"]
+        wait_for(lambda: self.ask("GET", "/network").body["machines"][0]["asked"] >= asked)
+        self.ask("PUT", "/network", {"stage": "off"})
         self.ask("PUT", "/evictions/0123", status=404)
         cluster = self.ask("GET", "/cluster").body
         self.ask("PUT", f"/cluster/{cluster.get('revision', 0) + 1000}", cluster, status=409)

@@ -18,6 +18,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/client/network.h"
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
@@ -64,6 +65,15 @@ static void add_store_members(Remove *self) {
         (void)client_get_cluster(self->client, &cluster, &(Diag){ 0 });
         for (size_t i = 0; i < cluster.n_members; i++)
                 add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
+}
+
+/* Likewise the machines that still have a number in the network. */
+static void add_peers(Remove *self) {
+        _cleanup_(network_view_done) NetworkView view = { 0 };
+
+        (void)client_get_network(self->client, &view, &(Diag){ 0 });
+        for (size_t i = 0; i < view.n_machines; i++)
+                add_known(self, view.machines[i].id, view.machines[i].hostname);
 }
 
 /* A machine that is gone may be known only by its key. */
@@ -115,7 +125,8 @@ static int find_among_known(Remove *self, const char *word) {
 }
 
 /* Finds the machine. Several may share a name, so search in this order: the cluster's machines, the
- * store's members, holders of a valid key (as after a refused join), and holders of a revoked key. */
+ * store's members, holders of a valid key (as after a refused join), the network's peers, and holders
+ * of a revoked key. */
 static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
@@ -130,6 +141,10 @@ static int find(Remove *self, const char *word) {
         }
         if (r == -ENXIO) {
                 add_key_holders(self, false);
+                r = find_among_known(self, word);
+        }
+        if (r == -ENXIO) {
+                add_peers(self);
                 r = find_among_known(self, word);
         }
         if (r == -ENXIO) {

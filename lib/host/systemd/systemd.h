@@ -26,8 +26,8 @@ typedef struct HostSystemdOptions {
 /* Create the host. Returns 0, -ENOMEM or -EINVAL. */
 [[nodiscard]] int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *options);
 
-/* Have systemd start a unit that fleet installs, and ignore the outcome. Returns 0, -ENOTCONN or another
- * negative errno. */
+/* Have systemd start a unit that fleet installs, and ignore the outcome. Returns 0 or a negative
+ * errno. */
 [[nodiscard]] int host_systemd_start_own(Host *base, const char *name);
 
 /* Set the address of this machine at which health checks look for its units; "" changes nothing. */

@@ -16,7 +16,7 @@
 #include "lib/model/json/schema.h"
 #include "lib/model/record/endpoint.h"
 
-#define NETWORK_LINK "fleet0"
+#define NETWORK_LINK "fleet0" /* the interface of WireGuard */
 
 /* DoctorRecord.notify for a survey, in which each machine tests its tunnels. */
 #define NETWORK_SURVEY "network"
