@@ -22,6 +22,7 @@ api = static_library('api', [
     'doctor/backups.c',
     'doctor/checks.c',
     'doctor/doctor.c',
+    'doctor/entry-links.c',
     'doctor/findings.c',
     'doctor/machines.c',
     'doctor/memory.c',

@@ -406,6 +406,7 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
         }
         check_updates(findings, view, units);
         check_data_moves(findings, view);
+        check_entry_links(findings, view);
         check_diverged_data(findings, view);
         findings_end(findings, "%zu unit%s, %zu of them to be loaded or launched",
                      PLURAL(view->units.n_nodes), n_wanted);

@@ -108,6 +108,9 @@ static const char check_remedy_quota[] =
         "printf '[Service]\\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=8589934592\\n' >/etc/systemd/system/fleet-etcd.service.d/quota.conf && "
         "systemctl daemon-reload && systemctl restart fleet-etcd fleet-members";
 
+/* entry-links.c: reports requests that cross the internet unencrypted. Part of the check "units". */
+void check_entry_links(Findings *findings, const DoctorView *view);
+
 /* services.c: sums up the units' findings for alerts: the services without a healthy copy. */
 void check_services(Findings *findings, const DoctorView *view);
 

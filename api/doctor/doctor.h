@@ -150,6 +150,7 @@ typedef struct DoctorView {
         HashMap sets;
         SecretList secrets;
         StrList outdated_secrets; /* secrets for which a unit has a newer value than the store */
+        Requirements *entry; /* owned; NULL without an entry, or if that trusts the links */
         HashMap locks;
         DoctorAssignment *assignments; /* owned; by machine, then unit */
         size_t n_assignments;
@@ -194,6 +195,9 @@ typedef struct DoctorView {
         char *endpoint;   /* owned: the store's address, or NULL */
         uint64_t client_expires_s; /* when the client's certificate expires; 0 = none, or a login */
 } DoctorView;
+
+/* entry-links.c: set `view->entry` if this is the entry's content. Returns 0 or -ENOMEM. */
+[[nodiscard]] int doctor_read_entry(DoctorView *view, const char *hash, const UnitFile *file);
 
 /* The machine, unit or file with this key, or NULL. `id` may be NULL. */
 static inline DoctorMachine *doctor_machine(const DoctorView *view, const char *id) {

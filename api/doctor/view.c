@@ -54,6 +54,7 @@ void doctor_view_done(DoctorView *view) {
                 unit_record_done(&unit->record);
                 placement_record_done(&unit->placement);
         }
+        requirements_free(view->entry);
         FOREACH_IN_MAP (DoctorFile, file, &view->files, node) {
                 free(file->lacks);
                 free_text(file->lacks_secret);
@@ -261,7 +262,7 @@ static int apply_file(DoctorView *view, const Record *record) {
                 return r == -ENOMEM
                                ? r
                                : view_stray(view, record, "it is not a unit file", STRAY_RECORD);
-        if (compare_pins(view, parsed, file) < 0)
+        if (compare_pins(view, parsed, file) < 0 || doctor_read_entry(view, file->hash, parsed) < 0)
                 return -ENOMEM;
         file->is_job = unit_runs_once(parsed);
         file->podman = podman_need(parsed);

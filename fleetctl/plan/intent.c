@@ -207,6 +207,8 @@ static int compare(const Cli *cli, Intent *intent) {
         if (faults.n_items == 0)
                 entry_rules_check(cli->client, intent, &faults);
         if (faults.n_items == 0)
+                entry_links_check(cli->client, intent, &faults);
+        if (faults.n_items == 0)
                 check_contents(cli->client, &intent->changes, &faults);
         if (faults.n_items == 0)
                 resources_check(cli->client, intent, &faults);

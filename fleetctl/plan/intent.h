@@ -90,6 +90,14 @@ void intent_done(Intent *intent);
 void entry_ports_check(Client *client, const Intent *intent, StrList *ret_faults,
                        StrList *ret_warnings);
 
+/* Append a fault if the folder has an entry that would send requests across the internet unencrypted
+ * (entry-links.c). */
+void entry_links_check(Client *client, const Intent *intent, StrList *ret_faults);
+
+/* Would the cluster's entry do so without the network between machines? Returns 0 if not, -EBUSY with a
+ * message, or an error of the client. */
+[[nodiscard]] int entry_links_check_off(Client *client, Diag *diag);
+
 /* Fill in `updates`. An error leaves the list empty. */
 void intent_read_updates(Client *client, Intent *intent);
 

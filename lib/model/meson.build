@@ -1,4 +1,5 @@
 model = static_library('model', [
+    'clear-text.c',
     'cluster-ttl.c',
     'dump.c',
     'facts.c',

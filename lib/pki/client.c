@@ -301,6 +301,8 @@ static int client_prepare(Client *client) {
         pki_message_add(&client->message, "machine", request->machine_id);
         pki_message_add(&client->message, "hostname", request->hostname);
         pki_message_add(&client->message, "hardware", request->hardware);
+        pki_message_add(&client->message, "announces", request->announces);
+        pki_message_add(&client->message, "metadata", request->metadata);
         pki_message_add(&client->message, "new", request->is_new ? "true" : NULL);
         pki_message_add(&client->message, "store", request->etcd_version);
         pki_message_add_all(&client->message, "address", request->addresses);

@@ -24,6 +24,8 @@ typedef struct PkiRequest {
         const char *machine_id;     /* only for a machine with a token */
         const char *hostname;     /* as `machine_id`; for the cluster's list of keys; may be NULL */
         const char *hardware;     /* as `hostname`: the UUID of its hardware */
+        const char *announces;    /* as `hostname`: its configured address, or "any" */
+        const char *metadata;     /* as `hostname`: "KEY=VALUE,.." */
         const StrList *addresses; /* a machine's numeric addresses, as a proposal; may be NULL */
         uint64_t attempt_us;      /* timeout for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;    /* how long to try again after -EAGAIN; 0 = one round */

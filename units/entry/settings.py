@@ -58,6 +58,8 @@ if __name__ == "__main__":
         read_balancer()
         if "EMAIL" in os.environ:
             read_authority()
+        if "TRUST_LINKS" in os.environ:
+            read_boolean("TRUST_LINKS")
         check_library()
     except Failure as failure:
         sys.exit(str(failure))

@@ -14,6 +14,7 @@
 #include "fleetctl/client/network.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/maintenance/tunnels.h"
+#include "fleetctl/plan/intent.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
@@ -215,6 +216,8 @@ static int turn_off(Session *self) {
         FOREACH_IN_ARRAY (const NetworkMachine, machine, self->view.machines, self->view.n_machines)
                 if (machine->is_away)
                         xstrlist_add(&away, tunnel_machine_name(&self->view, machine).text);
+        if (r == 0 && network_is_on(&self->view.network))
+                r = entry_links_check_off(self->client, &self->diag);
         r = r ?: change(self, &(NetworkRecord){ NETWORK_OFF });
         r = r ?: await_reports(self, self->options->timeout_ms);
         if (r < 0)

@@ -18,7 +18,7 @@
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 
-enum { TOKEN_FILE_MAX_BYTES = 4096 };
+enum { TOKEN_FILE_MAX_BYTES = 4096, METADATA_SENT_MAX_BYTES = 1024 };
 
 /* Is the token listed in the store that this machine uses now? */
 typedef enum Listed {
@@ -274,6 +274,17 @@ static void report_other_address(const Join *join) {
                         join->host, join->grant.host, join->host, join->host);
 }
 
+/* It tells the authority whether the entry would run here. What a request cannot hold is left out. */
+static void describe_metadata(const Setup *setup, Buf *out) {
+        const Metadata *metadata = &setup->config.metadata;
+
+        if (setup->options.metadata)
+                (void)buf_append_string(out, setup->options.metadata);
+        for (size_t i = 0; !setup->options.metadata && i < metadata->n_entries; i++)
+                (void)buf_printf(out, "%s%s=%s", out->n_bytes > 0 ? "," : "",
+                                 metadata->entries[i].key, metadata->entries[i].value);
+}
+
 /* Exchanges the token for a certificate. Without --force a valid or expired certificate's key is
  * reused, so a machine that was removed is refused again. */
 static int redeem(const Setup *setup, Join *join, Diag *diag) {
@@ -283,15 +294,19 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
         const bool is_new = !setup->options.is_forced &&
                             !streq(join->certificate.name, setup->identity.machine);
         _cleanup_(freep) char *hardware = hardware_uuid("");
+        _cleanup_(buf_done) Buf metadata = buf_make(METADATA_SENT_MAX_BYTES);
         int r = keeps_key ? state_read(STATE_MACHINE_KEY, &join->key, diag)
                           : pki_key_new(&join->key);
 
+        describe_metadata(setup, &metadata);
         if (r == 0)
                 r = ask(setup, join,
                         (PkiRequest){ .token = &join->token,
                                       .machine_id = setup->identity.machine,
                                       .hostname = setup->identity.hostname,
                                       .hardware = hardware,
+                                      .announces = *own_address(setup) ? own_address(setup) : "any",
+                                      .metadata = metadata.data,
                                       .is_new = is_new,
                                       .etcd_version = setup->options.wants_store ? join->version
                                                                                  : NULL },

@@ -2,6 +2,7 @@
 pki_parts = static_library('pki-parts',
   'applicant.c',
   'authority.c',
+  'entry-links.c',
   'local.c',
   'locate.c',
   'machine.c',

@@ -268,6 +268,8 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
             pki_message_get(request, "backup"))
                 return backup_copies_serve(own.certificate.name, applicant.name, request, reply,
                                            diag);
+        (void)address_format(&from->any, address);
+        r = r ?: entry_links_admit(&applicant, request, address, diag);
         r = r ?: grant(authority, &applicant, &entry, peer, reply, diag);
         r = r ?: grant_store(authority, &applicant, &own, reply, diag);
         if (r < 0)
@@ -276,7 +278,6 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
         if (reply->is_short)
                 return -ENOMEM;
 
-        (void)address_format(&from->any, address);
         log_line(LOG_INFO, "Certified the %s %s at %s, key %s, %s%s", pki_kind_name(applicant.kind),
                  *applicant.name ? applicant.name : entry.key.name, address, applicant.fingerprint,
                  applicant.has_token ? "by the token " : "as a renewal", applicant.token.id);

@@ -79,6 +79,13 @@ bool guesses_allow(const Guesses *guesses, const Source *source, uint64_t now_us
 /* Count a wrong token. */
 void guesses_count(Guesses *guesses, const Source *source, uint64_t now_us);
 
+/* ---- entry-links.c: asks fleetd whether a joining machine would expose requests. It blocks. */
+
+/* `seen` is the address from which the request has come. Returns 0, -EKEYREJECTED with a message if the
+ * entry would then send requests across the internet unencrypted, or another negative errno. */
+[[nodiscard]] int entry_links_admit(const Applicant *applicant, const PkiMessage *request,
+                                    const char *seen, Diag *diag);
+
 /* ---- signer.c: asks fleetd whether the key may have a certificate, and signs. It blocks. */
 
 /* The state that is kept from one request to the next. Zero it to begin. */
