@@ -377,6 +377,7 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .earlier_lease = options->earlier_lease,
                 .on_refused = options->on_refused,
                 .on_units_changed = options->on_units_changed,
+                .is_elsewhere = options->is_elsewhere,
                 .userdata = options->userdata,
                 .machine = strdup(options->machine),
         };

@@ -51,8 +51,10 @@ typedef struct AgentOptions {
          * moves these units to another machine. NULL = refusals are not published. */
         void (*on_refused)(void *userdata);
         void (*on_units_changed)(void *userdata); /* agent_knows_down() may have changed; or NULL */
-        struct AgentDisk *disk;                   /* borrowed; NULL = no schedule is kept on disk */
-        AgentBootRules boot;                      /* used only if `disk` is set */
+        /* Optional. Does a saved answer have this unit of WaitFor= on another machine? */
+        bool (*is_elsewhere)(const char *awaited, void *userdata);
+        struct AgentDisk *disk; /* borrowed; NULL = no schedule is kept on disk */
+        AgentBootRules boot;    /* used only if `disk` is set */
         /* Borrowed; keeps the records of data that name this machine. NULL = they last until the agent
          * ends. `saved_data` is what that file has now, or NULL. */
         struct AgentDisk *data_disk;

@@ -63,6 +63,7 @@ api = static_library('api', [
     'units/delete.c',
     'units/domain-check.c',
     'units/domains.c',
+    'units/spans.c',
     'units/files.c',
     'units/read.c',
     'units/releases.c',

@@ -1,7 +1,7 @@
 # verify makes services with the code of fleet-quadlet, also where the daemon is not built.
 generation = static_library('generation', '../programs/quadlet/adapt.c', '../programs/quadlet/files.c', '../programs/quadlet/generate.c', '../programs/quadlet/volumes.c', '../machine/podman.c',
   '../programs/quadlet/names.c', '../programs/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
-  '../programs/quadlet/task.c', '../programs/quadlet/tidy.c', '../lib/host/files/generated.c',
+  '../programs/quadlet/span.c', '../programs/quadlet/task.c', '../programs/quadlet/tidy.c', '../lib/host/files/generated.c',
   '../programs/quadlet/check.c', '../programs/quadlet/firewall.c', '../programs/quadlet/project.c',
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env')],
   include_directories: root, link_with: [model, unit, base])

@@ -2,13 +2,14 @@
 
 /* Supplies this machine's DNS resolver, if it runs, with answers (fleetd/answers/answers.h).
  *
- * fleet-dns.service tells the daemon that it has started by sending SIGURG. Unlike a socket, a
- * signal costs no descriptor on machines that never run the resolver. And SIGURG is ignored by
- * default, so it does not harm a daemon that does not expect it. */
+ * fleet-dns.service tells the daemon that it has started by sending SIGURG, as fleet-quadlet does when
+ * a network comes or goes. Unlike a socket, a signal costs no descriptor on machines that never run the
+ * resolver. And SIGURG is ignored by default, so it does not harm a daemon that does not expect it. */
 
 #include "fleetd/answers/saved.h"
 #include "fleetd/daemon-private.h"
 #include "lib/unit/options/endpoint.h"
+#include "machine/span.h"
 
 static void on_unneeded(void *userdata) {
         Daemon *daemon = userdata;
@@ -51,7 +52,14 @@ static void on_copy(AgentCopyEvent event, const char *saved, void *userdata) {
         daemon_on_resolver(daemon);
 }
 
+static bool is_elsewhere(const char *awaited, void *userdata) {
+        const Daemon *daemon = userdata;
+
+        return daemon->answers && answers_have_elsewhere(daemon->answers, awaited);
+}
+
 void daemon_keep_answers(AgentOptions *options) {
+        options->is_elsewhere = is_elsewhere;
         options->pack_extra = pack_saved;
         options->on_copy = on_copy;
 }
@@ -68,6 +76,7 @@ void daemon_on_resolver(void *userdata) {
                                          .machine = daemon->identity->machine,
                                          .asked_directory = "/run/fleet-dns",
                                          .answers_directory = daemon->runtime->names_directory,
+                                         .spans_directory = SPAN_DIRECTORY,
                                          .on_unneeded = on_unneeded,
                                          .is_down = is_down,
                                          .on_saved = daemon->disk ? on_saved : NULL,

@@ -4,7 +4,7 @@ fleetd_parts = static_library('fleetd-parts', 'cpu-slice.c', 'jobs/renewal.c', '
   link_with: [machine, store_parts, secrets_key_parts], include_directories: root)
 
 # The part of fleetd that serves the resolver.
-answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'answers/inquiries.c', 'answers/name.c', 'answers/saved.c',
+answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'answers/inquiries.c', 'answers/name.c', 'answers/saved.c', 'answers/spans.c',
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]

@@ -9,17 +9,25 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "machine/span.h"
 
 bool answer_key_is_valid(const char *key) {
         const size_t n = strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789-");
 
         if (n == 0 || n >= ENDPOINT_LABEL_BYTES || key[0] == '-' || key[n - 1] == '-')
                 return false;
-        return key[n] ? streq(key + n, ANSWER_HOST_SUFFIX) : !streq(key, ENDPOINT_MACHINES);
+        return key[n] ? streq(key + n, ANSWER_HOST_SUFFIX) || answer_key_is_network(key)
+                      : !streq(key, ENDPOINT_MACHINES);
 }
 
 bool answer_key_is_host(const char *key) {
-        return strchr(key, '.');
+        return streq_optional(strchr(key, '.'), ANSWER_HOST_SUFFIX);
+}
+
+bool answer_key_is_network(const char *key) {
+        unsigned number;
+
+        return span_parse_key(key, &number);
 }
 
 static bool parse_port(char *text, AnswerPort *ret_port) {

@@ -13,6 +13,11 @@
  * If fleet has published a container's ports at ADDRESS, PORTS may also have "@", the container's own
  * address and its other ports: http:61234/tcp,@10.89.0.2,:53/udp. That counts as a second endpoint.
  *
+ * The key "n5.net" is that of a network (machine/span.h). fleet-quadlet asks for it, and fleet-net reads
+ * it. Its first three fields are a container's address, its names, and the network's unit:
+ *
+ *       10.32.160.126 web,systemd-web_1 shop.network 694d77aa9e38260f web@1.container 0c1f...
+ *
  * "-" stands for an empty field. The resolver reads the first three fields; fleetd reads the others
  * after a restart. Since files hold all state, either program may restart at any time. */
 
@@ -61,8 +66,9 @@ typedef struct Answer {
 /* Is this a valid KEY, as described at the top of this file? */
 bool answer_key_is_valid(const char *key);
 
-/* Is this valid key that of a machine? */
+/* Is this valid key that of a machine? That of a network? */
 bool answer_key_is_host(const char *key);
+bool answer_key_is_network(const char *key);
 
 /* Parse the text of an answer. Takes ownership of `text`, even on failure. Lines that cannot be read
  * are skipped. Returns 0 or -ENOMEM. */

@@ -120,6 +120,9 @@ static int recall(const Agent *agent, RecordKind kind, const char *key, Record *
         if (kind == RECORD_SECRET)
                 ret_record->secret = (SecretRecord){ entry->value,
                                                      entry->value + strlen(entry->value) + 1 };
+        if (kind == RECORD_SPAN &&
+            span_record_decode(entry->value, entry->n_bytes, &ret_record->span, NULL) < 0)
+                return -ENOENT;
         return 0;
 }
 

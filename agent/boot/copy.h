@@ -14,6 +14,7 @@
  *   schedule/UNIT          revision plus base        the record
  *   started/UNIT           0                         the hash of content that has passed its WaitFor=
  *   unit/NAME              0                         the hash of a template or Quadlet file; or empty
+ *   span/NAME              0                         the record
  *   file/HASH, kept/HASH   0                         the content
  *   secret/NAME/VERSION    0                         the key's ID, NUL, the ciphertext */
 

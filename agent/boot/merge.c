@@ -5,6 +5,7 @@
 #include "agent/boot/copy.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -38,7 +39,7 @@ static const CopyEntry *need(Merge *merge, const char *word, const char *name) {
 
         (void)snprintf(key, sizeof(key), "%s%s", word, name);
         if (!merge->is_last && !copy_find(merge->news, key, "") &&
-            (!entry || begins_with(key, "unit/") || begins_with(key, "secret/")) &&
+            (!entry || (!begins_with(key, "file/") && !begins_with(key, "kept/"))) &&
             merge->missing->n_items < MERGE_MISSING_MAX)
                 note(merge, strlist_add_once(merge->missing, key));
         if (entry)
@@ -64,6 +65,8 @@ static void visit_file(Merge *merge, const char *name, const char *hash) {
         for (size_t i = 0; i < keys.n_items; i++)
                 (void)need(merge, keys.items[i], "");
 
+        if (span_is_set(file))
+                (void)need(merge, "span/", name);
         note(merge, quadlet_named(file, name, &named));
         note(merge, unit_needs_templates(file, name, &named));
         for (size_t i = 0; i < named.n_items && merge->named.n_items < NAMED_MAX; i++)

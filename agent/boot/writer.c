@@ -265,6 +265,8 @@ static int fetch(Writer *writer, const char *key) {
                 kind = RECORD_BLOB;
         else if (begins_with(key, "unit/"))
                 kind = RECORD_UNIT;
+        else if (begins_with(key, "span/"))
+                kind = RECORD_SPAN;
         else if (begins_with(key, "secret/"))
                 kind = RECORD_SECRET;
         return agent_content_read(writer->agent, &writer->read, kind, key + strcspn(key, "/") + 1,

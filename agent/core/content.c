@@ -8,7 +8,7 @@
  * A Quadlet unit is also prepared with the files that it names, as the cluster has them now. They need
  * not be scheduled here. For each name in turn:
  *
- *   its unit --> (if there is none, its template) --> its file --> more names
+ *   its unit --> (if there is none, its template) --> its file --> (its number) --> more names
  *
  * Each stage returns FETCHING if it has asked for another record, and otherwise the status for
  * agent_op_on_content(), with the reason in `why`.
@@ -27,6 +27,7 @@
 #include "lib/store/load.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
 
 enum { FETCHING = -EINPROGRESS };
@@ -40,7 +41,7 @@ typedef struct AgentFile {
         RecordKind kind;
         bool is_queued; /* its read starts only when another read has ended */
         List waiters;   /* AgentOp.file_node */
-        char key[];     /* a hash; or a unit's name, if its record gives the hash; or a secret's
+        char key[];     /* a character for the kind; then a hash, a unit's name, or a secret's
                            NAME/VERSION */
 } AgentFile;
 
@@ -54,6 +55,25 @@ static void stage_ended(AgentOp *op, int status, const Diag *why) {
 }
 
 /* Quadlet sources */
+
+static int sources_next(AgentOp *op) {
+        return op->n_named < op->named.n_items
+                       ? fetch(op, RECORD_UNIT, op->named.items[op->n_named])
+                       : 0;
+}
+
+static int span_take(AgentOp *op, const Record *record, Diag *why) {
+        const char *name = op->n_named > 0 ? op->named.items[op->n_named - 1] : op->unit->name;
+
+        op->reads_span = false;
+        if (!record || record->is_bad)
+                return diag_set(why, HOST_E_LACK,
+                                "the store has no number for %s: destroy that, and submit it again",
+                                name);
+        return buf_printf(&op->sources, SPAN_SOURCE_PREFIX "%s%c%" PRIu32 "%c", name, '\0',
+                          record->span.number, '\0')
+                       ?: sources_next(op);
+}
 
 static int source_add(AgentOp *op, const char *name, const char *text, size_t n_bytes, Diag *why) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -72,9 +92,10 @@ static int source_add(AgentOp *op, const char *name, const char *text, size_t n_
                                 "it, or a file that it names, is not a unit file");
 
         op->reads_template = false;
-        if (r == 0 && op->n_named < op->named.n_items)
-                return fetch(op, RECORD_UNIT, op->named.items[op->n_named]);
-        return r;
+        op->reads_span = r == 0 && quadlet_kind(name) == QUADLET_NETWORK && span_is_set(file);
+        if (op->reads_span)
+                return fetch(op, RECORD_SPAN, name);
+        return r ?: sources_next(op);
 }
 
 static int source_is_missing(AgentOp *op, const char *name, Diag *why) {
@@ -283,6 +304,8 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                 agent_op_on_content(op, status < 0 ? status : -EAGAIN, NULL);
         else if (current_use(op))
                 secret_take(op, record);
+        else if (op->reads_span)
+                stage_ended(op, span_take(op, record, &why), &why);
         else if (op->sources.data)
                 stage_ended(op, source_take(op, record, &why), &why);
         else if (!record)
@@ -340,7 +363,7 @@ int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const 
 
 static int file_read(AgentFile *file) {
         file->is_queued = false;
-        return agent_content_read(file->agent, &file->read, file->kind, file->key, on_file);
+        return agent_content_read(file->agent, &file->read, file->kind, file->key + 1, on_file);
 }
 
 bool agent_reads_content_in_turns(const Agent *agent) {
@@ -383,13 +406,13 @@ static void on_recall(LoopDeferred *deferred) {
         AgentFile *file = container_of(deferred, AgentFile, recall);
         const Agent *agent = file->agent;
         Record record = { 0 };
-        int r = agent->recall ? agent->recall(agent, file->kind, file->key, &record) : -EAGAIN;
+        int r = agent->recall ? agent->recall(agent, file->kind, file->key + 1, &record) : -EAGAIN;
 
         file_end(file, r, r == 0 && !record.is_deleted ? &record : NULL);
 }
 
-static AgentFile *file_new(Agent *agent, RecordKind kind, const char *hash) {
-        AgentFile *file = hash_map_put_new(&agent->files, hash, offsetof(AgentFile, key));
+static AgentFile *file_new(Agent *agent, RecordKind kind, const char *key) {
+        AgentFile *file = hash_map_put_new(&agent->files, key, offsetof(AgentFile, key));
 
         if (!file)
                 return NULL;
@@ -411,11 +434,14 @@ static AgentFile *file_new(Agent *agent, RecordKind kind, const char *hash) {
 
 int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash) {
         Agent *agent = op->unit->agent;
-        HashNode *node = hash_map_get(&agent->files, hash);
+        char key[1 + UNIT_NAME_MAX_BYTES + 1];
+        HashNode *node;
 
         assert(!op->file);
 
-        op->file = node ? container_of(node, AgentFile, node) : file_new(agent, kind, hash);
+        (void)snprintf(key, sizeof(key), "%c%s", 'A' + kind, hash);
+        node = hash_map_get(&agent->files, key);
+        op->file = node ? container_of(node, AgentFile, node) : file_new(agent, kind, key);
         if (!op->file)
                 return -ENOMEM;
         list_append(&op->file->waiters, &op->file_node);

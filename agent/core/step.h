@@ -32,6 +32,7 @@ struct AgentOp {
         StrList named;          /* the files that `sources` refer to */
         size_t n_named;         /* how many of `named` are already in `sources` */
         bool reads_template;    /* the cluster lacks the next of `named`: its template is read */
+        bool reads_span;        /* the last of `sources` spans machines: its number is read */
 };
 
 /* Decide on every marked unit and begin its next step (work.c). */

@@ -189,7 +189,8 @@ struct Agent {
         Refusals refused;                         /* units that this machine cannot run */
         void (*on_refused)(void *userdata);       /* or NULL */
         void (*on_units_changed)(void *userdata); /* or NULL */
-        void *userdata;                           /* for both callbacks */
+        bool (*is_elsewhere)(const char *awaited, void *userdata); /* or NULL */
+        void *userdata;                                            /* for both callbacks */
 
         /* The schedule, and membership */
         RegistryFollow follow;

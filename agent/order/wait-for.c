@@ -14,9 +14,9 @@
  * systemd starts the units that a unit needs or activates, without asking. So a unit also waits for
  * what these wait for.
  *
- * After a boot without the store the gate is ALONE: it sees only this machine's units, and waits for
- * others until the time is up. Content that would wait without limit does not get here
- * (agent/boot/choose.h).
+ * After a boot without the store the gate is ALONE: it sees only this machine's units, and those that
+ * were last known in its spanning networks. It waits for others until the time is up. Content that would
+ * wait without limit does not get here (agent/boot/choose.h).
  */
 
 #include "lib/unit/options/wait-for.h"
@@ -535,6 +535,8 @@ static int alone_begin(AgentUnit *unit) {
 static Readiness readiness_here(const Agent *agent, const char *name) {
         Readiness readiness = READINESS_ABSENT;
 
+        if (agent->is_elsewhere && agent->is_elsewhere(name, agent->userdata))
+                return READINESS_READY;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 if (unit->origin != AGENT_ORIGIN_DISK || !wait_for_means(name, unit->name))
                         continue;

@@ -4,7 +4,11 @@
  * machines can reach it. state.c writes the endpoint's record together with the unit's state.
  *
  * A run of the unit is announced from when one of its TCP ports listens, and its healthy period
- * begins when all do. A pod's ports are opened by its containers, so those wait for them, too. */
+ * begins when all do. A pod's ports are opened by its containers, so those wait for them, too.
+ *
+ * A container or pod in a network that spans machines is announced even without Port=. At first it is
+ * *silent*: its short names prefer other copies, until it listens on any port or ANY_PORT_US have passed.
+ * If its last run here listened, its healthy period waits for that, too. */
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -29,6 +33,7 @@ constexpr uint64_t POLL_MIN_US = 50 * US_PER_MS;
 constexpr uint64_t POLL_MAX_US = 10 * US_PER_S;
 /* A shorter wait for a port or an address is not mentioned. */
 constexpr uint64_t QUIET_US = 3 * US_PER_S;
+constexpr uint64_t ANY_PORT_US = 60 * US_PER_S;
 
 DEFINE_AGENT_STATE(announcer_of, Announcer, announce_feature)
 /* May this run be announced? One port has listened, or an earlier daemon has announced it. */
@@ -84,8 +89,9 @@ bool agent_knows_down(const Agent *agent, const char *name) {
 }
 
 bool announcement_is_possible(const Announcement *announcement) {
-        return announcement && announcement->ports.n_items > 0 && *address_of(announcement) &&
-               *has_begun_of(announcement->unit) && announcement->survey.reach != REACH_NONE &&
+        return announcement && announcement->ports.n_items + announcement->networks.n_items > 0 &&
+               *address_of(announcement) && *has_begun_of(announcement->unit) &&
+               announcement->survey.reach != REACH_NONE &&
                is_serving(agent_host_unit(announcement->unit));
 }
 
@@ -122,6 +128,8 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
                 .n_ports = announcement->ports.n_items,
                 .is_container = !streq(address_of(announcement), announcer->address),
                 .routes = announcement->routes,
+                .networks = announcement->networks,
+                .is_silent = announcement->is_silent,
         };
         for (size_t i = 0; i < announcement->ports.n_items; i++) {
                 const EndpointPort *port = &announcement->ports.items[i];
@@ -133,13 +141,22 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
         return true;
 }
 
+static int read_networks(const AgentUnit *unit, StrList *lines) {
+        strlist_done(lines);
+        return quadlet_kind(unit->name) == QUADLET_NONE
+                       ? 0
+                       : host_unit_networks(unit->agent->host, unit->name, lines);
+}
+
+/* `ret_file` is set only if the unit may be announced. */
 static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports, UnitFile **ret_file) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList networks = { 0 };
         Diag diag;
-        int r = agent_unit_read(unit, &file);
+        int r = read_networks(unit, &networks) ?: agent_unit_read(unit, &file);
 
         *ret_ports = (EndpointPorts){ 0 };
-        if (r < 0 || !endpoint_has_ports(file))
+        if (r < 0 || (!endpoint_has_ports(file) && networks.n_items == 0))
                 return r == -ENOMEM || r == -EMFILE || r == -ENFILE ? r : 0;
         *ret_file = TAKE(file);
         r = endpoint_check(*ret_file, unit->name, &diag);
@@ -162,13 +179,18 @@ static void read_address(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         EndpointPorts *ports = &announcement->ports;
 
+        if (read_networks(unit, &announcement->networks) < 0)
+                timer_set_in(unit->agent->loop, &announcement->reread, ANNOUNCE_REREAD_US);
+        if (ports->n_items == 0)
+                ports->place = announcement->networks.n_items > 0 ? ENDPOINT_IN_CONTAINER
+                                                                  : ENDPOINT_ON_MACHINE;
         if (ports->place == ENDPOINT_IN_CONTAINER) {
                 (void)host_unit_address(unit->agent->host, unit->name, ports->address);
                 /* Of a container that was started before 2.4.0, only the address is known. */
-                announcement->is_on_bridge = host_unit_bridge(unit->agent->host, unit->name,
-                                                              &announcement->forwards) ||
-                                             (forward_is_default_address(ports->address) &&
-                                              !announcement->is_on_fleet_network);
+                announcement->is_on_bridge =
+                        host_unit_bridge(unit->agent->host, unit->name, &announcement->forwards) ||
+                        (forward_is_default_address(ports->address) &&
+                         !announcement->is_on_fleet_network && announcement->networks.n_items == 0);
         }
         /* The machine's address is known once it has joined. */
         if (ports->n_items == 0 || *address_of(announcement) || !unit->agent->was_member ||
@@ -271,6 +293,24 @@ static Survey survey_ports(const Announcement *announcement, Diag *ret_hint) {
         return survey;
 }
 
+static void survey_any_port(Announcement *announcement) {
+        const AgentUnit *unit = announcement->unit;
+        HostListening found = HOST_LISTENING_UNKNOWN;
+
+        if (announcement->ports.n_items == 0 && announcement->networks.n_items > 0 &&
+            announcement->checks_ports)
+                found = host_find_inner_listener(unit->agent->host, unit->name, 0);
+        announcement->is_silent = found != HOST_LISTENING_UNKNOWN &&
+                                  found != HOST_LISTENING_OUTSIDE &&
+                                  waited_us(announcement) < ANY_PORT_US;
+        if (!announcement->is_silent)
+                announcement->is_server = found == HOST_LISTENING_OUTSIDE;
+}
+
+static bool awaits_any_port(const Announcement *announcement) {
+        return announcement->is_silent && announcement->is_server;
+}
+
 /* Unreachable ports are a failure at once only if the unit's health check has passed. Otherwise it may
  * still be setting itself up, as databases do on the loopback. */
 static bool has_failed(const Announcement *announcement) {
@@ -301,6 +341,8 @@ static void describe_survey(Announcement *announcement, const char *hint) {
                 reason = text_format("%s: %s", reason_prefix(announcement), hint);
         else if (missing > 0 && waited_us(announcement) >= QUIET_US)
                 reason = text_format("waits for its program to listen on port %u (Port=)", missing);
+        else if (awaits_any_port(announcement) && waited_us(announcement) >= QUIET_US)
+                reason = strdup("waits for its program to listen on a port, as it did before");
         if (*hint && reason && !streq_optional(reason, announcement->reason))
                 log_unit(LOG_WARNING, name, "%s: %s", name, reason);
         free(announcement->reason);
@@ -331,18 +373,20 @@ static void poll_ports(Announcement *announcement) {
         AgentUnit *unit = announcement->unit;
         const Survey former = announcement->survey, *survey = &announcement->survey;
         const bool had_fault = announcement->fault, had_reason = announcement->reason;
+        const bool was_silent = announcement->is_silent;
         Diag hint = { 0 };
 
         announcement->since_us = announcement->since_us ?: loop_now_us(unit->agent->loop);
         read_address(announcement);
         announcement->survey = survey_ports(announcement, &hint);
+        survey_any_port(announcement);
         *has_begun_of(unit) |= survey->listens >= LISTENS_SOME;
         announcement->has_listened |= survey->listens == LISTENS_ALL;
         describe_survey(announcement, hint.message);
         if (former.missing != survey->missing || had_fault != !!announcement->fault ||
-            had_reason != !!announcement->reason)
+            had_reason != !!announcement->reason || was_silent != announcement->is_silent)
                 mark_concerned(unit);
-        if (survey->reach != REACH_ALL || awaits_address(announcement)) {
+        if (survey->reach != REACH_ALL || awaits_address(announcement) || announcement->is_silent) {
                 const uint64_t us = MAX(waited_us(announcement) / POLL_SHARE, POLL_MIN_US);
 
                 timer_set_in(unit->agent->loop, &announcement->reread, MIN(us, POLL_MAX_US));
@@ -363,7 +407,7 @@ static Announcement *announcement_new(AgentUnit *unit) {
         return announcement;
 }
 
-/* `file` is NULL if the unit has no ports. */
+/* `file` is NULL if the unit is not to be announced. */
 static int take_options(Announcement *announcement, const UnitFile *file) {
         _cleanup_(domain_claims_done) DomainClaims routes = { 0 };
 
@@ -408,7 +452,7 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         }
 
         r = read_ports(unit, &ports, &file);
-        if (!announcement && r == 0 && ports.n_items == 0)
+        if (!announcement && r == 0 && !file)
                 return;
         announcement = announcement ?: announcement_new(unit);
         if (!announcement)
@@ -484,7 +528,7 @@ static const Announcement *find_awaited(const AgentUnit *unit) {
         const Announcement *own = announcement_of(unit);
         const AgentUnit *pod;
 
-        if (own && own->survey.missing > 0 &&
+        if (own && (own->survey.missing > 0 || awaits_any_port(own)) &&
             (quadlet_kind(unit->name) != QUADLET_POD ||
              ((unit->assignment.update == 0 || unit->assignment.is_on_trial) &&
               has_container(unit, false))))
@@ -571,6 +615,7 @@ static void announce_free(AgentUnit *unit) {
         announcer_of(unit->agent)->n_units--;
         free(announcement_of(unit)->reason);
         free(announcement_of(unit)->fault);
+        strlist_done(&announcement_of(unit)->networks);
         domain_claims_done(&announcement_of(unit)->routes);
         free(announcement_detach(unit));
 }

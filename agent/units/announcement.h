@@ -46,7 +46,7 @@ typedef struct Survey {
         uint16_t missing; /* unless LISTENS_ALL: the first TCP port that others cannot connect to */
 } Survey;
 
-/* A unit with Port=. */
+/* A unit with Port=, or in a network that spans machines. */
 typedef struct Announcement {
         AgentUnit *unit;
         AgentUnit *stopper; /* the unit whose stop causes the withdrawal; NULL if there is none */
@@ -65,6 +65,9 @@ typedef struct Announcement {
         bool is_on_fleet_network;
         bool is_on_bridge; /* `ports.address` is valid only on this machine */
         Forwards forwards;
+        StrList networks; /* owned; as in EndpointRecord, like the next */
+        bool is_silent;
+        bool is_server; /* it was listening when it last ceased to be silent */
         bool checks_ports;
         bool has_listened;         /* all ports have, at some time in this run */
         bool has_warned;           /* of a missing address, in this run */

@@ -116,9 +116,21 @@ static int turn_off(ApiCall *call) {
         return api_call_scan(call, (ApiScan){ range, delete_peer, api_call_commit });
 }
 
+static int on_spans(ApiCall *call, const RegistryPage *page) {
+        if (page->n_records > 0)
+                return api_call_error(
+                        call, 409,
+                        "%s has Span=true, and needs the network between machines: destroy it and its containers first",
+                        page->records->key.unit);
+        registry_write_if_unchanged_since(&call->write, (RecordKey){ RECORD_SPAN }, "", "\xff",
+                                          page->revision);
+        return turn_off(call);
+}
+
 /* Refuses to turn off a network that is on and needed. Its steps may add comparisons to call->write. */
 static int check_off(ApiCall *call) {
-        return turn_off(call);
+        return api_call_read(
+                call, &(RegistryRange){ { RECORD_SPAN }, .limit = 1, .keys_only = true }, on_spans);
 }
 
 /* ---- the request */

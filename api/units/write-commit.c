@@ -211,6 +211,7 @@ static int write_units(WriteCall *write) {
         versions_write_index(txn, write->changes, write->n_changes, write->call.api->has_set_index);
         compare_versions(&write->versions, txn, write->call.revision);
         write_put_domains(write, txn);
+        write_put_spans(write, txn);
         /* As far as the transaction has room, compare that the pinned secrets still exist. */
         for (size_t i = 0; i < write->versions.n_secrets && txn->n_compares < STORE_TXN_OPS_MAX;
              i++)
@@ -274,7 +275,7 @@ static int write_share_files(WriteCall *write) {
 }
 
 static int write_begin(WriteCall *write) {
-        size_t n_bytes = 0, n_ops = 0;
+        size_t n_ops = write_count_spans(write), n_bytes = n_ops * PUT_OVERHEAD_BYTES;
         int r = write_share_files(write);
 
         if (r < 0)

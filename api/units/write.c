@@ -3,7 +3,7 @@
 /* PUT units/NAME and POST units: create units, replace their content, set their desired state.
  *
  * A PUT is a batch of one. The records of all units are read at one revision, and each change is
- * decided (write-check.c). The further steps are in circles.c, write-versions.c, domains.c and
+ * decided (write-check.c). The further steps are in spans.c, circles.c, write-versions.c, domains.c and
  * write-commit.c. After a conflict, or if an answer never arrives, the call starts again by reading.
  * The records then show whether the earlier transaction was carried out after all, because each attempt
  * writes its own generations.
@@ -45,6 +45,7 @@ static void write_done(ApiCall *call) {
 
         free(write->conflicts.items);
         circles_done(&write->circles);
+        spans_free(write->spans);
         domain_claims_done(&write->contested);
         versions_read_done(&write->versions);
         for (size_t i = 0; i < write->n_changes; i++)
@@ -139,7 +140,7 @@ static int on_checked(ApiCall *call) {
                 return write_refuse(write, write->refusal,
                                     write->changes[write->i_refused].asked.name,
                                     write->refusal_diag.message);
-        return api_call_require_level(call, write_level_need(write), write_check_circles);
+        return api_call_require_level(call, write_level_need(write), write_check_spans);
 }
 
 static int compare_name(const void *name, const void *change) {

@@ -140,6 +140,7 @@ typedef struct Circles {
         size_t n_read; /* units found in all rounds together */
 } Circles;
 
+typedef struct Spans Spans;
 typedef struct WriteCall WriteCall;
 
 /* The state of one PUT units/NAME or POST units. */
@@ -150,6 +151,7 @@ struct WriteCall {
         VersionsRead versions;
         NameConflicts conflicts;
         Circles circles;
+        Spans *spans;           /* owned; NULL unless a network may have or need a number */
         DomainClaims contested; /* owned: claims of other services to the domains of the changes */
         const DomainClaim *taken; /* an entry of `contested` that refuses the request, or NULL */
         size_t n_claims_read;     /* how many changes have their `domains` filled in */
@@ -221,6 +223,18 @@ bool unit_rollout_is_asked(const Unit *asked);
 /* Record in `change->record` which machines have which content from now on. Call it after everything
  * else has been decided. Returns 0 or -ENOMEM. */
 [[nodiscard]] int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored);
+
+/* spans.c */
+
+/* A step: number the new networks with Span=true, or refuse them; continue with write_check_circles(). */
+[[nodiscard]] int write_check_spans(ApiCall *call);
+
+/* Count the records span/ to write; add them to the transaction. */
+size_t write_count_spans(const WriteCall *write);
+void write_put_spans(const WriteCall *write, RegistryWrite *txn);
+
+/* Takes NULL; returns NULL. */
+Spans *spans_free(Spans *spans);
 
 /* circles.c */
 

@@ -15,6 +15,7 @@
 #include "lib/unit/data/data.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -500,7 +501,7 @@ static bool uses_local(const Graph *graph, const Node *unit, const Node *resourc
         if (quadlet_kind(resource->name) == QUADLET_VOLUME)
                 return !unit_data_is_local(unit->file) && !unit_data_is_shared(unit->file);
         return quadlet_kind(resource->name) == QUADLET_NETWORK &&
-               !(file && (quadlet_says(file, "Network", "Driver", "macvlan") ||
+               !(file && (span_is_set(file) || quadlet_says(file, "Network", "Driver", "macvlan") ||
                           quadlet_says(file, "Network", "Driver", "ipvlan")));
 }
 

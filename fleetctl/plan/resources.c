@@ -10,6 +10,7 @@
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/data/data.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -37,6 +38,8 @@ static bool keeps_name(const Unit *old, const Change *change) {
 static const char *find_changed(const Unit *old, const Change *change) {
         _cleanup_(difference_done) Difference difference = { 0 };
 
+        if (span_is_set(old->options) != span_is_set(change->file))
+                return "Span";
         difference_find(old->options, change->file, &difference);
         FOREACH_IN_ARRAY (const DifferentLine, line, difference.lines, difference.n_lines)
                 if (streq(line->option->section, quadlet_section(quadlet_kind(old->name))) &&
@@ -88,7 +91,9 @@ static void check_change(Client *client, const Unit *old, const Change *change,
                          StrList *ret_faults) {
         const char *option = old->options ? find_changed(old, change) : NULL;
 
-        if (option && quadlet_kind(old->name) == QUADLET_NETWORK)
+        if (streq_optional(option, "Span") && streq(old->name, change->name))
+                faults_add(ret_faults, change->path ?: change->name, "%s", span_is_fixed);
+        else if (option && quadlet_kind(old->name) == QUADLET_NETWORK)
                 check_network(client, old, change, option, ret_faults);
         else if (option && keeps_name(old, change))
                 faults_add(

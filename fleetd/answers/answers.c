@@ -31,7 +31,16 @@ static void want(const char *key, void *userdata) {
         if (hash_map_get(&answers->names, key))
                 return;
         /* If the table is full, the resolver has just removed a name. Read its directory again. */
-        if (answers->names.n_nodes >= ANSWER_NAMES_MAX || name_add(answers, key) < 0)
+        if (answers->names.n_nodes >= ANSWER_NAMES_MAX + answers->n_networks ||
+            name_add(answers, key) < 0)
+                answers->is_unsure = true;
+}
+
+static void want_network(const char *key, void *userdata) {
+        Answers *answers = userdata;
+
+        if (answer_key_is_network(key) && !hash_map_get(&answers->names, key) &&
+            name_add(answers, key) < 0)
                 answers->is_unsure = true;
 }
 
@@ -48,7 +57,7 @@ static void on_asked(DirectoryWatch *watch, const char *key) {
         Answers *answers = container_of(watch, Answers, asked);
         const bool is_new = key && answer_key_is_valid(key) && is_asked_for(answers, key);
 
-        if (is_new && answers->names.n_nodes < ANSWER_NAMES_MAX) {
+        if (is_new && answers->names.n_nodes < ANSWER_NAMES_MAX + answers->n_networks) {
                 want(key, answers);
                 answers_work_at(answers, 0);
         } else if (is_new)
@@ -61,6 +70,16 @@ static void on_sweep(LoopTimer *timer) {
         answers_resume(container_of(timer, Answers, sweep));
 }
 
+/* Networks do not end with the resolver: their containers rely on addresses that they have resolved. */
+static void read_networks(Answers *answers) {
+        if (!answers->is_store_away)
+                FOREACH_IN_MAP_SAFE (Name, name, &answers->names, node)
+                        if (name->is_network && !spans_are_asked_for(answers, name->key))
+                                name_free(name, true);
+        if (answers->options.spans_directory)
+                (void)answer_each_file(answers->options.spans_directory, want_network, answers);
+}
+
 static void read_asked(Answers *answers) {
         const char *directory = answers->options.asked_directory;
         const int r = directory_watch_start(&answers->asked, answers->loop, directory, on_asked);
@@ -68,6 +87,7 @@ static void read_asked(Answers *answers) {
         if (r == -ENOENT) {
                 answers->is_unsure = false;
                 answers->ended_us = answers->ended_us ?: loop_now_us(answers->loop);
+                read_networks(answers);
                 return;
         }
 
@@ -78,17 +98,19 @@ static void read_asked(Answers *answers) {
          * has asked for the names of its previous run. */
         if (!answers->is_store_away && is_asked_for(answers, ANSWER_READY_FILE))
                 FOREACH_IN_MAP_SAFE (Name, name, &answers->names, node)
-                        if (!is_asked_for(answers, name->key))
+                        if (!name->is_network && !is_asked_for(answers, name->key))
                                 name_free(name, true);
         if (answer_each_file(directory, want, answers) < 0)
                 answers->is_unsure = true;
+        read_networks(answers);
 }
 
 /* Returns true if the answers were freed. */
 static bool end_if_unneeded(Answers *answers) {
         const uint64_t end_us = answers->ended_us + ANSWERS_LINGER_US;
 
-        if (answers->ended_us == 0 || (answers->is_store_away && answers->names.n_nodes > 0))
+        if (answers->ended_us == 0 || answers->n_networks > 0 ||
+            (answers->is_store_away && answers->names.n_nodes > 0))
                 return false;
         if (loop_now_us(answers->loop) < end_us) {
                 answers_work_at(answers, end_us);
@@ -97,7 +119,7 @@ static bool end_if_unneeded(Answers *answers) {
 
         /* A resolver may have started whose SIGURG has not arrived yet. */
         read_asked(answers);
-        if (answers->ended_us == 0)
+        if (answers->ended_us == 0 || answers->n_networks > 0)
                 return false;
         FOREACH_IN_MAP_SAFE (Name, name, &answers->names, node)
                 name_free(name, true);
@@ -127,7 +149,7 @@ static void follow_routes(Answers *answers) {
 
 static void on_work(LoopTimer *timer) {
         Answers *answers = container_of(timer, Answers, work);
-        int error = 0;
+        int error;
 
         if (answers->is_unsure)
                 read_asked(answers);
@@ -137,6 +159,7 @@ static void on_work(LoopTimer *timer) {
         inquiries_work(answers);
         hosts_work(answers);
         follow_routes(answers);
+        error = spans_follow(answers);
         FOREACH_IN_MAP (Name, name, &answers->names, node) {
                 error = name_follow(name) ?: error;
                 error = name_publish(name) ?: error;
@@ -202,6 +225,7 @@ Answers *answers_free(Answers *answers) {
         hash_map_done(&answers->names);
         inquiries_done(answers);
         registry_follow_stop(&answers->scan.follow);
+        registry_follow_stop(&answers->spans);
         directory_watch_stop(&answers->asked);
         timer_clear(&answers->work);
         timer_clear(&answers->sweep);

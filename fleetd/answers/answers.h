@@ -24,6 +24,7 @@ typedef struct AnswersOptions {
         /* Called when a saved answer (saved.h) has changed. If NULL, no answers are saved. */
         void (*on_saved)(void *userdata);
         void *userdata;
+        const char *spans_directory; /* stands for SPAN_DIRECTORY (machine/span.h); or NULL */
 } AnswersOptions;
 
 /* Is there a resolver, or has one left answers behind? Allocates nothing. */
@@ -41,6 +42,9 @@ void answers_resume(Answers *answers);
 
 /* Call this when the result of AnswersOptions.is_down() may have changed. */
 void answers_review(Answers *answers);
+
+/* Is a unit that WaitFor= means by this name on another machine, in a network that is followed? */
+bool answers_have_elsewhere(const Answers *answers, const char *awaited);
 
 /* Say whether this machine is a member of a store that it reaches, and its agent_ttl. */
 void answers_set_store(Answers *answers, bool is_available, uint64_t ttl_us);

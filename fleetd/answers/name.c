@@ -17,8 +17,8 @@
 
 enum {
         DATA_MAX_BYTES = 2048,
-        HOST_MACHINES_MAX = 4, /* most machines per host name; each takes a watch */
-        ALL_MACHINES_MAX = 10000,
+        HOST_MACHINES_MAX = 4,    /* most machines per host name; each takes a watch */
+        ALL_MACHINES_MAX = 10000, /* also more than the containers of a network */
 };
 
 static void make_path(const Name *name, char ret_path[static PATH_MAX]) {
@@ -33,7 +33,7 @@ bool name_is_of_all_machines(const Name *name) {
 }
 
 static size_t entries_max(const Name *name) {
-        if (name_is_of_all_machines(name))
+        if (name_is_of_all_machines(name) || name->is_network)
                 return ALL_MACHINES_MAX;
         return answer_key_is_host(name->key) ? HOST_MACHINES_MAX : ANSWER_ENDPOINTS_MAX;
 }
@@ -163,16 +163,20 @@ void name_on_record(Name *name, const Record *record) {
                 return;
         }
 
-        is_on_other_bridge = record->key.kind == RECORD_ENDPOINT &&
+        is_on_other_bridge = record->key.kind == RECORD_ENDPOINT && !name->is_network &&
                              record->endpoint.local_address &&
                              !streq_optional(machine, name->answers->options.machine);
         hides_address = is_on_other_bridge && is_hidden(name, record->endpoint.local_address);
-        if (record->key.kind == RECORD_ENDPOINT &&
-            (!hides_address || !endpoint_record_is_local(&record->endpoint)))
+        if (name->is_network)
+                r = spans_format(name, &record->endpoint, &data);
+        else if (record->key.kind == RECORD_ENDPOINT &&
+                 (!hides_address || !endpoint_record_is_local(&record->endpoint)))
                 r = format_endpoint(record, is_on_other_bridge, hides_address, &data);
         else if (record->key.kind == RECORD_MACHINE && has_name(&record->machine, name))
                 r = buf_printf(&data, "%s - -", record->machine.address);
-        else {
+        else
+                r = -ENOENT;
+        if (r == -ENOENT) {
                 if (entry)
                         name_remove_entry(name, (size_t)(entry - name->entries));
                 return;
@@ -182,13 +186,23 @@ void name_on_record(Name *name, const Record *record) {
         name->is_incomplete |= r < 0;
 }
 
-static void on_reset(RegistryFollow *follow) {
-        Name *name = container_of(follow, Name, follow);
-
+void name_on_reset(Name *name) {
         name->is_incomplete = name->depends_on_routes = false;
         for (size_t i = 0; i < name->n_entries; i++)
                 if (name->entries[i].state == ENTRY_ANNOUNCED)
                         name->entries[i].state = ENTRY_UNSEEN;
+}
+
+void name_on_synced(Name *name) {
+        for (size_t i = 0; i < name->n_entries; i++)
+                if (name->entries[i].state == ENTRY_UNSEEN)
+                        lose_entry(name, &name->entries[i]);
+        name->is_known = true;
+        answers_work_at(name->answers, 0);
+}
+
+static void on_reset(RegistryFollow *follow) {
+        name_on_reset(container_of(follow, Name, follow));
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
@@ -196,13 +210,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 }
 
 static void on_synced(RegistryFollow *follow) {
-        Name *name = container_of(follow, Name, follow);
-
-        for (size_t i = 0; i < name->n_entries; i++)
-                if (name->entries[i].state == ENTRY_UNSEEN)
-                        lose_entry(name, &name->entries[i]);
-        name->is_known = true;
-        answers_work_at(name->answers, 0);
+        name_on_synced(container_of(follow, Name, follow));
 }
 
 int name_follow(Name *name) {
@@ -219,7 +227,7 @@ int name_follow(Name *name) {
                 registry_follow_stop(&name->follow);
                 name->is_incomplete = false;
         }
-        if (n_keys == 0 || name->follow.registry)
+        if (n_keys == 0 || name->follow.registry || name->is_network)
                 return 0;
 
         if (name_is_of_all_machines(name))
@@ -283,8 +291,12 @@ static int set_saved(const Name *name, const char *lines) {
 /* Saves the answer for the next boot. It includes local units that are down, as they may run then. */
 static int save_answer(Name *name) {
         _cleanup_(buf_done) Buf text = buf_make(ANSWER_FILE_MAX_BYTES);
+        _cleanup_(freep) char *saved = NULL;
         int r = format_entries(name, true, &text);
 
+        if (name->is_network)
+                saved = saved_get(name->answers->options.answers_directory, name->key);
+        r = r ?: spans_add_saved(name, saved, &text);
         if (r == 0 && text.data)
                 r = set_saved(name, text.data);
         name->is_saved = r == 0;
@@ -344,6 +356,10 @@ int name_add(Answers *answers, const char *key) {
         if (!name)
                 return -ENOMEM;
         name->answers = answers;
+        name->is_network = answer_key_is_network(key);
+        answers->n_networks += name->is_network;
+        if (name->is_network)
+                registry_follow_stop(&answers->spans); /* spans_follow() lists again */
         r = load(name);
         if (r < 0)
                 name_free(name, false);
@@ -358,6 +374,7 @@ void name_free(Name *name, bool with_file) {
                 (void)unlink(path);
                 (void)set_saved(name, NULL);
         }
+        name->answers->n_networks -= name->is_network;
         hash_map_remove(&name->answers->names, &name->node);
         registry_follow_stop(&name->follow);
         for (size_t i = 0; i < name->n_entries; i++)

@@ -2,7 +2,8 @@
 #pragma once
 
 /* Shared by answers.c (which names are followed), name.c (the endpoints of one name, and its file),
- * hosts.c (finding machines by their host names) and inquiries.c (endpoints whose records are gone).
+ * hosts.c (finding machines by their host names), spans.c (networks that span machines) and inquiries.c
+ * (endpoints whose records are gone).
  *
  * Callbacks only note what has changed; the timer Answers.work then decides and writes the files. */
 
@@ -72,7 +73,7 @@ typedef struct Entry {
 typedef struct Name {
         HashNode node;
         Answers *answers;
-        RegistryFollow follow; /* stopped for a host name without machines */
+        RegistryFollow follow; /* stopped for a network, and for a host name without machines */
         Entry *entries;        /* owned */
         size_t n_entries;
         bool is_known;          /* it has an answer, from the store or from its file */
@@ -81,6 +82,7 @@ typedef struct Name {
         bool is_incomplete;     /* a record was dropped, for lack of room */
         bool is_sought;         /* a host name that the scan under way looks for */
         bool depends_on_routes; /* it has an endpoint on a bridge of another machine */
+        bool is_network;        /* its endpoints are the containers of a spanning network */
         char key[];
 } Name;
 
@@ -107,6 +109,8 @@ struct Answers {
         HashMap inquiries; /* by machine ID; see inquiries.c */
         PauseView pause;
         HostScan scan;
+        RegistryFollow spans; /* all endpoints, while a name is a network */
+        size_t n_networks;
         DirectoryWatch asked;
         LoopTimer work;
         LoopTimer sweep;   /* delays dropping names that the resolver has removed */
@@ -138,14 +142,29 @@ void name_free(Name *name, bool with_file);
 /* Start to follow the name's records, if not started yet. Returns 0 or a negative errno. */
 [[nodiscard]] int name_follow(Name *name);
 
-/* Take note of an endpoint's or a machine's record. */
+/* Take note that a list begins, of an endpoint's or a machine's record, and that the list is complete. */
+void name_on_reset(Name *name);
 void name_on_record(Name *name, const Record *record);
+void name_on_synced(Name *name);
 
 /* Remove an entry; the last one takes its place. */
 void name_remove_entry(Name *name, size_t i);
 
 /* Write the file and the saved answer if they are outdated. Returns 0 or a negative errno. */
 [[nodiscard]] int name_publish(Name *name);
+
+/* Does a unit of this machine name the network with this key? */
+bool spans_are_asked_for(const Answers *answers, const char *key);
+
+/* Start or stop following the endpoints for the networks. Returns 0 or a negative errno. */
+[[nodiscard]] int spans_follow(Answers *answers);
+
+/* Append Entry.data for a network. Returns -ENOENT if the endpoint is not in it, or as buf_append(). */
+[[nodiscard]] int spans_format(const Name *name, const EndpointRecord *endpoint, Buf *data);
+
+/* Append the lines of a network's saved answer whose short names have no endpoint now: each keeps its
+ * last ones, as other names do (saved.h). Modifies `saved`, which may be NULL. Returns 0 or -ENOMEM. */
+[[nodiscard]] int spans_add_saved(const Name *name, char *saved, Buf *text);
 
 /* The key of a machine's host name; false if it has none, or no address. */
 bool hosts_key(const MachineRecord *record, char ret_key[static ANSWER_KEY_BYTES]);

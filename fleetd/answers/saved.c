@@ -30,6 +30,13 @@ int saved_set(const char *directory, const char *key, const char *lines) {
         return file_write(path, lines, strlen(lines), 0600) ?: 1;
 }
 
+char *saved_get(const char *directory, const char *key) {
+        char path[PATH_MAX], *lines;
+
+        (void)path_format(path, "%s/%s%s", directory, key, suffix);
+        return file_read(path, ANSWER_FILE_MAX_BYTES, &lines, NULL) == 0 ? lines : NULL;
+}
+
 static void pack_one(const char *key, void *userdata) {
         _cleanup_(freep) char *lines = NULL;
         Packing *packing = userdata;

@@ -17,6 +17,9 @@ enum { SAVED_MAX_BYTES = 2 * 1024 * 1024 }; /* limit of the packed text; more na
  * error of file_write(). */
 [[nodiscard]] int saved_set(const char *directory, const char *key, const char *lines);
 
+/* The lines of a name's saved answer, which the caller frees; NULL if they cannot be read. */
+char *saved_get(const char *directory, const char *key);
+
 /* Append the text of all saved answers. Returns 0, or as buf_append(). */
 [[nodiscard]] int saved_pack(const char *directory, Buf *out);
 

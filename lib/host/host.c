@@ -195,6 +195,10 @@ bool host_unit_bridge(const Host *host, const char *name, Forwards *ret_forwards
         return host->vtable->bridge && host->vtable->bridge(host, name, ret_forwards) == 0;
 }
 
+int host_unit_networks(const Host *host, const char *name, StrList *lines) {
+        return host->vtable->networks ? host->vtable->networks(host, name, lines) : 0;
+}
+
 int host_set_domain_check(Host *host, const char *name, bool is_on) {
         return host->vtable->set_domain_check ? host->vtable->set_domain_check(host, name, is_on)
                                               : 0;

@@ -199,7 +199,7 @@ typedef enum HostListening {
 /* Ask the kernel where a port is open for clients of this family: AF_INET or AF_INET6. */
 HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp);
 
-/* The same for a TCP port in the network of a running container or pod that has Port=. */
+/* The same for a TCP port, or with 0 for any, in a running container or pod that is announced. */
 HostListening host_find_inner_listener(const Host *host, const char *name, uint16_t port);
 
 /* Get the own IP address of a running container or pod that has Port= or HealthCheck=. Returns 0, or a
@@ -210,6 +210,10 @@ HostListening host_find_inner_listener(const Host *host, const char *name, uint1
 /* Has the start of this container or pod found it on a bridge that only this machine reaches? Then
  * `ret_forwards` has the ports that are published for it, if any. */
 bool host_unit_bridge(const Host *host, const char *name, Forwards *ret_forwards);
+
+/* Append the lines of SpanMember of a container or pod that was started in networks that span machines.
+ * Returns 0, also if there are none, or -ENOMEM. */
+[[nodiscard]] int host_unit_networks(const Host *host, const char *name, StrList *lines);
 
 /* Say whether the unit's health check asks for its domain, from now on. Call it before a load. Returns
  * 0 or a negative errno. */

@@ -139,7 +139,7 @@ static HostListening read_table(const char *directory, bool is_v4, uint16_t port
 
                 if (state != 0 && state != TCP_LISTEN)
                         break;
-                if (state != 0 && local_port == port)
+                if (state != 0 && (local_port == port || port == 0))
                         found = is_loopback(&address, is_v4) ? HOST_LISTENING_LOOPBACK
                                                              : HOST_LISTENING_OUTSIDE;
         }

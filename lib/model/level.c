@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#include "lib/unit/options/span.h"
+
 static const struct {
         FeatureLevel level;
         const char *name;
@@ -14,6 +16,7 @@ static const struct {
         [FEATURE_OTHER_SNAPSHOTS] = { LEVEL_3_0, "the snapshots of other units" },
         [FEATURE_LIMITED_ROLES] = { LEVEL_3_0, "a role that is limited to sets" },
         [FEATURE_NETWORK] = { LEVEL_3_0, "the network between machines" },
+        [FEATURE_SPAN] = { LEVEL_3_0, "Span=" },
 };
 
 const char *level_release(FeatureLevel level) {
@@ -33,7 +36,7 @@ const char *feature_name(Feature feature) {
 Feature feature_of_content(const UnitFile *file) {
         if (unit_file_get_last(file, "X-Fleet", "ImageRevision"))
                 return FEATURE_IMAGE_REVISION;
-        return FEATURE_NONE;
+        return span_is_set(file) ? FEATURE_SPAN : FEATURE_NONE;
 }
 
 int feature_unsupported(Feature feature, Diag *diag) {

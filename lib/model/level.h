@@ -34,6 +34,7 @@ typedef enum Feature {
         FEATURE_OTHER_SNAPSHOTS,
         FEATURE_LIMITED_ROLES,
         FEATURE_NETWORK,
+        FEATURE_SPAN,
 } Feature;
 
 /* The first release with this level, for messages: "3.0.0". Static; only for the levels above. */

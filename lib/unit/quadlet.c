@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "lib/unit/options/span.h"
+
 static const struct {
         char suffix[10];
         char section[10];
@@ -378,6 +380,8 @@ static int check_options(const UnitFile *file, const char *name, Diag *diag) {
                                 section);
         if (quadlet_is_resource(kind) && unit_file_get(file, "X-Fleet", "File"))
                 return diag_set(diag, -EINVAL, "only containers and pods can have File=");
+        if (span_is_set(file) && (kind != QUADLET_NETWORK || unit_name_is_template(name)))
+                return diag_set(diag, -EINVAL, "Span= is only for networks that are not templates");
         /* systemd refuses an alias whose instance differs from the unit's. */
         if (alias &&
             (unit_name_check(alias, NULL) < 0 ||

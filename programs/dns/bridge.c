@@ -16,6 +16,7 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "machine/span.h"
 
 enum { LOOPBACK_INDEX = 1 /* in every network namespace */, CACHE_US = US_PER_S };
 
@@ -66,7 +67,17 @@ static bool is_veth_or_gone(int fd, const char *name) {
         return ioctl(fd, SIOCETHTOOL, &request) < 0 ? errno == ENODEV : streq(info.driver, "veth");
 }
 
-static bool is_container_bridge(int fd, int index) {
+static SpanBridge parse_name(const char *name) {
+        unsigned network;
+
+        if (span_parse_number(name, SPAN_BRIDGE, "", &network))
+                return (SpanBridge){ SPAN_BRIDGE_OPEN, (uint8_t)network };
+        if (span_parse_number(name, SPAN_INTERNAL_BRIDGE, "", &network))
+                return (SpanBridge){ SPAN_BRIDGE_INTERNAL, (uint8_t)network };
+        return (SpanBridge){ SPAN_BRIDGE_NONE };
+}
+
+static bool is_container_bridge(int fd, int index, SpanBridge *ret_span) {
         struct ifreq request = { .ifr_ifindex = index };
         char path[sizeof("/sys/class/net//brif") + IF_NAMESIZE];
         const struct dirent *port;
@@ -74,6 +85,7 @@ static bool is_container_bridge(int fd, int index) {
 
         if (ioctl(fd, SIOCGIFNAME, &request) < 0)
                 return false;
+        *ret_span = parse_name(request.ifr_name);
         (void)snprintf(path, sizeof(path), "/sys/class/net/%s/brif", request.ifr_name);
         ports = opendir(path);
         if (!ports)
@@ -84,15 +96,17 @@ static bool is_container_bridge(int fd, int index) {
         return true;
 }
 
-bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us) {
+bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us, SpanBridge *ret_span) {
         typeof(&cache->items[0]) item = &cache->items[(size_t)index % ELEMENTSOF(cache->items)];
 
+        *ret_span = (SpanBridge){ SPAN_BRIDGE_NONE };
         if (index == LOOPBACK_INDEX)
                 return true;
         if (item->index != index || now_us >= item->until_us) {
                 item->index = index;
                 item->until_us = now_us + CACHE_US;
-                item->is_admitted = is_container_bridge(fd, index);
+                item->is_admitted = is_container_bridge(fd, index, &item->span);
         }
+        *ret_span = item->span;
         return item->is_admitted;
 }

@@ -14,15 +14,22 @@
  * nothing to do, or a negative errno. */
 [[nodiscard]] int bridge_set_route(const char *address, bool is_wanted);
 
+/* What an interface is to the networks that span machines (machine/span.h). */
+typedef struct SpanBridge {
+        enum : uint8_t { SPAN_BRIDGE_NONE, SPAN_BRIDGE_OPEN, SPAN_BRIDGE_INTERNAL } kind;
+        uint8_t network;
+} SpanBridge;
+
 /* Recent results of bridge_admits(). Zero it before the first call. */
 typedef struct BridgeCache {
         struct {
                 uint64_t until_us;
                 int index;
                 bool is_admitted;
+                SpanBridge span;
         } items[16];
 } BridgeCache;
 
 /* Is the interface with this index the loopback, or a bridge with only containers (veth) on it? `fd` is
  * any socket. */
-bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us);
+bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us, SpanBridge *ret_span);

@@ -25,6 +25,7 @@ struct Connection {
         LoopIo io;
         LoopTimer deadline;
         Frame frame;
+        Client client;
 };
 
 /* Room for the control message IP_PKTINFO, which names the interface on which a packet arrived. */
@@ -33,14 +34,16 @@ typedef union Control {
         char bytes[CMSG_SPACE(sizeof(struct in_pktinfo))];
 } Control;
 
-static bool is_admitted(Clients *clients, int fd, const Control *control, size_t n_control_bytes) {
+static bool is_admitted(Clients *clients, int fd, const Control *control, size_t n_control_bytes,
+                        Client *client) {
         struct in_pktinfo info;
 
         if (n_control_bytes < CMSG_LEN(sizeof(info)) || control->header.cmsg_level != IPPROTO_IP ||
             control->header.cmsg_type != IP_PKTINFO)
                 return false;
         memcpy(&info, CMSG_DATA(&control->header), sizeof(info));
-        return bridge_admits(&clients->bridges, fd, info.ipi_ifindex, loop_now_us(clients->loop));
+        return bridge_admits(&clients->bridges, fd, info.ipi_ifindex, loop_now_us(clients->loop),
+                             &client->bridge);
 }
 
 /* TCP */
@@ -84,7 +87,7 @@ static void on_connection(LoopIo *io) {
                 list_remove(&connection->node);
                 loop_io_stop(io);
                 timer_clear(&connection->deadline);
-                connection->clients->on_query(connection->clients, &(Client){ connection },
+                connection->clients->on_query(connection->clients, &connection->client,
                                               frame->message, frame->n_bytes);
         }
 }
@@ -100,7 +103,10 @@ static bool make_room(Clients *clients) {
 
 static void on_listener(LoopIo *io) {
         Clients *clients = container_of(io, ClientsSocket, io)->clients;
-        const int fd = accept4(io->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        Client client = { 0 };
+        socklen_t n_address = sizeof(client.address);
+        const int fd = accept4(io->fd, &client.address.any, &n_address,
+                               SOCK_NONBLOCK | SOCK_CLOEXEC);
         Connection *connection = NULL;
         Control control;
         socklen_t n = sizeof(control);
@@ -111,14 +117,15 @@ static void on_listener(LoopIo *io) {
         /* A connection from before our start has not inherited IP_PKTINFO from the listening socket. */
         (void)setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &one, sizeof(one));
         if (getsockopt(fd, IPPROTO_IP, IP_PKTOPTIONS, &control, &n) == 0 &&
-            is_admitted(clients, fd, &control, n) && make_room(clients))
+            is_admitted(clients, fd, &control, n, &client) && make_room(clients))
                 connection = calloc(1, sizeof(*connection));
         if (!connection) {
                 (void)close(fd);
                 return;
         }
 
-        *connection = (Connection){ clients, .fd = fd, .io.fn = on_connection,
+        client.connection = connection;
+        *connection = (Connection){ clients, .fd = fd, .client = client, .io.fn = on_connection,
                                     .deadline.fn = on_deadline };
         clients->n_connections++;
         connection_await(connection, LOOP_READ);
@@ -143,7 +150,7 @@ static void on_datagrams(LoopIo *io) {
 
                 if (n < 0)
                         return;
-                if (is_admitted(clients, io->fd, &control, message.msg_controllen))
+                if (is_admitted(clients, io->fd, &control, message.msg_controllen, &client))
                         clients->on_query(clients, &client, bytes, (size_t)n);
         }
 }

@@ -21,7 +21,8 @@ typedef struct Connection Connection;
 typedef struct Client {
         Connection *connection; /* borrowed; NULL for UDP */
         int fd;                 /* the UDP socket; borrowed */
-        Address address;        /* the sender of a UDP query */
+        Address address;        /* the sender */
+        SpanBridge bridge;      /* where the query has arrived */
 } Client;
 
 /* A socket that receives datagrams or connections. */

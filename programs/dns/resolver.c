@@ -19,7 +19,9 @@
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
+#include "machine/span.h"
 #include "programs/dns/frame.h"
+#include "programs/dns/span.h"
 
 /* The longest wait before the next server is asked. */
 constexpr uint64_t STEP_MAX_US = 1500 * US_PER_MS;
@@ -343,6 +345,15 @@ static void answer_query(Resolver *resolver, const Client *client, const Questio
         timer_set_in(resolver->table.loop, &query->deadline, RESOLVER_WAIT_US);
 }
 
+static bool reply_span(const Client *client, const Question *question) {
+        Reply reply = reply_begin(question, client->connection, reply_bytes);
+        const size_t n_bytes = span_reply(SPAN_DIRECTORY, client, &reply);
+
+        if (n_bytes > 0)
+                client_reply(client, reply_bytes, n_bytes);
+        return n_bytes > 0;
+}
+
 static void on_query(Clients *clients, const Client *client, const uint8_t *bytes, size_t n_bytes) {
         Resolver *resolver = container_of(clients, Resolver, clients);
         Question question;
@@ -357,6 +368,8 @@ static void on_query(Clients *clients, const Client *client, const uint8_t *byte
                 return;
         }
 
+        if (reply_span(client, &question))
+                return;
         zone_name_parse(&question, &asked);
         if (asked.form == ZONE_FOREIGN)
                 forward_query(resolver, client, &question);

@@ -161,7 +161,8 @@ static void on_rewatch(LoopTimer *timer) {
 static void take_over(const char *key, void *userdata) {
         Table *table = userdata;
 
-        if (!find(table, key) && table->names.n_nodes < ANSWER_NAMES_MAX)
+        if (!answer_key_is_network(key) && !find(table, key) &&
+            table->names.n_nodes < ANSWER_NAMES_MAX)
                 (void)add(table, key);
 }
 

@@ -22,6 +22,7 @@
 #include "lib/base/system/datagram.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/state.h"
+#include "machine/span.h"
 #include "machine/state/runtime.h"
 #include "programs/net/kernel.h"
 #include "programs/net/pass.h"
@@ -58,13 +59,15 @@ static int watcher_open(Watcher *watcher) {
 static bool read_files(int fd) {
         alignas(struct inotify_event) char bytes[1024];
         bool has_news = false;
+        unsigned network;
 
         for (ssize_t n; (n = read(fd, bytes, sizeof(bytes))) > 0;)
                 for (ssize_t at = 0; at < n;) {
                         const struct inotify_event *event = (struct inotify_event *)(bytes + at);
 
                         has_news |= event->len == 0 ||
-                                    STREQ_ANY(event->name, NETWORK_PLAN_NAME, PASS_SURVEY_NAME);
+                                    STREQ_ANY(event->name, NETWORK_PLAN_NAME, PASS_SURVEY_NAME) ||
+                                    span_parse_key(event->name, &network);
                         at += (ssize_t)(sizeof(*event) + event->len);
                 }
         return has_news;
@@ -93,15 +96,26 @@ static bool read_all(Watcher *watcher) {
         return read_tables(watcher) || has_files || has_routes;
 }
 
+/* fleet-quadlet makes the folder of the answers before it asks for a network, which causes a pass. */
+static int watch_files(int fd) {
+        (void)mkdir(RUNTIME_DEFAULT_PATH, 0755);
+        (void)mkdir(NETWORK_DIRECTORY, 0755);
+        (void)mkdir(SPAN_DIRECTORY, 0755);
+        if (inotify_add_watch(fd, NETWORK_DIRECTORY, IN_MOVED_TO | IN_DELETE) < 0 ||
+            inotify_add_watch(fd, SPAN_DIRECTORY, IN_MOVED_TO | IN_DELETE) < 0 ||
+            (inotify_add_watch(fd, SPAN_ANSWERS, IN_MOVED_TO) < 0 && errno != ENOENT))
+                return -errno;
+        return 0;
+}
+
 static PassOutcome make_pass(Watcher *watcher) {
+        const int r = watch_files(watcher->fds[WATCH_FILES].fd);
         int status = 0;
         pid_t pid;
 
-        (void)mkdir(RUNTIME_DEFAULT_PATH, 0755);
-        (void)mkdir(NETWORK_DIRECTORY, 0755);
-        if (inotify_add_watch(watcher->fds[WATCH_FILES].fd, NETWORK_DIRECTORY,
-                              IN_MOVED_TO | IN_DELETE) < 0) {
-                log_line(LOG_ERR, "Cannot watch " NETWORK_DIRECTORY ": %s", strerror(errno));
+        if (r < 0) {
+                log_line(LOG_ERR, "Cannot watch the files in " RUNTIME_DEFAULT_PATH ": %s",
+                         strerror(-r));
                 return PASS_FAILED;
         }
         pid = fork();

@@ -1,6 +1,6 @@
 # Gives the kernel the tunnels, routes and rules of the network between machines.
-net_parts = static_library('net-parts', 'listeners.c', 'setup.c', 'tunnel.c', include_directories: root, link_with: [model, unit, base])
-executable('fleet-net', 'apply.c', 'facts.c', 'firewall.c', 'kernel.c', 'key.c', 'main.c', 'pass.c', 'probe.c', 'run.c',
+net_parts = static_library('net-parts', 'listeners.c', 'setup.c', 'span-names.c', 'span-rules.c', 'tunnel.c', include_directories: root, link_with: [model, unit, base])
+executable('fleet-net', 'apply.c', 'facts.c', 'firewall.c', 'kernel.c', 'key.c', 'main.c', 'pass.c', 'probe.c', 'run.c', 'span-files.c', 'span-flows.c',
   include_directories: root,
   link_with: [net_parts, machine],
   install: true,

@@ -24,6 +24,7 @@
 #include "programs/net/kernel.h"
 #include "programs/net/probe.h"
 #include "programs/net/run.h"
+#include "programs/net/span.h"
 #include "programs/net/tunnel.h"
 
 enum { SURVEY_PAUSE_MS = 2000 };
@@ -44,6 +45,7 @@ typedef struct Pass {
         bool has_keys; /* without them, a tunnel that works stays as it is */
         ClearPorts ports;
         NetSetup applied, setup;
+        Spans spans;
         Diag fault; /* the first one */
 } Pass;
 
@@ -55,6 +57,7 @@ static void pass_done(Pass *pass) {
         clear_ports_done(&pass->ports);
         net_setup_done(&pass->applied);
         net_setup_done(&pass->setup);
+        spans_done(&pass->spans);
 }
 
 /* Returns `r`. */
@@ -169,10 +172,30 @@ static int save_applied(const NetSetup *setup) {
         return file_write(applied_path, text.data, text.n_bytes, 0644);
 }
 
+/* Adds the rules of the networks that span machines, as far as their files can be read. */
+static int add_spans(Pass *pass) {
+        _cleanup_(buf_done) Buf rules = buf_make(NET_TEXT_MAX_BYTES);
+        const PeerRecord *self = network_plan_self(&pass->plan);
+        SpanPlace *place = &pass->spans.place;
+        int error, r;
+
+        if (!network_is_on(&pass->plan.network) ||
+            !network_range_parse(pass->plan.network.range, &place->range))
+                return 0;
+        place->machine = self ? self->number : 0;
+        error = self ? spans_read(&pass->spans) : 0;
+        r = spans_print_rules(&pass->spans, &rules);
+        for (char *rest = rules.data, *line; r == 0 && (line = strsep(&rest, "\n"));)
+                if (*line)
+                        net_setup_add(&pass->setup, NET_TABLE, "%s", line);
+        return error ?: r ?: pass->setup.error;
+}
+
 static void apply_table(Pass *pass) {
         const StrList *before = &pass->applied.lines[NET_TABLE];
         const bool is_damaged = is_table_damaged(pass);
         Diag diag = { 0 };
+        int r = note(pass, add_spans(pass), &diag);
 
         if (is_damaged && before->n_items > 0 && !pass->former.fault) {
                 log_line(LOG_WARNING,
@@ -181,7 +204,9 @@ static void apply_table(Pass *pass) {
         }
         if (is_damaged || pass->flags & PASS_FIRST || pass->former.fault ||
             !strlist_equals(before, &pass->setup.lines[NET_TABLE]))
-                (void)note(pass, net_apply_table(&pass->setup, &diag), &diag);
+                r = note(pass, net_apply_table(&pass->setup, &diag), &diag) ?: r;
+        if (r == 0)
+                (void)note(pass, spans_publish(&pass->spans), &diag);
 }
 
 static void apply(Pass *pass) {
@@ -335,6 +360,7 @@ int net_take_down(Diag *diag) {
         (void)unlink(applied_path);
         (void)unlink(firewall_path);
         (void)unlink(survey_path);
+        (void)file_remove_tree(SPAN_DIRECTORY);
         return net_apply_nothing(diag) ?: state_remove(STATE_NETWORK, diag);
 }
 

@@ -9,7 +9,7 @@
 #include "lib/unit/directive.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
-#include "programs/quadlet/task.h"
+#include "programs/quadlet/span.h"
 
 static bool is_dependency(const UnitOption *option) {
         return streq(option->section, "Unit") && directive_find(option->name);
@@ -167,7 +167,7 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file) {
                         r = rename_dependencies(task, source, &file->options[i]);
                 else if (quadlet_option_can_name(&file->options[i]))
                         r = expand_named(task, source, &file->options[i]);
-        return r;
+        return r ?: adapt_source_spans(task, source, file);
 }
 
 bool source_has_policy(const Source *source, const char *policy) {
@@ -330,7 +330,8 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         if (r == 0 && source->kind == QUADLET_VOLUME)
                 r = add_first_try(file);
         if (r == 0)
-                r = adapt_service_names(task, source, file);
+                r = adapt_service_names(task, source, file)
+                            ?: adapt_service_spans(task, source, file);
         if (r < 0 || !source->is_installed_here)
                 return r;
 

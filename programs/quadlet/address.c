@@ -27,6 +27,7 @@ typedef struct Started {
         const char *path;    /* <runtime>/addresses/<service> */
         const char *service; /* the end of `path` */
         const char *kind, *pid, *network, *address;
+        bool spans; /* the address is in a network that spans machines */
 } Started;
 
 static const char *choose_address(char *lines, const char *network, const char **ret_network) {
@@ -65,7 +66,7 @@ static int inspect(const char *kind, const char *name, const char *format, Buf *
 static bool is_on_bridge(const Started *started) {
         _cleanup_(buf_done) Buf facts = buf_make(PODMAN_OUTPUT_MAX_BYTES);
 
-        if (streq(started->network, "fleet"))
+        if (started->spans || streq(started->network, "fleet"))
                 return false;
         if (streq(started->network, "podman") || forward_is_default_address(started->address))
                 return true;
@@ -200,12 +201,25 @@ static int write_files(const Started *started) {
         return r < 0 ? r : file_write(started->path, text, strlen(text), 0644);
 }
 
+/* An address in a network that spans machines is preferred, since all machines reach it. */
+static void prefer_spanning(Started *started, SpanMember *room) {
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX];
+
+        (void)path_format(path, "%s" SPAN_MEMBERS_SUFFIX, started->path);
+        started->spans = file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) == 0 &&
+                         span_member_parse(text, room);
+        if (started->spans)
+                started->address = room->address;
+}
+
 int address_record(const char *path, const char *kind, const char *name, const char *network) {
         static const char format[] =
                 "{{println .State.Pid}}{{range $name, $n := .NetworkSettings.Networks}}{{$name}} {{$n.IPAddress}} {{$n.GlobalIPv6Address}}{{println}}{{end}}";
         _cleanup_(buf_done) Buf infra = buf_make(PODMAN_OUTPUT_MAX_BYTES),
                                 lines = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         Started started = { path, basename(path), kind };
+        SpanMember member;
         char *rest;
         int r = 0;
 
@@ -219,6 +233,7 @@ int address_record(const char *path, const char *kind, const char *name, const c
         rest = lines.data;
         started.pid = strsep(&rest, "\n");
         started.address = choose_address(rest, network, &started.network);
+        prefer_spanning(&started, &member);
         r = link_network(&started);
         return r == 0 && started.address ? write_files(&started) : r;
 }

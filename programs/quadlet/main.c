@@ -8,6 +8,7 @@
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this
  *   name      before a start: check that no foreign container or pod has its name
+ *   span      before a start: record the unit's place in networks that span machines (span.h)
  *   project   around a start: treat an imported container as Docker would (project.c)
  *
  * Units share networks, so whatever changes them or their services happens under one lock.
@@ -24,6 +25,7 @@
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
 #include "programs/quadlet/project.h"
+#include "programs/quadlet/span.h"
 
 /* Begins a line with one of Known.paths, in the machine's copy of what it knows. */
 static const char image_path[] = "# Its image has a VOLUME at ";
@@ -95,7 +97,7 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
         _cleanup_(freep) char *sources = NULL;
         int r = read_sources(task, &sources, diag) ?: read_known(task, &known);
 
-        r = r ?: task_own_secrets(task, diag) ?: task_generate(task, diag);
+        r = r ?: task_own_secrets(task, diag) ?: spans_enter(task, diag) ?: task_generate(task, diag);
         if (r != 0)
                 return r;
 
@@ -180,6 +182,13 @@ int main(int argc, char **argv) {
 
         if (argc > 2 && streq(argv[1], "project"))
                 return project_run(&(StrList){ argv + 2, (size_t)argc - 2 }) < 0;
+        if (argc > 3 && streq(argv[1], "span")) {
+                r = spans_start(argv[2], &(StrList){ argv + 3, (size_t)argc - 3 });
+                if (r < 0)
+                        (void)fprintf(stderr, "Error: cannot write %s: %s\n", argv[2],
+                                      strerror(-r));
+                return r < 0;
+        }
         if (argc == 6 && streq(argv[1], "address")) {
                 r = address_record(argv[2], argv[3], argv[4], argv[5]);
                 if (r < 0)

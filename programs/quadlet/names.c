@@ -12,6 +12,13 @@
 
 #define ADDRESS_PATH "%t/fleet/addresses/%n"
 
+static bool has_spanning_network(const Task *task) {
+        for (size_t i = 1; i < task->n_sources; i++)
+                if (task->sources[i].spans)
+                        return true;
+        return false;
+}
+
 /* Returns why the unit's pod or network cannot reach the resolver, or NULL if nothing prevents it. */
 static const char *find_obstacle(const Task *task) {
         const bool is_in_pod = unit_file_get_last(task->sources->file, "Container", "Pod");
@@ -19,7 +26,8 @@ static const char *find_obstacle(const Task *task) {
         for (size_t i = 1; i < task->n_sources; i++) {
                 const UnitFile *file = task->sources[i].file;
 
-                if (is_in_pod && task->sources[i].kind == QUADLET_POD && !names_are_given(file))
+                if (is_in_pod && task->sources[i].kind == QUADLET_POD && !names_are_given(file) &&
+                    !has_spanning_network(task))
                         return "it uses the name servers of its pod; add Names=true to the pod";
                 if (quadlet_says(file, "Network", "Driver", "macvlan") ||
                     quadlet_says(file, "Network", "Driver", "ipvlan"))
@@ -29,6 +37,8 @@ static const char *find_obstacle(const Task *task) {
 }
 
 static bool gets_names(const Task *task, const Source *source) {
+        if (source == task->sources && task->n_joined > 0)
+                return true;
         return source == task->sources && !quadlet_is_resource(source->kind) &&
                names_are_given(source->file) && !streq_optional(task->manager, "--user") &&
                !find_obstacle(task);
@@ -100,7 +110,9 @@ int adapt_service_names(const Task *task, const Source *source, UnitFile *file) 
                 if (r == 0)
                         r = unit_file_add(file, "Unit", "After", "fleet-dns.service");
         }
-        if (r == 0 && source == task->sources && names_need_address(source->file))
+        if (r == 0 && source == task->sources &&
+            (names_need_address(source->file) ||
+             (task->n_joined > 0 && !unit_runs_once(source->file))))
                 r = add_address_commands(task, file, source->kind == QUADLET_POD);
         return r;
 }

@@ -41,17 +41,20 @@ static bool is_plain(const char *text, const char *characters) {
         return *text && !text[strspn(text, characters)];
 }
 
-/* Sets `ret_name` to podman's name for the network of a Network= as the import writes it, or to "". */
+/* Sets `ret_name` to podman's name for the network of a Network= as the import writes it, or to "".
+ * A network that spans machines needs nothing of this file. */
 static void name_network(const Task *task, const char *value, char ret_name[PATH_MAX]) {
         const char *name;
 
         (void)path_format(ret_name, "%.*s", (int)strcspn(value, ":"), value);
         name = strstr(value, ":alias=") && is_plain(value, PLAIN ":,=") ? ret_name : "";
         FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
-                if (streq(source->name, name))
-                        name = unit_file_get_last(source->file, "Network", "NetworkName") ?: "";
+                if (streq_optional(source->name, name))
+                        name = source->spans
+                                       ? NULL
+                                       : unit_file_get_last(source->file, "Network", "NetworkName");
         if (name != ret_name)
-                (void)path_format(ret_name, "%s", is_plain(name, PLAIN) ? name : "");
+                (void)path_format(ret_name, "%s", name && is_plain(name, PLAIN) ? name : "");
 }
 
 /* Appends the container's name, and its wishes. */

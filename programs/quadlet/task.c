@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/system/file.h"
+#include "programs/quadlet/span.h"
 
 /* The service of a network, volume or image that a unit uses has the hash of its file in its name. So
  * the service never changes and needs no reload. It is also distinct from a unit with the same file, so
@@ -15,6 +16,13 @@ static void name_service(Source *source) {
         char hash[UNIT_HASH_BYTES];
 
         unit_text_hash(source->text, strlen(source->text), hash);
+        if (source->spans) {
+                char both[UNIT_HASH_BYTES + 16];
+
+                unit_text_hash(both,
+                               (size_t)snprintf(both, sizeof(both), "%s %u", hash, source->span),
+                               hash);
+        }
         if (source->is_installed_here)
                 (void)snprintf(source->service.text, sizeof(source->service.text), "%s%.*s-%s",
                                task_service_prefix, UNIT_HASH_SHORT, hash, service);
@@ -48,15 +56,23 @@ int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag) {
                 source.kind = quadlet_kind(source.name);
                 source.section = quadlet_section(source.kind);
                 source.is_installed_here = task->n_sources > 0 && quadlet_is_resource(source.kind);
+                source.spans = source.kind == QUADLET_NETWORK && span_is_set(source.file);
+                if (source.spans && bytes < end && begins_with(bytes, SPAN_SOURCE_PREFIX)) {
+                        (void)take_string(&bytes, end);
+                        source.span = (unsigned)strtoul(take_string(&bytes, end) ?: "", NULL, 10);
+                }
                 name_service(&source);
                 task->sources[task->n_sources++] = source;
         } while (bytes < end);
-        return 0;
+        return spans_plan(task, diag);
 }
 
 void task_done(Task *task) {
         while (task->n_sources > 0)
                 unit_file_free(task->sources[--task->n_sources].file);
+        while (task->n_joined > 0)
+                strlist_done(&task->joined[--task->n_joined].names);
+        strlist_done(&task->search);
         free(TAKE(task->image));
         free(TAKE(task->pin));
         strlist_done(&task->volumes);

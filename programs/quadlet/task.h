@@ -7,6 +7,7 @@
 #include <limits.h>
 
 #include "lib/unit/quadlet.h"
+#include "machine/span.h"
 
 /* Marks a network as made by fleet; its value is the name of the Quadlet file. */
 static const char task_label[] = "fleet.unit";
@@ -27,7 +28,16 @@ typedef struct Source {
         QuadletName generated;  /* what podman's generator calls its service */
         QuadletName service;    /* what its service is called on the machine */
         bool is_installed_here; /* fleet-quadlet installs that service itself, and not fleetd */
+        bool spans;             /* it is a network with Span=true */
+        unsigned span;          /* its number then */
 } Source;
+
+/* A network with Span=true that the unit is in. */
+typedef struct Joined {
+        const Source *network;
+        StrList names; /* the unit's, as in SpanMember */
+        unsigned host; /* the last part of its address */
+} Joined;
 
 enum { IMAGE_HASH_BYTES = 72 /* "sha256:", 64 digits and a NUL */ };
 
@@ -52,6 +62,12 @@ typedef struct Task {
         const char *quadlet_directory, *units_directory, *link_directory, *files_directory;
         Source sources[1 + QUADLET_NAMED_MAX]; /* the unit's own comes first */
         size_t n_sources;
+        Joined joined[SPAN_JOINED_MAX];
+        size_t n_joined;
+        /* Set by spans_enter(). */
+        SpanPlace place;
+        unsigned mtu;
+        StrList search; /* owned: the machine's search domains */
         /* Set by task_settle(), and owned. */
         bool is_settled;
         char *image;     /* what the service runs in place of the tag, or NULL */
@@ -192,6 +208,9 @@ void task_mask(const Task *task, char *text, size_t max_bytes);
 [[nodiscard]] int task_own_secrets(const Task *task, Diag *diag);
 
 /* tidy.c */
+
+/* Append what the loaded and the prepared service of a unit of this machine use (task_uses). */
+[[nodiscard]] int task_list_uses(const Task *task, const char *unit, StrList *used);
 
 /* Remove the services of networks, volumes and images that no unit uses. If one was removed, remove
  * unused networks too. With `is_thorough` (the unit is gone), always do so, and delete its files. */

@@ -11,7 +11,7 @@
 #include "lib/host/files/generated.h"
 #include "lib/unit/options/attached.h"
 #include "machine/podman.h"
-#include "programs/quadlet/task.h"
+#include "programs/quadlet/span.h"
 
 static int list_folder(const char *path, const char *prefix, StrList *ret_names) {
         _cleanup_(directory_closep) DIR *stream = opendir(path);
@@ -37,22 +37,22 @@ static int read_uses(const char *path, StrList *used) {
         return r == -ENOENT ? 0 : r;
 }
 
+int task_list_uses(const Task *task, const char *unit, StrList *used) {
+        char path[PATH_MAX];
+        QuadletName room;
+
+        return read_uses(task_join(task->quadlet_directory, unit, generated_service, path), used)
+                       ?: read_uses(task_join(task->units_directory, ".",
+                                              quadlet_service(unit, &room), path),
+                                    used);
+}
+
 static int list_used(const Task *task, StrList *ret_used) {
         _cleanup_(strlist_done) StrList units = { 0 };
         int r = list_folder(task->quadlet_directory, NULL, &units);
 
-        for (size_t i = 0; r == 0 && i < units.n_items; i++) {
-                char path[PATH_MAX];
-                QuadletName room;
-
-                r = read_uses(
-                        task_join(task->quadlet_directory, units.items[i], generated_service, path),
-                        ret_used);
-                if (r == 0)
-                        r = read_uses(task_join(task->units_directory, ".",
-                                                quadlet_service(units.items[i], &room), path),
-                                      ret_used);
-        }
+        for (size_t i = 0; r == 0 && i < units.n_items; i++)
+                r = task_list_uses(task, units.items[i], ret_used);
         return r;
 }
 
@@ -119,6 +119,8 @@ int task_tidy(const Task *task, bool is_thorough) {
 
         if (is_thorough)
                 remove_files(task);
+        if (r == 0 && streq(task->manager, "--system"))
+                spans_leave(&used);
         if (r == 0)
                 r = list_folder(task->link_directory, task_service_prefix, &services);
         for (size_t i = 0; r == 0 && i < services.n_items; i++)

@@ -11,7 +11,8 @@
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 
-/* Written by fleetd: the sources, as host_prepare() takes them. */
+/* Written by fleetd: the sources, as host_prepare() takes them. A network with Span=true is followed by
+ * a source whose name begins with SPAN_SOURCE_PREFIX, and whose text is its number. */
 static const char generated_sources[] = "sources";
 
 /* Written by fleet-quadlet: the service; why it was refused; why it cannot start yet. */

@@ -23,6 +23,7 @@
 #include "lib/host/systemd/state.h"
 #include "lib/host/systemd/systemd.h"
 #include "lib/unit/options/names.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
 
 enum { OWNER_MAX_BYTES = 128 };
@@ -109,7 +110,7 @@ static int read_recorded(const Host *base, const char *name, const char *suffix,
         char path[PATH_MAX];
 
         return locate_recorded(systemd_of(base), name, suffix, path)
-                       ?: file_read(path, FORWARDS_TEXT_BYTES, ret_text, NULL);
+                       ?: file_read(path, SPAN_JOINED_MAX * SPAN_MEMBER_BYTES, ret_text, NULL);
 }
 
 /* The link is made before the address is recorded. A start under fleet 2.4.0 has left none. */
@@ -121,6 +122,15 @@ HostListening systemd_names_listener(const Host *base, const char *name, uint16_
             (systemd_names_address(base, name, address) == 0 && lstat(path, &status) < 0))
                 return HOST_LISTENING_UNKNOWN;
         return listener_find_in(path, port);
+}
+
+int systemd_names_networks(const Host *base, const char *name, StrList *lines) {
+        _cleanup_(freep) char *text = NULL;
+        int r = read_recorded(base, name, SPAN_MEMBERS_SUFFIX, &text);
+
+        for (char *rest = text, *line; r == 0 && (line = strsep(&rest, "\n"));)
+                r = strlist_add(lines, line);
+        return r == -ENOMEM ? r : 0;
 }
 
 int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards) {

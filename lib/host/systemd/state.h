@@ -238,6 +238,7 @@ void systemd_names_on_job(HostSystemd *host, const char *name, const char *resul
 HostListening systemd_names_listener(const Host *base, const char *name, uint16_t port);
 
 /* See host_unit_bridge(). Returns 0, or -ENOENT if it is on no such bridge. */
+[[nodiscard]] int systemd_names_networks(const Host *base, const char *name, StrList *lines);
 [[nodiscard]] int systemd_names_bridge(const Host *base, const char *name, Forwards *ret_forwards);
 
 /* See host_set_domain_check(). */

@@ -510,6 +510,7 @@ static const HostVtable host_systemd_vtable = {
         .resolve_alias = systemd_resolve_alias,
         .check_reason = systemd_checks_reason,
         .last_failure = systemd_checks_last_failure,
+        .networks = systemd_names_networks,
         .bridge = systemd_names_bridge,
         .set_domain_check = systemd_checks_set_domain,
         .renew_check = systemd_checks_renew,

@@ -11,8 +11,8 @@ typedef struct PortRecord {
         uint32_t local_number; /* the port at `local_address`, if `number` is forwarded; else 0 */
 } PortRecord;
 
-/* endpoint/<name>/<machine>/<unit>: a healthy copy of a unit with Port=. The name is that of
- * endpoint_labels(). On the machine's lease; written by that machine's agent. */
+/* endpoint/<name>/<machine>/<unit>: a healthy copy of a unit with Port=, or in a network that spans
+ * machines. The name is that of endpoint_labels(). On the machine's lease; written by its agent. */
 typedef struct EndpointRecord {
         const char *address;  /* IPv4 or IPv6, as text; never NULL */
         const char *hostname; /* of the machine, or NULL */
@@ -23,8 +23,16 @@ typedef struct EndpointRecord {
          * machines reach only the ports that have a `local_number`. */
         const char *local_address;
         DomainClaims routes; /* the Domain= of the content that this copy runs */
+        StrList networks; /* those with Span=true, as lines of SpanMember (lib/unit/options/span.h) */
+        bool is_silent;   /* it has no Port=, has just started, and listens on no TCP port yet */
 } EndpointRecord;
 DECLARE_RECORD(EndpointRecord, endpoint_record)
+
+/* span/<unit>: the number of a network with Span=true. The API writes and deletes it with the unit. */
+typedef struct SpanRecord {
+        uint32_t number; /* below SPAN_NETWORKS_MAX */
+} SpanRecord;
+DECLARE_RECORD(SpanRecord, span_record)
 
 /* A hash of the record. It is never 0, and has 52 bits, so that any JSON reader keeps it exact. */
 uint64_t endpoint_record_digest(const EndpointRecord *record);

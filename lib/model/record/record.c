@@ -16,6 +16,7 @@
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
 
@@ -234,8 +235,10 @@ static const Field endpoint_fields[] = {
         { "container", MEMBER(EndpointRecord, is_container) },
         { "hostname", MEMBER(EndpointRecord, hostname) },
         { "localAddress", MEMBER(EndpointRecord, local_address) },
+        { "networks", MEMBER(EndpointRecord, networks) },
         { "ports", MEMBER_ARRAY(EndpointRecord, ports, n_ports), .max = ENDPOINT_PORTS_MAX },
         { "routes", MEMBER_ARRAY(EndpointRecord, routes.items, routes.n_items) },
+        { "silent", MEMBER(EndpointRecord, is_silent) },
 };
 const Schema endpoint_record_schema = { SCHEMA(EndpointRecord, endpoint_fields),
                                         .finish = endpoint_finish,
@@ -260,12 +263,27 @@ uint64_t endpoint_record_digest(const EndpointRecord *record) {
                 digest = digest_text(digest, record->local_address);
         FOREACH_IN_ARRAY (const DomainClaim, route, record->routes.items, record->routes.n_items)
                 digest = digest_text(digest_text(digest, route->domain), route->target);
+        for (size_t i = 0; i < record->networks.n_items; i++)
+                digest = digest_text(digest, record->networks.items[i]);
+        if (record->is_silent)
+                digest = digest_text(digest, "silent");
         return digest >> 12 ?: 1;
 }
 
 bool endpoint_record_is_local(const EndpointRecord *record) {
         return streq_optional(record->local_address, record->address);
 }
+
+/* span/ */
+
+static int span_finish(void *value, Diag *diag) {
+        if (((const SpanRecord *)value)->number >= SPAN_NETWORKS_MAX)
+                return diag_set(diag, -EBADMSG, "\"number\" must be below %d", SPAN_NETWORKS_MAX);
+        return 0;
+}
+
+static const Field span_fields[] = { { "number", MEMBER(SpanRecord, number), FIELD_ALWAYS } };
+const Schema span_record_schema = { SCHEMA(SpanRecord, span_fields), .finish = span_finish };
 
 /* hold/ and held/ */
 
@@ -594,6 +612,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_SECRET] = { "secret/", RECORD_HAS_MACHINE, secret_record_version_is_valid,
                             &secret_record_schema },
         [RECORD_SET] = { "set/", 0, unit_set_is_valid, &set_record_schema },
+        [RECORD_SPAN] = { "span/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid, &span_record_schema },
         [RECORD_STARTED] = { "started/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                              &started_record_schema },
         [RECORD_STATE] = { "state/", RECORD_HAS_MACHINE, unit_name_is_valid, &state_record_schema },

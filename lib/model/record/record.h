@@ -364,6 +364,7 @@ typedef enum RecordKind {
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
         RECORD_SECRET,    /* secret/<name>/<version> */
         RECORD_SET,       /* set/<name> */
+        RECORD_SPAN,      /* span/<unit> */
         RECORD_STARTED,   /* started/<unit> */
         RECORD_STATE,     /* state/<machine>/<unit> */
         RECORD_TOKEN,     /* token/<id> */
@@ -443,6 +444,7 @@ typedef struct Record {
                 PlacementRecord placement;
                 StateRecord state;
                 EndpointRecord endpoint;
+                SpanRecord span;
                 DataRecord data;
                 DomainsRecord domains;
                 LeaderRecord leader;

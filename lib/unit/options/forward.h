@@ -49,5 +49,5 @@ bool forwards_need_restart(const UnitFile *old_file, const UnitFile *new_file);
 /* Is this address from the ranges that podman hands out by default, and so on every machine? */
 bool forward_is_default_address(const char *address);
 
-/* Is the container or pod in the routed network of units/examples/network? */
+/* Is the container or pod in the network "fleet", which an example of fleet 2.4.0 routes? */
 bool forward_is_on_fleet_network(const UnitFile *file);

@@ -35,6 +35,7 @@
 #include "lib/unit/options/memory.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/options/span.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
@@ -198,6 +199,7 @@ static const Key keys[] = {
         { "Domain", KEY_STAYS, .check = check_domains },
         { "WaitFor", KEY_STAYS, .check = wait_for_check },
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
+        { "Span", KEY_SINGLE | KEY_STAYS, .check = span_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
         { "DataPath", 0, .check = unit_data_check_paths },
         { "ImageRevision", .flags = KEY_SINGLE | KEY_STAYS },

@@ -158,13 +158,21 @@ StopDelay stop_delay_read(const UnitFile *file) {
         return (StopDelay){ STOP_DELAY_MS, STOP_DELAY_MS };
 }
 
+/* In a network with Span=true, a unit is announced even without Port=. */
+static bool names_network(const UnitFile *file) {
+        FOREACH_OPTION (option, file, NULL, "Network")
+                if (strstr(option->value, ".network"))
+                        return true;
+        return false;
+}
+
 int stop_delay_check(const UnitFile *file, Diag *diag) {
         if (!unit_file_get_last(file, "X-Fleet", "StopDelay"))
                 return 0;
         if (!stop_delay_read(file).is_set)
                 return diag_set(diag, -EINVAL,
                                 "StopDelay= must be a time span of at most an hour, such as 30s");
-        if (!endpoint_has_ports(file))
+        if (!endpoint_has_ports(file) && !names_network(file))
                 return diag_set(diag, -EINVAL,
                                 "StopDelay= is only for units that are announced: add Port=");
         return 0;

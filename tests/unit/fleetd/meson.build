@@ -26,6 +26,14 @@ test('fleetd quadlet project',
   executable('test-fleetd-quadlet-project', 'test-quadlet-project.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 
+test('net span',
+  executable('test-net-span', 'test-net-span.c', dependencies: unit_test, link_with: net_parts),
+  suite: 'unit', env: ['CK_FORK=no'])
+
+test('fleetd quadlet span',
+  executable('test-fleetd-quadlet-span', 'test-quadlet-span.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd quadlet',
   executable('test-fleetd-quadlet', 'test-quadlet.c', dependencies: unit_test, link_with: [quadlet_parts, fleetd_parts, host, unit, base]),
   suite: 'unit', env: ['CK_FORK=no'])

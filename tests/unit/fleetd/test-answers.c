@@ -10,6 +10,7 @@
 
 #include "fleetd/answers/private.h"
 #include "fleetd/answers/saved.h"
+#include "lib/base/system/file.h"
 #include "lib/registry/write.h"
 #include "programs/dns/table.h"
 #include "tests/sim/rig.h"
@@ -20,7 +21,7 @@ enum { TTL_MS = 10000, GRACE_MS = TTL_MS / 2 + 2000, MOMENT_MS = 200 };
 static struct {
         Rig rig;
         size_t daemon, others;
-        char root[64], asked[80], answered[80];
+        char root[64], asked[80], answered[80], spans[80];
         Table table;
         Answers *answers;
         int64_t granted;
@@ -88,7 +89,8 @@ static void start_daemon(bool has_store) {
                                          f.answered,
                                          on_unneeded,
                                          is_down,
-                                         on_saved };
+                                         on_saved,
+                                         .spans_directory = f.spans };
 
         f.answers = answers_free(f.answers);
         ck_assert(answers_are_needed(&options));
@@ -105,6 +107,7 @@ static void set_up(void) {
         ck_assert(mkdtemp(f.root));
         (void)snprintf(f.asked, sizeof(f.asked), "%s/asked", f.root);
         (void)snprintf(f.answered, sizeof(f.answered), "%s/names", f.root);
+        (void)snprintf(f.spans, sizeof(f.spans), "%s/spans", f.root);
         start_resolver();
         start_daemon(true);
         settle();
@@ -524,6 +527,57 @@ START_TEST(test_saved_answers_are_limited) {
 }
 END_TEST
 
+static void run_container(const char *unit, const char *member, int64_t lease) {
+        put(&(Record){
+                { RECORD_ENDPOINT, "m1", unit },
+                .lease = lease,
+                .endpoint = { "10.32.0.1", .networks = { (char *[]){ (char *)member }, 1 } } });
+}
+
+static bool answer_has(const char *file, const char *part) {
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX];
+
+        settle();
+        ck_assert_int_eq(path_format(path, "%s/%s", f.answered, file), 0);
+        return file_read(path, ANSWER_FILE_MAX_BYTES, &text, NULL) == 0 && strstr(text, part);
+}
+
+START_TEST(test_a_network_is_followed_while_a_unit_names_it) {
+        char path[PATH_MAX];
+        int64_t lease;
+
+        set_up();
+        lease = join(1, true);
+        run_container("db.container", "5 a.network 10.32.160.126 db,systemd-db", lease);
+        run_container("app@1.container", "5 a.network 10.32.160.125 app", lease);
+        run_container("other.container", "6 b.network 10.32.192.126 db", lease);
+        ck_assert_int_eq(mkdir(f.spans, 0755) ?: path_format(path, "%s/n5.net", f.spans), 0);
+        ck_assert_int_eq(file_write(path, "", 0, 0644), 0);
+        answers_resume(f.answers);
+        ck_assert(answer_has("n5.net", "10.32.160.126 db,systemd-db a.network "));
+        ck_assert(!answer_has("n5.net", "other") && !answer_has("n5.net", "web"));
+        ck_assert(answers_have_elsewhere(f.answers, "app@.container"));
+        ck_assert(!answers_have_elsewhere(f.answers, "other.container"));
+
+        /* Each short name has its last containers saved. */
+        rig_set(&f.rig, "endpoint/db/m1/db.container", NULL);
+        ck_assert(!answer_has("n5.net", " db,") && answer_has("n5.net.saved", "126 db,"));
+        run_container("db.container", "5 a.network 10.32.160.124 db,systemd-db", lease);
+        ck_assert(answer_has("n5.net.saved", "124 db,") && !answer_has("n5.net.saved", "126"));
+
+        stop_resolver();
+        settle();
+        run_ms(2 * ANSWERS_LINGER_US / US_PER_MS);
+        ck_assert(answer_has("n5.net", " app "));
+        start_resolver();
+        ck_assert_int_eq(unlink(path), 0);
+        answers_resume(f.answers);
+        ck_assert(!answer_has("n5.net", "") && !f.answers->spans.registry);
+        tear_down();
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_retention_rule,
                                        test_withdrawal_and_single_loss,
@@ -535,6 +589,7 @@ int main(void) {
                                        test_saved_answers_outlive_a_boot,
                                        test_saved_answer_is_the_last_with_endpoints,
                                        test_saved_answers_are_limited,
+                                       test_a_network_is_followed_while_a_unit_names_it,
                                        test_junk_evicts_no_name_in_use,
                                        test_names_in_use_are_limited };
 
