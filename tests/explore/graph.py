@@ -4,9 +4,11 @@
     unit NAME KIND SET [WORD..] [OPTION=NAME,..]
 
     KIND     service; instances, two of them; global; socket, with its service; migration, a job that takes a second;
-             backup, a job that is only loaded, and runs until it is told to finish; rival, a service that is only loaded
+             backup, a job that is only loaded, and runs until it is told to finish; rival, a service that is only loaded;
+             setup, a oneshot with RemainAfterExit=yes
     WORD     notify: its start fails with its program, which otherwise fails a moment later; restarts: systemd restarts it after a kill;
-             deployable: its version includes the set's variable; exclusive; timer: a timer that is never due activates it
+             deployable: its version includes the set's variable; exclusive; timer: a timer that is never due activates it;
+             rebinds: an apply changes the socket with its service
     OPTION   Requires, BindsTo, PartOf and After, which all order it, too; Conflicts; Before; OnSuccess, which is also OnFailure=
 
 Global units run on both machines, and so do instances that need only global units. All others are on HOME."""
@@ -26,7 +28,7 @@ Copy = namedtuple("Copy", "unit machine")
 
 class Unit:
     def __init__(self, name, kind, set_name, *words):
-        if kind not in (*LASTING, *JOBS, "rival"):
+        if kind not in (*LASTING, *JOBS, "rival", "setup"):
             raise ValueError(f"{name}: there is no kind {kind}")
         self.name, self.kind, self.set = name, kind, set_name
         self.words = {word for word in words if "=" not in word}
@@ -108,23 +110,25 @@ class Graph:
         lines.update(After=names(*NEEDING, "After"), OnFailure=lines["OnSuccess"])
         return [f"{key}={value}" for key, value in lines.items() if value]
 
-    def files(self, unit, version, home_id):
+    def files(self, unit, version, machine_id):
         """Return name -> text."""
         stem = self.prefix + unit.name
-        place = f"MachineID={home_id}"
+        place = f"MachineID={machine_id}"
         if unit.kind == "global" or self.is_spread(unit):
             place = "Global=true" if unit.kind == "global" else "MachineMetadata=slot=%i"
-        kind = "oneshot" if unit.kind in JOBS else "notify" if "notify" in unit.words else "exec"
-        flag = {"migration": "brief", "backup": "run"}.get(unit.kind, "late" if kind == "exec" else "")
+        kind = "oneshot" if unit.kind in (*JOBS, "setup") else "notify" if "notify" in unit.words else "exec"
+        flag = {"migration": "brief", "backup": "run", "setup": "run"}.get(unit.kind, "late" if kind == "exec" else "")
         times = [f"HealthyFor={HEALTHY_FOR_S}", f"UpdateTimeout={UPDATE_TIMEOUT_S}"]
         files = {f"{stem}{'@' * (unit.kind == 'instances')}.service": [
             "[Unit]", "StartLimitIntervalSec=0", *self._dependencies(unit),
             "[Service]", f"Type={kind}", f"Environment=V={version}{'.{{TAG}}' * ('deployable' in unit.words)}",
             f"ExecStart=/lab/app %n ${{INVOCATION_ID}} ${{V}} {flag}", "StandardOutput=null",
             *["NotifyAccess=all"] * (kind == "notify"), *["Restart=on-abnormal"] * ("restarts" in unit.words),
+            *["RemainAfterExit=yes"] * (unit.kind == "setup"),
             "[X-Fleet]", place, *times, *["Instances=2"] * (unit.kind == "instances"), *["Exclusive=true"] * ("exclusive" in unit.words)]}
         if unit.kind == "socket":
             files[f"{stem}.socket"] = ["[Socket]", f"ListenDatagram=/run/{stem}", "TriggerLimitIntervalSec=5", "TriggerLimitBurst=3", "StandardOutput=null",
+                                       *[f"Environment=V={version}"] * ("rebinds" in unit.words),
                                        "ExecStartPost=/lab/app %n - - opens", "ExecStopPost=/lab/app %n - - closes", "[X-Fleet]", place, *times]
         if "timer" in unit.words:
             files[f"{stem}.timer"] = ["[Timer]", "OnActiveSec=1d", "[X-Fleet]", place]

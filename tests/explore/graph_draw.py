@@ -44,13 +44,16 @@ class GraphDraw:
             options = {}
             for other in rng.sample(candidates, min(len(candidates), rng.choice((0, 1, 1, 1, 2, 2)) + (number == len(names) - 1))):
                 options.setdefault(self.pick(Requires=5, BindsTo=3, PartOf=1, After=1), []).append(other)
-            words = self._words(notify=0.5, restarts=0.25, deployable=0.6) + ["exclusive"] * (number == 0 and self.shared == "lose-lock")
+            words = self._words(notify=0.5, restarts=0.25, deployable=0.6, rebinds=0.5 * (kind == "socket"))
+            words += ["exclusive"] * (number == 0 and self.shared == "lose-lock")
             kinds[name], rows[name] = kind, ([name, kind, "ab"[number >= n_first], *words], options)
         if services := [name for name in names if kinds[name] == "service"]:
             if self.chance(0.5):
                 self._add_migration(rows, services)
             if self.chance(0.6):
                 self._add_opponent(rows, services)
+            if self.chance(0.2):
+                rows["setup"] = (["setup", "setup", "b"], {self.pick(Requires=1, BindsTo=2): [rng.choice(services)]})
         return [" ".join(["unit", *words, *(f"{key}={','.join(value)}" for key, value in options.items())]) for words, options in rows.values()]
 
     def _add_migration(self, rows, services):
@@ -96,7 +99,7 @@ class GraphDraw:
 
     def update(self, unit, may_fail=True):
         """A command that takes this unit down."""
-        mates = [other for other in self.graph.units.values() if other.set == unit.set and other.kind != "rival"]
+        mates = [other for other in self.graph.units.values() if other.set == unit.set and other.kind not in ("rival", "setup")]
         verb = self.pick(apply=4, deploy=4 * ("deployable" in unit.words), restart=2 * (unit.kind != "socket"))
         if verb == "restart":
             return f"restart {unit.name}"
@@ -130,7 +133,8 @@ class GraphDraw:
             cause = self.rng.choice([unit, *self._related(unit, *NEEDING) * 2])
             begin = [f"break {name}", f"crash {cause.name}" if self.chance(0.2) else self.update(cause, may_fail=False)]
             begin += [f"connect {name}"] * (unit.kind == "socket")
-            end = [f"mend {name}", self._revive(cause)]
+            begin += [f"restart {name}"] * (unit.kind == "service" and cause is not unit and self.chance(0.3))
+            end = [f"mend {name}", *["wait 12"] * (begin[-1] == f"restart {name}"), self._revive(cause)]
         elif kind == "crash":
             needs = self._related(unit, *NEEDING)
             begin, end = [f"crash {name}"], [self.update(self.rng.choice(needs), may_fail=False) if needs and self.chance(0.5) else self._revive(unit)]
@@ -149,9 +153,15 @@ class GraphDraw:
             steps, self._later = steps + self._later, []
         return steps
 
-    def _feud(self):
-        """A version that conflicts with an unrelated service, and then the former one."""
+    def _oddity(self):
+        """Something that a story does only while all is well, and undoes at once."""
         graph, services = self.graph, [unit for unit in self.lasting if unit.kind == "service"]
+        kind = self.pick(conflicts=1, moves=1, rival=2 * ("rival" in graph.units))
+        if kind == "rival":
+            return ["start rival", "stop rival", "wait 2", *(f"apply {name}" for name in self.sets)]
+        if kind == "moves":
+            free = [unit for unit in services if self._users(unit) and not unit.named(*NEEDING, "After")]
+            return [step for unit in free[:1] for step in (f"apply {unit.set} {unit.name}:moves", f"apply {unit.set}")]
         pairs = [(one, other) for one in services for other in services
                  if not graph.along(graph.copies(other.name)) & graph.pulled(graph.along(graph.copies(one.name)))]
         if not pairs:
@@ -162,19 +172,19 @@ class GraphDraw:
     def _add_accidents(self, steps):
         commands = [number for number, step in enumerate(steps) if step.split()[0] in COMMANDS and len(step.split()) > 1 + (step.split()[0] == "apply")]
         self.rng.shuffle(commands)
-        if commands and self.chance(0.3):
-            steps[commands.pop()] += f" ! kill-client {self.rng.uniform(0, 2.5):.2f}"
+        if commands and self.chance(0.4):
+            steps[commands.pop()] += f" ! {self.rng.choice(['kill-client', 'ctrl-c'])} {self.rng.uniform(0, 2):.2f}"
         if self.shared and self.shared != "lose-lock" and commands and self.chance(0.75):
             steps[commands.pop()] += f" ! {self.shared} {self.rng.uniform(0, 3):.2f}"
         elif self.shared:
-            steps.insert(self.rng.randint(0, len(steps)), "lose-lock" if self.shared == "lose-lock" else f"nothing ! {self.shared} 0")
+            steps.insert(self.rng.randint(0, len(steps)), "lose-lock" if self.shared == "lose-lock" else f"wait 0 ! {self.shared} 0")
 
     def script(self):
         """Return the lines of the units, and the steps."""
         self._later = []
         applies = [f"apply {name}" for name in self.sets]
         begin = applies + [f"connect {unit.name}" for unit in self.lasting if unit.kind == "socket" and self.chance(0.6)]
-        begin += self._feud() if self.chance(0.12) else []
+        begin += self._oddity() if self.chance(0.3) else []
         steps = []
         while len(steps) < 9:
             tied = [unit for unit in self.lasting if unit.named(*NEEDING) or self._users(unit)]

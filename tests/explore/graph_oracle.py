@@ -83,8 +83,7 @@ class Judge:
         """Judge each new line of the log."""
         for event in self.witness.events(self._n_read):
             self._n_read += 1
-            if event.unit.startswith(self.graph.prefix):
-                copy = Copy(event.unit, event.machine)
+            if (copy := Copy(event.unit, event.machine)) in self.duty:
                 self.log.append(event)
                 self.step.events.append(event)
                 self._judge(copy, event)
@@ -92,7 +91,10 @@ class Judge:
 
     def _judge(self, copy, event):
         is_job = self.graph.unit_of[copy].kind in JOBS
-        if event.what in ("began", *FAILURES):
+        if self.graph.unit_of[copy].kind == "setup":
+            if event.what == "began" and copy not in self.step.may_repeat:
+                raise Broken("no oneshot is repeated unasked", copy.unit, "has run")
+        elif event.what in ("began", *FAILURES):
             if is_job:
                 self._judge_run(copy, event)
             elif self.duty[copy] == Duty.STOPPED:
@@ -176,7 +178,8 @@ class Judge:
                 self.duty[other] = Duty.FREE
         if "restarts" in graph.unit_of[copy].words:
             self.step.asked.add(copy)
-            self._allow_pulling(along & self.step.running)
+            self._allow_pulling(along & (self.step.running | graph.of_kind("setup")))
+            self.step.may_repeat |= along & graph.of_kind("setup")
             self.duty[copy] = Duty.FREE
         else:
             is_by_itself = copy in self.step.passed and graph.needs(copy) - graph.of_kind(*JOBS) <= self.step.passed and not self.retried
@@ -186,7 +189,8 @@ class Judge:
         """HOME will lose its power. Then it starts all that is launched, and repeats the jobs that it has not seen succeed."""
         here = {copy for copy in self.duty if copy.machine == HOME}
         self.step.is_cut = True
-        self.allow_start(here & self.launched | self.graph.of_kind("migration"))
+        self.allow_start(here & self.launched | self.graph.of_kind("migration", "setup"))
+        self.step.may_repeat |= self.graph.of_kind("setup")
         self.step.may_stop |= here
 
     def allow_lost_lock(self):
@@ -203,7 +207,8 @@ class Judge:
         asked = (step.changed - graph.of_kind("backup", "rival")) | (step.goal - step.running - jobs)
         step.asked |= asked
         moved = graph.along(asked - jobs)
-        starting = asked | (moved & step.running)
+        starting = asked | (moved & (step.running | graph.of_kind("setup")))
+        step.may_repeat |= starting & graph.of_kind("setup")
         self._release(graph.pulled(starting))
         step.may_stop |= moved | graph.stopped_by_start(starting) | {copy for other in asked for copy in graph.copies(graph.unit_of[other].name)}
         step.may_stop |= graph.along(step.may_stop - graph.of_kind(*JOBS))
@@ -214,7 +219,7 @@ class Judge:
         if verb in ("apply", "deploy"):
             step.may_stop -= graph.of_kind(*JOBS)
             for copy in self.duty:
-                if self.duty[copy] in (Duty.CRASHED, Duty.REJECTED) and self._needs(copy) & step.changed:
+                if self.duty[copy] == Duty.CRASHED and self._needs(copy) & step.changed:
                     self.duty[copy] = Duty.FREE
 
     def _needs(self, copy):
@@ -222,10 +227,10 @@ class Judge:
         graph = self.graph
         return set(graph.copies(graph.unit_of[copy].name)) - {copy} if graph.is_socket(copy) else graph.needs(copy)
 
-    def judge_success(self, is_current):
+    def judge_success(self, is_current, is_named):
         """The command has just exited with 0. `is_current(copy, version)` says whether that version is the goal's."""
         step, graph = self.step, self.graph
-        for copy in sorted(step.goal):
+        for copy in sorted(step.goal - graph.of_kind("setup")):
             is_job = graph.unit_of[copy].kind in JOBS
             if is_job and copy in step.changed and step.verb == "deploy" and not any(job == copy and is_current(copy, v) for job, v in self.finished):
                 raise Broken("exit 0 is true", copy.unit, "has not run")
@@ -236,7 +241,9 @@ class Judge:
                 raise Broken("exit 0 is true", copy.unit, f"runs version {self.last[copy].version} on {copy.machine}")
         self.note_causes()
         for copy in sorted(self.missing()):
-            if copy in self.causes and self.causes[copy] <= step.goal and not self._is_excused(copy, self.causes[copy]):
+            if is_named(copy) and any(self.duty[need] != Duty.RUN and not self.runs(need) and not self.has_failed(need) for need in graph.needs(copy)):
+                continue  # it waits for a unit that somebody has stopped
+            if copy in self.causes and self.causes[copy] <= step.goal | step.changed and not self._is_excused(copy, self.causes[copy]):
                 raise Broken("exit 0 is true", copy.unit, f"had passed, and is down on {copy.machine} because of the command's units")
 
     def _is_excused(self, copy, causes):
@@ -257,7 +264,7 @@ class Judge:
     def judge_order(self, is_current):
         """After an update that has succeeded: no former version that a migration has stopped has run on its result."""
         step, graph = self.step, self.graph
-        if step.may_repeat or step.copies_with("finished", "stopped") & graph.of_kind("backup"):
+        if step.may_repeat - graph.of_kind("setup") or step.copies_with("finished", "stopped") & graph.of_kind("backup"):
             return  # then systemd starts units, too
         migrated = set()
         for event in step.events:

@@ -10,11 +10,11 @@
     crash NAME                   kills its program on HOME
     break NAME, mend NAME        in between, it fails at each start on HOME
     lose-lock                    cuts HOME off until its Exclusive units have stopped
-    nothing                      only as the place of an accident
+    wait SECONDS                 for a retry that must not come, or as the place of an accident
 
-A FAULT is `broken`; `uses=NAME`, for a version that fails while that unit is down; or, with apply, `conflicts=NAME`.
-A step may end with `! ACCIDENT SECONDS`, which happens so long after it has begun: kill-client, kill-fleetd, kill-desk (the fleetd of DESK) or power-cut.
-Except for the first, these and lose-lock hit the whole lab. So its stories have the same ones, and wait for each other there."""
+A FAULT is `broken`; `uses=NAME`, for a version that fails while that unit is down; or, with apply, `conflicts=NAME`, or `moves` to DESK.
+A step may end with `! ACCIDENT SECONDS`, which happens so long after it has begun: kill-client, ctrl-c, kill-fleetd, kill-desk (the fleetd of DESK)
+or power-cut. The last three and lose-lock hit the whole lab. So its stories have the same ones, and wait for each other there."""
 
 import contextlib
 import itertools
@@ -25,13 +25,14 @@ import threading
 import time
 
 import harness
-from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
+from graph import HEALTHY_FOR_S, HOME, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
 from graph_oracle import FAILURES, PASSED_S, Duty, Judge
 from oracle import Broken
 from updates import Background
 from witness import Witness
 
 SHARED = ("kill-fleetd", "kill-desk", "power-cut", "lose-lock")
+SIGNALS = {"kill-client": signal.SIGKILL, "ctrl-c": signal.SIGINT}
 LEAD_S = 4  # an accident happens at most so long after its step has begun
 PATIENCE_S = 4  # a backup is finished once a command has done nothing for so long
 SLACK_S = 40  # for anything that fleet has to do at once, on a busy host
@@ -69,7 +70,7 @@ class Stage:
             machine.share_boot_id()
             self.cluster.configure(machine)
         self.cluster.wait_for_machines(self.cluster.machines)
-        self.home_id = self.home.id
+        self.home_id, self.desk_id = self.home.id, self.desk.id
 
     def leave(self):
         with self._arrivals:
@@ -135,8 +136,9 @@ class Story:
         self.versions = dict.fromkeys(self.graph.units, "0")  # in the folders
         self._numbers = map(str, itertools.count(1))
         self.unsound = set()  # sets whose last update has not succeeded
+        self._is_odd = False  # the folder has a version that conflicts, or moves
         self.troubled_since = None  # when a start first failed, of the copies that are still missing
-        self.accident = self.kill_client_s = None
+        self.accident = self.signal = None  # of the step
         self.played, self.notes = [], []
 
     def note(self, text):
@@ -159,7 +161,7 @@ class Story:
         self._compare_processes()
 
     def _prepare(self, accident, after_s):
-        self.accident, self.kill_client_s = None, float(after_s) if accident == "kill-client" else None
+        self.accident, self.signal = None, (SIGNALS[accident], float(after_s)) if accident in SIGNALS else None
         if accident in SHARED:
             self.accident = self.stage.await_others(accident)
             self._wait(lambda: time.time() >= self.accident.time - float(after_s))
@@ -226,13 +228,21 @@ class Story:
 
     def _run(self, *arguments):
         """Return the exit code and the output of fleetctl, once it has ended; the code is None if it was killed."""
-        command = Background(self.stage.desk, arguments, has_terminal=False)
-        kill_at = time.time() + (float("inf") if self.kill_client_s is None else self.kill_client_s)
+        def has_ended():
+            self._end_patience()
+            return command.process.poll() is not None
+
+        number, after_s = self.signal or (None, 6 * UPDATE_TIMEOUT_S)
+        command = Background(self.stage.desk, arguments, has_terminal=number == signal.SIGINT)
         try:
-            if not self._wait(lambda: command.process.poll() is not None or time.time() > kill_at or self._end_patience(), 6 * UPDATE_TIMEOUT_S):
+            is_cut_short = not self._wait(has_ended, after_s)
+            if is_cut_short and number:
+                with contextlib.suppress(OSError, ValueError):  # it has just ended
+                    command.send(number)
+            if is_cut_short and not (number and self._wait(has_ended, SLACK_S)):
                 raise Broken("a command ends", None, f"and this one has only said:\n{command.said()}")
             self.judge.read()
-            code, said = command.process.poll(), command.said()
+            code, said = None if is_cut_short else command.process.poll(), command.said()
         finally:
             command.close()
         self.note(f"fleetctl {'is killed' if code is None else f'exits with {code}'}:\n" + "".join(f"{'':17}| {line}\n" for line in said.splitlines())[:-1])
@@ -250,7 +260,7 @@ class Story:
             harness.let_pass(1)
             self._end_patience()
             updates = self.stage.desk.api("GET", "/fleet/v1/updates", timeout_s=SLACK_S).body["updates"]
-            return not any(update.get("set") == self.graph.prefix + set_name and update["state"] == "running" for update in updates)
+            return not any(update.get("set") == self.graph.prefix + set_name and update["state"] in ("running", "pausing") for update in updates)
 
         if not self._wait(is_over, 6 * UPDATE_TIMEOUT_S):
             raise Broken("the leader finishes what has no owner", None, f"the update of {set_name} is still open")
@@ -260,9 +270,14 @@ class Story:
         """Run and judge a command that the judge has been told about. Return its exit code."""
         judge, step = self.judge, self.judge.step
         is_well = judge.launched - step.goal <= step.running and not step.running - self.graph.of_kind(*LASTING) and not judge.retried
+        is_well &= not self._is_odd
         code, said = self._run(*arguments)
+
+        def is_named(copy):
+            return self.graph.prefix + self.graph.unit_of[copy].name in said
+
         if code == 0 and not (step.is_cut and time.time() > self.accident.time):
-            judge.judge_success(is_current)
+            judge.judge_success(is_current, is_named)
         self._await_accident()
         if set_name and (code is None or (code and self.accident)):
             self._await_leader(set_name)
@@ -275,7 +290,7 @@ class Story:
                 raise Broken("a command fails only for a cause", None, f"{arguments[0]} has exited with {code}")
             self._settle()
             for copy in sorted((step.passed & judge.launched) - judge.running()):
-                if self.graph.prefix + self.graph.unit_of[copy].name not in said:
+                if not is_named(copy):
                     raise Broken("a command names what it leaves down", copy.unit, f"is down on {copy.machine}")
         return code
 
@@ -301,10 +316,12 @@ class Story:
             (self.witness.folder / "uses" / file).write_text(self.graph.service(other) + "\n")
             self.judge.uses[name, part] = other
 
-    def _write_folder(self, set_name, versions):
+    def _write_folder(self, set_name, versions, away):
         graph, folder = self.graph, self.witness.folder / "units" / (self.graph.prefix + set_name)
         units = [unit for unit in graph.units.values() if unit.set == set_name]
-        files = {name: text for unit in units for name, text in graph.files(unit, versions[unit.name], self.stage.home_id).items()}
+        files = {}
+        for unit in units:
+            files |= graph.files(unit, versions[unit.name], self.stage.desk_id if unit.name in away else self.stage.home_id)
         files["fleet.set"] = f"{folder.name}\n" + "TAG=0\nDeploy=TAG\n" * any("deployable" in unit.words for unit in units)
         if loaded := [unit for unit in units if unit.kind in ("backup", "rival") and "timer" not in unit.words]:
             files["fleet.states"] = "".join(f"{graph.service(unit.name)} loaded\n" for unit in loaded)
@@ -324,21 +341,24 @@ class Story:
         lasting = [unit for unit in graph.units.values() if unit.set == set_name and unit.kind in LASTING]
         for unit in lasting:
             unit.options["Conflicts"] = [faults[unit.name].partition("=")[2]] if faults.get(unit.name, "").startswith("conflicts=") else []
-            if unit.options["Conflicts"]:
-                self.unsound.add(set_name)
+        away = [name for name, fault in faults.items() if fault == "moves"]
+        self._is_odd = bool(away) or any(unit.named("Conflicts") for unit in lasting)
 
         def is_current(copy, version):
             return version.split(".")[0] == versions[graph.unit_of[copy].name]
 
-        copies = {copy for copy in graph.of_kind(*LASTING, "migration") if graph.unit_of[copy].set == set_name}
+        copies = {copy for copy in graph.of_kind(*LASTING, "migration", "setup") if graph.unit_of[copy].set == set_name}
         # Of a copy that is down, the log does not tell the content.
         changed = {copy for copy in copies if not graph.is_socket(copy) and (
             graph.unit_of[copy].name in faults or copy not in judge.last or not is_current(copy, judge.last[copy].version)
             or (set_name in self.unsound and not judge.runs(copy)))}
-        goal = {copy for copy in copies if not graph.is_activated(copy)}
-        judge.launched |= goal - graph.of_kind(*JOBS)
+        changed |= {copy for copy in copies if "rebinds" in graph.unit_of[copy].words and (graph.unit_of[copy].name in faults or set_name in self.unsound)}
+        leaving = {copy for name in away for copy in graph.copies(name)}
+        goal = {copy for copy in copies - leaving if not graph.is_activated(copy)}
+        judge.launched = (judge.launched - leaving) | (goal & graph.of_kind(*LASTING))
         judge.allow_command("apply", goal, changed)
-        self._update(set_name, ["apply", self._write_folder(set_name, versions)], is_current, {copy for copy in changed if graph.unit_of[copy].name in faults})
+        self._update(set_name, ["apply", self._write_folder(set_name, versions, away)], is_current,
+                     {copy for copy in changed if graph.unit_of[copy].name in faults})
 
     def do_deploy(self, set_name, *faults):
         graph, judge, tag = self.graph, self.judge, next(self._numbers)
@@ -361,7 +381,13 @@ class Story:
         self._request("restart", name)
 
     def do_start(self, name):
-        self._request("start", name)
+        if self.graph.units[name].kind != "rival":
+            self._request("start", name)
+            return
+        self.judge.allow_start(self.graph.copies(name))
+        self._run("start", self.graph.service(name))
+        self._await_stops(self.judge.step.may_stop)
+        self.judge.hold()
 
     def do_stop(self, name):
         judge, copies = self.judge, self.graph.requested(name)
@@ -447,5 +473,5 @@ class Story:
     def do_lose_lock(self):
         self.judge.allow_lost_lock()
 
-    def do_nothing(self):
-        pass
+    def do_wait(self, seconds):
+        self._wait(lambda: False, float(seconds))
